@@ -24,7 +24,7 @@ from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.commit import commit_store_write
 from wavetank.model.cluster.edits import ApiRequest
-from wavetank.model.cluster.users import is_operation_permitted
+from wavetank.model.cluster.users import is_operation_permitted, within_operation_budget
 from wavetank.model.domains import UnboundedDomain
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Observation, Rule, Transition
@@ -142,10 +142,9 @@ def _send_http_request(plane: ControlPlane, action: SendRequest) -> Transition[C
     return Transition(_with_synced_watch_cache(plane), (*writes, exchange))
 
 
+@within_operation_budget
 def _why_not_send_request(plane: ControlPlane, action: SendRequest) -> str | None:
     requests = plane.config.requests
-    if plane.user_operations_left <= 0:
-        return "no user operations are left in this run"
     if not 0 <= action.request < len(requests):
         return "the configuration has no such request"
     if action.summary != requests[action.request].summary():

@@ -13,7 +13,7 @@ from wavetank.model.api.quantity import format_bytes
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.initial_state import present_behaviours
 from wavetank.model.cluster.processes import with_sandbox
-from wavetank.model.cluster.users import is_operation_named
+from wavetank.model.cluster.users import is_operation_named, within_operation_budget
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.starting import container_named
@@ -50,9 +50,8 @@ def _changed(behaviour: Behaviour, action: SetBehaviour) -> Behaviour:
     return evolve(behaviour, answers_in=answers_in, memory=memory)
 
 
+@within_operation_budget
 def _why_not_set(plane: ControlPlane, action: SetBehaviour) -> str | None:
-    if plane.user_operations_left <= 0:
-        return "no user operations are left in this run"
     if min(action.answers_in or 0, action.memory or 0) < 0:
         return "a value is negative"
     present = present_behaviours(plane).get(action.image)

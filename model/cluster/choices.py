@@ -24,3 +24,8 @@ def node_choices(plane: ControlPlane) -> Domains:
 def server_choices(plane: ControlPlane) -> Domains:
     """Return the domains of an action that names an API server."""
     return (tuple(plane.servers),)
+
+
+def pod_choices(plane: ControlPlane) -> Domains:
+    """Return the domains of an action that names a pod: all pod keys so far."""
+    return (plane.pods,)

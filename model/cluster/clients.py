@@ -413,23 +413,20 @@ def _why_not_deliver(plane: ControlPlane, action: Deliver) -> str | None:
 
 
 def _deliver_watch_events(plane: ControlPlane, action: Deliver) -> ClusterTransition:
-    opened = open_client_watches(plane)[action.watch]
-    cache = _server_watch_cache(plane, opened.server)
-    assert cache is not None
-    watch, events = next_events(opened.watch, cache)
+    plane, events = _advance_watch(plane, action.watch)
     if action.twice:
         events = tuple(each for event in events for each in (event, event))
-    return Transition(
-        _with_advanced_watch(plane, action.watch, watch),
-        (WatchEventsDelivered(action.watch, events),),
-    )
+    return Transition(plane, (WatchEventsDelivered(action.watch, events),))
 
 
-def _with_advanced_watch(plane: ControlPlane, name: str, watch: Watch) -> ControlPlane:
-    """Return the control plane with an open watch advanced to ``watch``."""
+def _advance_watch(plane: ControlPlane, name: str) -> tuple[ControlPlane, tuple[WatchEvent, ...]]:
+    """Advance an open watch past its pending events. Return the new state and those events."""
     watches = open_client_watches(plane)
+    cache = _server_watch_cache(plane, watches[name].server)
+    assert cache is not None
+    watch, events = next_events(watches[name].watch, cache)
     opened = evolve(watches[name], position=watch.position, watch=watch)
-    return _with_watches(plane, watches.set(name, opened))
+    return _with_watches(plane, watches.set(name, opened)), events
 
 
 def _why_not_bookmark(plane: ControlPlane, action: Bookmark) -> str | None:
@@ -448,15 +445,10 @@ def _why_not_bookmark(plane: ControlPlane, action: Bookmark) -> str | None:
 
 
 def _send_bookmark(plane: ControlPlane, action: Bookmark) -> ClusterTransition:
-    opened = open_client_watches(plane)[action.watch]
-    cache = _server_watch_cache(plane, opened.server)
-    assert cache is not None
-    watch, _ = next_events(opened.watch, cache)
+    plane, _ = _advance_watch(plane, action.watch)
+    watch = open_client_watches(plane)[action.watch].watch
     events = (bookmark_event(watch, watch.position),)
-    return Transition(
-        _with_advanced_watch(plane, action.watch, watch),
-        (WatchEventsDelivered(action.watch, events),),
-    )
+    return Transition(plane, (WatchEventsDelivered(action.watch, events),))
 
 
 def _close_client_watch(plane: ControlPlane, action: HangUp) -> ClusterTransition:

@@ -14,7 +14,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.traffic import (
     BACKEND_CHOICES,
-    Ask,
+    ToService,
     lookup_service_port,
     request_service,
     service_addresses,
@@ -26,7 +26,7 @@ from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.semantic_types import NodeName, Uid
+from wavetank.model.semantic_types import NodeName
 from wavetank.model.services.outcome import (
     ANSWERED,
     LOST,
@@ -39,17 +39,8 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Connect(Action):
-    """A client in a pod opens a connection to a Service by name, and keeps it open.
-
-    - ``node``: the node where the client runs.
-    - ``to``: the name and port, for example ``web.default:80``.
-    - ``nth``: the outcome of the random choice among the Service's pods.
-    """
-
-    node: NodeName
-    to: str
-    nth: int = 0
+class Connect(ToService):
+    """A client in a pod opens a connection to a Service by name, and keeps it open."""
 
     def sentence(self) -> str:
         return f"{describe_client(self.node)} connects to {self.to}"
@@ -86,16 +77,16 @@ def _has_tcp_services(plane: ControlPlane) -> bool:
 def _why_not_connect(plane: ControlPlane, action: Connect) -> str | None:
     if action.to in plane.machines[action.node].forwarding.connections:
         return "the client already has a connection"
-    return why_not_request_service(plane, Ask(action.node, action.to, action.nth))
+    return why_not_request_service(plane, action)
 
 
 def _open_connection(plane: ControlPlane, action: Connect) -> ClusterTransition:
-    transition = request_service(plane, Ask(action.node, action.to, action.nth))
+    transition = request_service(plane, action)
     requested = next(each for each in transition.observed if isinstance(each, Requested))
     outcome = requested.outcome
-    sandbox = _find_sandbox(transition.state, outcome.uid) if outcome.fate == ANSWERED else None
-    if sandbox is None:
+    if outcome.fate != ANSWERED:
         return transition
+    sandbox = plane.machines[outcome.node].pods[outcome.uid]
     service_and_port = lookup_service_port(plane, action.to)
     port = 0 if service_and_port is None else service_and_port[1].port
     connection = Connection(Backend(outcome.address, port), outcome.uid, _restart_count(sandbox))
@@ -112,11 +103,6 @@ def _with_connections(
     machine = plane.machines[node]
     machine = evolve(machine, forwarding=evolve(machine.forwarding, connections=connections))
     return evolve(plane, machines=plane.machines.set(node, machine))
-
-
-def _find_sandbox(plane: ControlPlane, uid: Uid) -> Sandbox | None:
-    """Return the sandbox of the pod with this UID on any node, or None."""
-    return next((m.pods[uid] for m in plane.machines.values() if uid in m.pods), None)
 
 
 def _restart_count(sandbox: Sandbox) -> int:

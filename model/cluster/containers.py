@@ -13,6 +13,7 @@ from typing import Any
 
 from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.api.pod import PodSpec
+from wavetank.model.cluster.choices import pod_choices
 from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
@@ -116,11 +117,6 @@ def _why_not_overload(plane: ControlPlane, action: Overload) -> str | None:
         and any(_matching_sandboxes(plane, key_of(each), _is_ready))
     ]
     return None if pod in ready and len(ready) < int(needed) else "the pod is not overloaded"
-
-
-def _pod_choices(plane: ControlPlane) -> tuple[Sequence[object], ...]:
-    """Return the values that an action's ``pod`` can take: all pod keys so far."""
-    return (plane.pods,)
 
 
 def _running_pod_candidates(action: type[OfPod]) -> Callable[[ControlPlane], Iterator[Action]]:
@@ -405,7 +401,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             Rule(
                 each.action,
                 each.step,
-                _pod_choices,
+                pod_choices,
                 each.why_not,
                 weight=each.weight,
                 candidates=_running_pod_candidates(each.action),
@@ -416,7 +412,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
         Rule(
             Overload,
             _make_sandbox_step(_is_ready, _crash_container),
-            _pod_choices,
+            pod_choices,
             _why_not_overload,
             weight=6,
             candidates=_running_pod_candidates(Overload),
@@ -428,7 +424,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             _make_sandbox_step(
                 _is_ready, lambda sandbox, now: _with_readiness(sandbox, False, now)
             ),
-            _pod_choices,
+            pod_choices,
             _unless_excluded(_sandbox_precondition(_is_ready, "the pod is not ready")),
             candidates=_running_pod_candidates(LoseReadiness),
         ),
@@ -436,7 +432,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             "unwell pod",
             ContainerCrashes,
             _make_sandbox_step(_is_sandbox_running, _crash_container),
-            _pod_choices,
+            pod_choices,
             _unless_excluded(_sandbox_precondition(_is_sandbox_running, "the pod is not running")),
             candidates=_running_pod_candidates(ContainerCrashes),
         ),

@@ -28,6 +28,7 @@ from wavetank.model.cluster.request_handling import (
     terminate_process,
     with_request_handler,
 )
+from wavetank.model.cluster.subjects import OfNode, OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact, impact_of
 from wavetank.model.faults import fault_rule
@@ -35,21 +36,11 @@ from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.resize import checkpoint_allocation
 from wavetank.model.machines.observed import PodStopped
-from wavetank.model.semantic_types import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName
 from wavetank.model.values import frozen
 
 CLOCK_SKEW_SECONDS = (60, 310)
 """The sizes of a clock jump: beyond a grace period, and beyond an expectation timeout."""
-
-
-@frozen
-class OfProcess(Action):
-    """An action on one process.
-
-    ``process``: the process's name.
-    """
-
-    process: ProcessName
 
 
 @frozen
@@ -133,16 +124,6 @@ class BreakWatch(OfWatch):
     def sentence(self) -> str:
         process, _, stream = self.informer.rpartition("/")
         return f"the {stream.partition('@')[0]} watch of {process} disconnects"
-
-
-@frozen
-class OfNode(Action):
-    """An action on one node.
-
-    ``node``: the node's name.
-    """
-
-    node: NodeName
 
 
 @frozen

@@ -22,11 +22,11 @@ from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.observed import StoppedLeading
 from wavetank.model.cluster.processes import spawn_in_process, start_process, with_process
 from wavetank.model.cluster.request_handling import terminate_process
+from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
-from wavetank.model.interface import Action, Observation, Rule, Transition
-from wavetank.model.semantic_types import ProcessName
+from wavetank.model.interface import Observation, Rule, Transition
 from wavetank.model.values import frozen
 
 MISS_DEADLINE_FAULT = "miss deadline"
@@ -35,43 +35,31 @@ RENEWAL_HANG_SECONDS = 30
 
 
 @frozen
-class Campaign(Action):
-    """A process tries to acquire or renew its component's lease.
-
-    ``process``: the process's name.
-    """
-
-    process: ProcessName
+class Campaign(OfProcess):
+    """A process tries to acquire or renew its component's lease."""
 
     def sentence(self) -> str:
         return f"{self.process} tries to acquire or renew its leader Lease"
 
 
 @frozen
-class StopLeader(Action):
-    """A leader shuts down gracefully, as in an upgrade: it stops, releases its lease and restarts.
-
-    ``process``: the process's name.
-    """
+class StopLeader(OfProcess):
+    """A leader shuts down for an upgrade: it stops, releases its lease and restarts."""
 
     affects = Impact("process", is_opt_in=True)
-
-    process: ProcessName
 
     def sentence(self) -> str:
         return f"leader {self.process} shuts down gracefully and restarts"
 
 
 @frozen
-class MissDeadline(Action):
+class MissDeadline(OfProcess):
     """A leader's renewal loop and deadline timer hang for a while, but its workers keep running.
 
-    See kubernetes/kubernetes#65257. ``process``: the process's name.
+    See kubernetes/kubernetes#65257.
     """
 
     affects = Impact("process", is_opt_in=True)
-
-    process: ProcessName
 
     def sentence(self) -> str:
         return f"{self.process} stops renewing its Lease, but its workers keep running"

@@ -13,6 +13,7 @@ from functools import partial
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.choices import pod_choices
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.controller_registry import ControllerRegistry
@@ -139,6 +140,6 @@ def memory_exhaustion_rule(cast: ControllerRegistry) -> Rule[ControlPlane]:
         EXHAUST_MEMORY,
         ExhaustMemory,
         partial(_exhaust, cast),
-        lambda plane: (plane.pods,),
+        pod_choices,
         why_not_exhaust,
     )

@@ -40,12 +40,13 @@ from wavetank.model.cluster.node_operation import (
     NodeOperation,
 )
 from wavetank.model.cluster.rare_user_operations import SwitchOff, decommission_node
+from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.cluster.users import (
     KubectlOperation,
-    OfNode,
     is_draining,
     is_operation_named,
     start_user_operation,
+    within_operation_budget,
 )
 from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.evolve import evolve
@@ -163,9 +164,8 @@ def reserved_node_names(plane: ControlPlane) -> set[str]:
     return {*plane.nodes, *(each.metadata.name for each in (*plane.config.spare_nodes, *coming))}
 
 
+@within_operation_budget
 def _why_not_request(plane: ControlPlane, request: PoolRequest) -> str | None:
-    if plane.user_operations_left <= 0:
-        return "no user operations are left in this run"
     available = nodes_without_operation(plane)
     if isinstance(request, UpgradeNodes):
         if plane.node_operations:

@@ -21,7 +21,7 @@ from wavetank.model.cluster.node_copies import clone_node, fits_new_node, unused
 from wavetank.model.cluster.node_operation import NEW_NODE_READY, REGISTER, NodeOperation
 from wavetank.model.cluster.node_pool import due_node_operation_steps, reserved_node_names
 from wavetank.model.cluster.node_pool_config import pool_of
-from wavetank.model.cluster.users import OfNode
+from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.controllers.daemon_set.nodes import new_pod, node_should_run_daemon_pod
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact

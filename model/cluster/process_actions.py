@@ -26,6 +26,7 @@ from wavetank.model.cluster.processes import deliver_api_response, start_process
 from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
 from wavetank.model.cluster.request_handling import advance_request_handler
 from wavetank.model.cluster.servers import can_catch_up_with_etcd, etcd_catch_up_actions
+from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.domains import Domains, UnboundedDomain
 from wavetank.model.interface import Action, Row, Rule, Schedule, Steps, Transition
 from wavetank.model.scheduler.memory import SchedulerMemory
@@ -37,14 +38,11 @@ MAX_CATCH_UP_RECONCILES = 24
 
 
 @frozen
-class CatchUp(Action):
+class CatchUp(OfProcess):
     """A process receives all pending events, works through its queue and sends its writes.
 
-    This bundles primitive steps that often occur without interleaving. ``process``: the process's
-    name.
+    This bundles primitive steps that often occur without interleaving.
     """
-
-    process: ProcessName
 
     def sentence(self) -> str:
         return f"{self.process} processes its pending events and work queue"
@@ -79,14 +77,13 @@ class Relist(Action):
 
 
 @frozen
-class Reconcile(Action):
+class Reconcile(OfProcess):
     """A process takes a key from its work queue and starts reconciling it.
 
-    ``process``: the process's name. ``key``: the key as text, for example ``default/web``; "" for
-    the oldest key that is not being processed.
+    ``key``: the key as text, for example ``default/web``; "" for the oldest key that is not being
+    processed.
     """
 
-    process: ProcessName
     key: str = ""
 
     def sentence(self) -> str:
@@ -110,13 +107,8 @@ class ReceiveAnswer(OfProgram):
 
 
 @frozen
-class Restart(Action):
-    """A process that is down restarts and lists all of its streams.
-
-    ``process``: the process's name.
-    """
-
-    process: ProcessName
+class Restart(OfProcess):
+    """A process that is down restarts and lists all of its streams."""
 
     def sentence(self) -> str:
         return f"{self.process} restarts"
@@ -193,12 +185,6 @@ def _why_not_list(plane: ControlPlane, process: ProcessName, stream: str) -> str
     return (
         "the API server's cache is older than the informer's" if cache.revision < position else None
     )
-
-
-def _why_not_reconcile(
-    registry: ControllerRegistry, plane: ControlPlane, action: Reconcile
-) -> str | None:
-    return _why_not_reconcile_key(registry[action.process], plane, action.key)
 
 
 def _why_not_reconcile_key(
@@ -397,7 +383,7 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
             Reconcile,
             lambda plane, action: start_reconcile(plane, cast[action.process], action.key),
             _reconcile_choices,
-            lambda plane, action: _why_not_reconcile(cast, plane, action),
+            lambda plane, action: _why_not_reconcile_key(cast[action.process], plane, action.key),
             weight=8,
             candidates=_reconcile_candidates,
         ),

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.domains import UnboundedDomain
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
@@ -17,14 +18,13 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class OfProgram(Action):
+class OfProgram(OfProcess):
     """An action on the pending request of a process's program.
 
-    ``process``: the process's name. ``key``: the key that the program handles (``default/web``),
-    numbered if several programs handle it (``default/web #2``); "" for the first program.
+    ``key``: the key that the program handles (``default/web``), numbered if several programs handle
+    it (``default/web #2``); "" for the first program.
     """
 
-    process: ProcessName
     key: str = ""
 
 

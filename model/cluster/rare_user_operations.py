@@ -19,20 +19,21 @@ from wavetank.model.api.meta import (
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.cluster.choices import node_choices
+from wavetank.model.cluster.choices import node_choices, pod_choices
 from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.failures import power_off_node
 from wavetank.model.cluster.kubectl import WORKLOAD_KINDS, apply, delete, parse_workload_name
+from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.cluster.users import (
     KubectlOperation,
-    OfNode,
     OfObject,
     configured_objects_by_name,
     is_operation_permitted,
     scalable_workload_names,
     start_user_operation,
     user_operation_rule,
+    within_operation_budget,
     workload_display_name,
 )
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
@@ -261,9 +262,8 @@ def _kubectl_apply_operation(obj: Any) -> KubectlOperation:
     return KubectlOperation(apply, (obj,), key_of(obj))
 
 
+@within_operation_budget
 def _why_not_decommission(plane: ControlPlane, action: SwitchOff) -> str | None:
-    if plane.user_operations_left <= 0:
-        return "no user operations are left in this run"
     if plane.machines[action.node].gone:
         return "the node has already been removed"
     return "the API server is down" if plane.cache_for(KUBECTL) is None else None
@@ -309,9 +309,6 @@ def rare_user_operation_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPla
     def load_choices(plane: ControlPlane) -> Domains:
         return (scalable_workload_names(plane.config), LOAD_LEVELS)
 
-    def pods(plane: ControlPlane) -> Domains:
-        return (plane.pods,)
-
     def rule(action: type[Action], build: Any, domains: Any) -> Rule[ControlPlane]:
         return user_operation_rule(
             cast, action, build, domains, 1, allowed=_are_rare_operations_enabled
@@ -320,7 +317,7 @@ def rare_user_operation_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPla
     return (
         rule(TaintNode, _taint_operation, node_choices),
         rule(UntaintNode, _taint_operation, node_choices),
-        rule(TakeLabels, _remove_labels_operation, pods),
+        rule(TakeLabels, _remove_labels_operation, pod_choices),
         rule(RollBack, _rollback_operation, deployment_choices),
         rule(DeleteWith, _delete_with_policy_operation, deletion_choices),
         rule(PutLoad, _set_load_operation, load_choices),

@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 MAX_CACHED_STATES = 2048
 """Number of states above which the cache is emptied."""
 
-_ROUTING_STREAMS = ("Service", "EndpointSlice", "Ingress")
+ROUTING_STREAMS = ("Service", "EndpointSlice", "Ingress")
+"""The streams from which the processes that route traffic build their rules."""
+
 _UNREAD_KINDS = ("Lease", "Deployment", "ReplicaSet", "PodDisruptionBudget")
 _UNREAD_PREFIXES = tuple(map(store_prefix, _UNREAD_KINDS))
 
@@ -57,7 +59,7 @@ def _routes_alike(one: ControlPlane, two: ControlPlane) -> bool:
         or one.machines is not two.machines
         or one.nodes != two.nodes
         or one.health_checks != two.health_checks
-        or any(one.informers.get(e) is not two.informers.get(e) for e in _ROUTING_STREAMS)
+        or any(one.informers.get(e) is not two.informers.get(e) for e in ROUTING_STREAMS)
     ):
         return False
     if one.store is not two.store:

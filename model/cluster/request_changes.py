@@ -15,6 +15,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.client.view import View
 from wavetank.model.cluster.delivery import is_powered_off
+from wavetank.model.cluster.request_cache import ROUTING_STREAMS
 from wavetank.model.cluster.request_paths import Router
 from wavetank.model.cluster.request_targets import CONTAINER, RequestTarget
 from wavetank.model.frozen_map import FrozenMap
@@ -35,7 +36,6 @@ _SHARED_KINDS = frozenset({"Ingress", "NetworkPolicy", "Namespace", *ROUTE_KINDS
 """The kinds of object that can affect requests to any Service."""
 
 _SHARED_PROCESSES = (CLUSTER_DNS.name, INGRESS_CONTROLLER.name)
-_ROUTING_STREAMS = (Service.kind, EndpointSlice.kind, "Ingress")
 _EVERY_SERVICE = "*"
 
 
@@ -86,7 +86,7 @@ class RequestChanges:
 
     def _in_caches(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
         has_changed = False
-        for stream in _ROUTING_STREAMS:
+        for stream in ROUTING_STREAMS:
             informers = (each.informers.get(stream, _NOTHING) for each in (before, after))
             for name, old, new in _changes(*informers):
                 if not name.startswith(KUBE_PROXY_PREFIX) and name not in _SHARED_PROCESSES:

@@ -18,6 +18,7 @@ from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.processes import queue_response
 from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE, with_request_handler
+from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
@@ -69,15 +70,14 @@ class RestartServer(OfApiServer):
 
 
 @frozen
-class Reconnect(Action):
+class Reconnect(OfProcess):
     """A process switches to another API server, which may be further behind. Its watches close.
 
-    ``process``: the process's name. ``server``: the name of the new API server.
+    ``server``: the name of the new API server.
     """
 
     affects = Impact("connection")
 
-    process: ProcessName
     server: str
 
     def sentence(self) -> str:

@@ -44,6 +44,7 @@ from wavetank.model.services.ingress import (
     match_ingress_route,
     route_backends,
 )
+from wavetank.model.services.load_balancer import checks_local_endpoints
 from wavetank.model.services.network_policy import (
     EXTERNAL_CLIENT,
     INGRESS_PROXY,
@@ -65,10 +66,10 @@ BACKEND_CHOICES = (0, 1, 2)
 
 
 @frozen
-class Ask(Action):
-    """A client in a pod sends a request to a Service by name.
+class ToService(Action):
+    """An action that reaches one of a Service's pods by way of a node.
 
-    - ``node``: the node where the client runs.
+    - ``node``: the node where the client runs, or else the one chosen by it or its load balancer.
     - ``to``: the Service's name and port, for example ``web.default:80``.
     - ``nth``: the outcome of the random choice among the Service's pods.
     """
@@ -77,21 +78,18 @@ class Ask(Action):
     to: str
     nth: int = 0
 
+
+@frozen
+class Ask(ToService):
+    """A client in a pod sends a request to a Service by name."""
+
     def sentence(self) -> str:
         return f"{describe_client(self.node)} sends a request to {self.to}"
 
 
 @frozen
-class AskFromOutside(Action):
-    """An external client sends a request to a Service through a node port.
-
-    ``node``: the node chosen by the client or its load balancer. ``to``, ``nth``: as in
-    :class:`Ask`.
-    """
-
-    node: NodeName
-    to: str
-    nth: int = 0
+class AskFromOutside(ToService):
+    """An external client sends a request to a Service through a node port."""
 
     def sentence(self) -> str:
         return f"an external client sends a request to {self.to} through node {self.node}"
@@ -207,7 +205,7 @@ def lookup_service_port(plane: ControlPlane, to: str) -> tuple[Service, ServiceP
     return None if port is None else (service, port)
 
 
-def why_not_request_service(plane: ControlPlane, action: Ask) -> str | None:
+def why_not_request_service(plane: ControlPlane, action: ToService) -> str | None:
     """Return why the client cannot send its request, or None if it can."""
     if is_powered_off(plane, action.node):
         return "the node is powered off"
@@ -228,8 +226,7 @@ def _why_not_request_node_port(plane: ControlPlane, action: AskFromOutside) -> s
     destination = node_port_destination(port)
     if not has_node_ports(service) or not destination:
         return "the Service has no node port"
-    is_local_only = service.spec.rest.get("externalTrafficPolicy") == "Local"
-    if service.spec.type == "LoadBalancer" and is_local_only:
+    if checks_local_endpoints(service):
         chain = plane.machines[action.node].forwarding.chains.get(destination)
         if chain is None or not chain.is_near:
             return (
@@ -239,7 +236,7 @@ def _why_not_request_node_port(plane: ControlPlane, action: AskFromOutside) -> s
     return None
 
 
-def request_service(plane: ControlPlane, action: Ask) -> ClusterTransition:
+def request_service(plane: ControlPlane, action: ToService) -> ClusterTransition:
     """Send a request to a Service by name: resolve the name, then route it to a pod."""
     target = _service_targets(IdentityKey(plane.config))[action.to]
     request = Requested(action.node, action.to, target.key, "")

@@ -41,6 +41,7 @@ from wavetank.model.cluster.kubectl import (
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.processes import spawn_in_process
 from wavetank.model.cluster.request_handling import advance_request_handler
+from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.cluster.suspension import can_suspend_handler
 from wavetank.model.domains import Domains
 from wavetank.model.evolve import evolve
@@ -128,16 +129,6 @@ class DeletePod(Action):
     def sentence(self) -> str:
         flags = " with --force --grace-period=0" if self.force else ""
         return f"a user deletes pod {self.pod}{flags}"
-
-
-@frozen
-class OfNode(Action):
-    """A user operation on a node.
-
-    ``node``: the node's name.
-    """
-
-    node: NodeName
 
 
 @frozen
@@ -355,6 +346,19 @@ def start_user_operation(
     return Transition(plane, observations)
 
 
+def within_operation_budget(
+    guard: Callable[[ControlPlane, Any], str | None],
+) -> Callable[[ControlPlane, Any], str | None]:
+    """Return a guard that first requires a user operation to be left."""
+
+    def why_not(plane: ControlPlane, action: Action) -> str | None:
+        if plane.user_operations_left <= 0:
+            return "no user operations are left in this run"
+        return guard(plane, action)
+
+    return why_not
+
+
 def user_operation_rule(
     cast: ControllerRegistry,
     action: type[Action],
@@ -374,9 +378,8 @@ def user_operation_rule(
     - ``allowed``: a further condition, besides the configuration's list of user operations.
     """
 
+    @within_operation_budget
     def why_not(plane: ControlPlane, chosen: Any) -> str | None:
-        if plane.user_operations_left <= 0:
-            return "no user operations are left in this run"
         return (
             None
             if build(plane, chosen) is not None
@@ -421,9 +424,8 @@ def _add_node(
     )
 
 
+@within_operation_budget
 def _why_not_add_node(plane: ControlPlane, action: AddNode) -> str | None:
-    if plane.user_operations_left <= 0:
-        return "no user operations are left in this run"
     return "the node has already joined" if action.node in plane.nodes else None
 
 
