@@ -19,7 +19,7 @@ from typing import Any
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kinds import owner_of
-from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting
+from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec
 from wavetank.model.apiserver.requests import Create, Delete, List, Request, Response, Update
@@ -33,6 +33,8 @@ from wavetank.model.client.effects import (
     try_again,
 )
 from wavetank.model.client.view import View
+from wavetank.model.controllers.expectations import controller_uid_of
+from wavetank.model.controllers.writes import send_writes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
@@ -71,8 +73,7 @@ def _objects_with_database_label(view: View, kind: Any, db: CustomResource) -> d
 
 
 def _is_owned_by(obj: Any, db: CustomResource) -> bool:
-    owner = controller_of(obj)
-    return owner is not None and owner.uid == db.metadata.uid
+    return controller_uid_of(obj) == db.metadata.uid
 
 
 def _member_metadata(db: CustomResource, name: str) -> ObjectMeta:
@@ -178,11 +179,9 @@ def _finalize_database(view: View, db: CustomResource) -> Reconciling:
         *_objects_with_database_label(view, Pod, db).values(),
         *_objects_with_database_label(view, PersistentVolumeClaim, db).values(),
     )
-    for obj in labelled:
-        if _is_owned_by(obj, db) and not is_deleting(obj):
-            response: Response = yield delete_with_precondition(view, obj)
-            if is_error_except_not_found(response):
-                return requeue_after_error(response)
+    owned = (obj for obj in labelled if _is_owned_by(obj, db) and not is_deleting(obj))
+    if failure := (yield from send_writes(delete_with_precondition(view, obj) for obj in owned)):
+        return requeue_after_error(failure)
     for kind in (Pod.kind, PersistentVolumeClaim.kind):
         remaining: Response = yield List(kind, f"{db.metadata.namespace}/")
         if not remaining.ok:

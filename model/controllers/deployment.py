@@ -33,7 +33,6 @@ from wavetank.model.client.effects import (
     Effect,
     Reconciled,
     Reconciling,
-    is_error_except_not_found,
     requeue_after_error,
 )
 from wavetank.model.client.flags import FULL_STATUS_FLAG
@@ -69,6 +68,7 @@ from wavetank.model.controllers.new_replica_set import (
     with_replicas_annotations,
     with_revision,
 )
+from wavetank.model.controllers.writes import send_writes
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName
@@ -137,10 +137,8 @@ def _sync_deployment(view: View, key: str, *, in_full: bool) -> Reconciling:
     writes = _scale_replica_sets(view, deployment, owned, new, sizes, in_full)
     if deployment.spec.paused or is_rollout_complete(deployment):
         writes.extend(_cleanup_old_replica_sets(deployment, owned, new))
-    for write in writes:
-        response: Response = yield write
-        if is_error_except_not_found(response):
-            return requeue_after_error(response)
+    if failure := (yield from send_writes(writes)):
+        return requeue_after_error(failure)
     summary = ", ".join(f"{name} to replicas={count}" for name, count in sizes.items())
     return (
         yield from sync_deployment_status(

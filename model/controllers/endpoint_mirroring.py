@@ -32,7 +32,7 @@ from wavetank.model.client.effects import (
     requeue_after_error,
 )
 from wavetank.model.client.view import View
-from wavetank.model.controllers.endpoint_slices import MANAGED_BY_LABEL
+from wavetank.model.controllers.endpoint_slices import MANAGED_BY_LABEL, service_key_of_slice
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
@@ -131,11 +131,7 @@ def _address_to_endpoint(address: UntypedFields, *, ready: bool) -> Endpoint:
 
 def _mirrored_endpoints_key(endpoint_slice: EndpointSlice) -> str:
     """Return the key of the Endpoints that a slice mirrors, or ""."""
-    labels = endpoint_slice.metadata.labels
-    name = (
-        labels.get(SERVICE_NAME_LABEL) if labels.get(MANAGED_BY_LABEL) == MANAGED_BY_VALUE else ""
-    )
-    return f"{endpoint_slice.metadata.namespace}/{name}" if name else ""
+    return service_key_of_slice(endpoint_slice, MANAGED_BY_VALUE)
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:

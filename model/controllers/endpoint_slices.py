@@ -30,13 +30,12 @@ from wavetank.model.api.service import (
     Service,
     ServicePort,
 )
-from wavetank.model.apiserver.requests import Create, Request, Response
+from wavetank.model.apiserver.requests import Create, Request
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
     Recall,
     Reconciled,
     Reconciling,
-    is_error_except_not_found,
     requeue_after_error,
 )
 from wavetank.model.client.label_index import services_selecting, slices_of_service, with_labels
@@ -52,6 +51,7 @@ from wavetank.model.controllers.topology_hints import (
     with_topology_hints,
     zone_and_cpu,
 )
+from wavetank.model.controllers.writes import send_writes
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
@@ -182,10 +182,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     writes: list[Request] = [Create(each) for each in creates]
     writes.extend(view.update(each) for each in plan.updates)
     writes.extend(view.delete(each) for each in (*plan.deletes, *foreign))
-    for write in writes:
-        response: Response = yield write
-        if is_error_except_not_found(response):
-            return requeue_after_error(response)
+    if failure := (yield from send_writes(writes)):
+        return requeue_after_error(failure)
     return Reconciled()
 
 
@@ -195,14 +193,10 @@ def is_slice_owned_by(each: EndpointSlice, service: Service) -> bool:
     return owner is not None and owner.uid == service.metadata.uid
 
 
-def service_key_of_slice(each: EndpointSlice) -> str:
+def service_key_of_slice(each: EndpointSlice, manager: str = MANAGED_BY_VALUE) -> str:
     """Return the key of the slice's Service, or "" if another controller manages the slice."""
     labels = each.metadata.labels
-    name = (
-        labels.get(SERVICE_NAME_LABEL, "")
-        if labels.get(MANAGED_BY_LABEL) == MANAGED_BY_VALUE
-        else ""
-    )
+    name = labels.get(SERVICE_NAME_LABEL, "") if labels.get(MANAGED_BY_LABEL) == manager else ""
     return f"{each.metadata.namespace}/{name}" if name else ""
 
 

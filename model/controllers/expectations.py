@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import field
 
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Response
 from wavetank.model.client.controller import WatchEvent
@@ -206,7 +206,7 @@ def object_removed_by(event: WatchEvent) -> Any:
     return event.old if event.old and event.old.metadata.uid != event.obj.metadata.uid else None
 
 
-def controller_uid_of(pod: Pod) -> str:
-    """Return the UID of the pod's controller, or ""."""
+def controller_uid_of(pod: KubeObject) -> str:
+    """Return the UID of the controller of a pod or other object, or ""."""
     owner = controller_of(pod)
     return owner.uid if owner else ""

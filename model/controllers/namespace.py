@@ -32,6 +32,7 @@ from wavetank.model.client.effects import (
     requeue_after_error,
 )
 from wavetank.model.client.view import View
+from wavetank.model.controllers.writes import send_writes
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName
@@ -78,11 +79,10 @@ def delete_all_of_kind(
         return listed
     if not listed.obj:
         return ()
-    for obj in (item.value for item in listed.obj):
-        if not is_deleting(obj):
-            deleted: Response = yield Delete(kind, key_of(obj), uid=obj.metadata.uid)
-            if is_error_except_not_found(deleted):
-                return deleted
+    live = (item.value for item in listed.obj if not is_deleting(item.value))
+    deletions = (Delete(kind, key_of(obj), uid=obj.metadata.uid) for obj in live)
+    if failure := (yield from send_writes(deletions)):
+        return failure
     remaining: Response = yield List(kind, f"{namespace}/")
     return tuple(item.value for item in remaining.obj) if remaining.ok else remaining
 

@@ -21,9 +21,10 @@ from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.effects import Effect, is_error_except_not_found
+from wavetank.model.client.effects import Effect
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim_objects
+from wavetank.model.controllers.writes import send_writes
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
@@ -141,11 +142,8 @@ def truncate_history(
 
     ``live`` names the revisions in use. Return the failed response, if any.
     """
-    for old in revisions_over_limit(versions.every, limit, {*live, versions.wanted.metadata.name}):
-        response: Response = yield view.delete(old)
-        if is_error_except_not_found(response):
-            return response
-    return None
+    unused = revisions_over_limit(versions.every, limit, {*live, versions.wanted.metadata.name})
+    return (yield from send_writes(map(view.delete, unused)))
 
 
 def revisions_over_limit(

@@ -15,6 +15,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.selectors import Taint, tolerates
 from wavetank.model.apiserver.admission.tolerations import DEFAULT_TOLERATION_SECONDS
+from wavetank.model.apiserver.updates import with_pod_condition
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -96,8 +97,5 @@ def due_eviction_keys(evictions: ScheduledEvictions, now: int) -> tuple[ObjectKe
 
 def with_disruption_target(status: PodStatus, reason: str, now: int) -> PodStatus:
     """Return the status with the DisruptionTarget condition set, which a Job can match on."""
-    conditions = {each.type: each for each in status.conditions}
-    previous = conditions.get(DISRUPTION_TARGET)
-    since = previous.last_transition_time if previous and previous.status == "True" else now
-    conditions[DISRUPTION_TARGET] = Condition(DISRUPTION_TARGET, "True", since, reason)
-    return evolve(status, conditions=tuple(conditions.values()))
+    target = Condition(DISRUPTION_TARGET, "True", now, reason)
+    return evolve(status, conditions=with_pod_condition(status.conditions, target))

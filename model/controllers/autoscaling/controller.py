@@ -18,10 +18,11 @@ from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import NotAQuantity, format_cpu, parse_quantity
+from wavetank.model.api.quantity import format_cpu
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.apiserver.requests import Get, Response, Update
+from wavetank.model.apiserver.updates import with_pod_condition
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
     Effect,
@@ -42,6 +43,7 @@ from wavetank.model.controllers.autoscaling.behavior import (
 from wavetank.model.controllers.autoscaling.metrics import (
     LOAD_ANNOTATION_PREFIX,
     annotated_metric_value,
+    parse_milli_value,
     resource_requests_by_pod,
     usage_by_pod,
 )
@@ -154,12 +156,9 @@ def _update_status(
 
     The next sync repeats a failed write.
     """
-    by_type = {each.type: each for each in status.conditions}
     for type, (value, reason, message) in conditions.items():
-        unchanged = type in by_type and by_type[type].status == value
-        since = by_type[type].last_transition_time if unchanged else view.now
-        by_type[type] = Condition(type, value, since, reason, message)
-    status = evolve(status, conditions=tuple(by_type.values()))
+        new = Condition(type, value, view.now, reason, message)
+        status = evolve(status, conditions=with_pod_condition(status.conditions, new))
     if status != hpa.status:
         yield view.update_status(evolve(hpa, status=status))
     return Reconciled(SYNC_PERIOD_SECONDS, f"desiredReplicas={status.desired_replicas}")
@@ -268,7 +267,7 @@ def _evaluate_metric(
                 inputs, requests, metric_target["averageUtilization"]
             )
     else:
-        average = _parse_milli_value(metric_target.get("averageValue"))
+        average = parse_milli_value(metric_target.get("averageValue"))
         proposal = "neither an average utilization target nor an average value target was set"
         if average:
             proposal = replicas_for_average_value(inputs, average)
@@ -293,8 +292,8 @@ def _object_metric_proposal(
     if amount is None:
         return "no metrics returned"
     total, average = (
-        _parse_milli_value(metric_target.get("value")),
-        _parse_milli_value(metric_target.get("averageValue")),
+        parse_milli_value(metric_target.get("value")),
+        parse_milli_value(metric_target.get("averageValue")),
     )
     if average:
         return replicas_for_object_average(
@@ -303,14 +302,6 @@ def _object_metric_proposal(
     if not total:
         return "neither a value target nor an average value target was set"
     return replicas_for_object_metric(inputs, amount, total)
-
-
-def _parse_milli_value(quantity: Any) -> int | None:
-    """Parse a quantity into milli-units; return None if it is missing or invalid."""
-    try:
-        return parse_quantity(str(quantity), 1000)
-    except NotAQuantity:
-        return None
 
 
 def _metric_status(

@@ -31,10 +31,13 @@ USAGE_ANNOTATION_PREFIX = "usage.wavetank.dev/"
 def annotated_metric_value(obj: KubeObject, prefix: str, metric: str) -> int | None:
     """Return the amount in the object's annotation, or None if it is missing or invalid."""
     annotation = obj.metadata.annotations.get(f"{prefix}{metric}")
-    if annotation is None:
-        return None
+    return None if annotation is None else parse_milli_value(annotation)
+
+
+def parse_milli_value(quantity: object) -> int | None:
+    """Parse a quantity into milli-units; return None if it is missing or invalid."""
     try:
-        return parse_quantity(annotation, 1000)
+        return parse_quantity(str(quantity), 1000)
     except NotAQuantity:
         return None
 

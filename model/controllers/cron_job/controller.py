@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.model.api.batch import CronJob, CronJobStatus, Job
 from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.kinds import owner_of
-from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
+from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response
@@ -30,7 +30,9 @@ from wavetank.model.client.flags import CRON_JOB_LOOKUP_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.controllers.cron_job.schedule import Schedule, parse_schedule
 from wavetank.model.controllers.cron_job.time_zones import TimeZone, load_time_zone
+from wavetank.model.controllers.expectations import controller_uid_of
 from wavetank.model.controllers.job.conditions import COMPLETE, is_condition_true, is_job_finished
+from wavetank.model.controllers.writes import send_writes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
@@ -85,10 +87,9 @@ def reconcile(view: View, key: str) -> Reconciling:
             )
         )
     if cron.spec.concurrency_policy == "Replace":
-        for each in status.active:
-            deleted: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}")
-            if is_error_except_not_found(deleted):
-                return requeue_after_error(deleted)
+        deletions = (Delete(Job.kind, f"{each.namespace}/{each.name}") for each in status.active)
+        if failure := (yield from send_writes(deletions)):
+            return requeue_after_error(failure)
         status = evolve(status, active=())
     created: Response = yield Create(job)
     if created.reason == "AlreadyExists":
@@ -99,8 +100,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         # ``sync`` writes the status despite the error.
         yield from _update_status(view, cron, status, None, "")
         return requeue_after_error(created)
-    owner = controller_of(created.obj)
-    if owner is None or owner.uid != cron.metadata.uid:
+    if controller_uid_of(created.obj) != cron.metadata.uid:
         return (
             yield from _update_status(
                 view,

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import Condition, condition
+from wavetank.model.apiserver.updates import with_pod_condition
 from wavetank.model.controllers.job.failures import (
     is_pod_failed,
     match_pod_failure_policy,
@@ -126,12 +127,9 @@ def completions_met_condition(
 def with_job_condition(status: JobStatus, new: Condition) -> JobStatus:
     """Return the status with the condition ``new`` added, or replaced if its status differs."""
     before = condition(status.conditions, new.type)
-    if before is None:
-        return evolve(status, conditions=(*status.conditions, new))
-    if before.status == new.status:
+    if before is not None and before.status == new.status:
         return status
-    conditions = tuple(new if each is before else each for each in status.conditions)
-    return evolve(status, conditions=conditions)
+    return evolve(status, conditions=with_pod_condition(status.conditions, new))
 
 
 def with_terminal_condition(status: JobStatus, over: Condition, now: int) -> JobStatus:

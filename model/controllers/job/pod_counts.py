@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.pod import Pod, is_active
+from wavetank.model.api.pod import Pod, is_active, is_terminal
 from wavetank.model.controllers.job.failures import (
     index_failure_counts,
     is_failure_counted,
@@ -69,8 +69,7 @@ class JobPodCounts:
     @property
     def terminating(self) -> int:
         """The number of pods that are being deleted and are not terminal yet."""
-        ended = ("Succeeded", "Failed")
-        return sum(is_deleting(pod) and pod.status.phase not in ended for pod in self.pods)
+        return sum(is_deleting(pod) and not is_terminal(pod) for pod in self.pods)
 
 
 def has_tracking_finalizer(pod: Pod) -> bool:

@@ -26,7 +26,6 @@ from wavetank.model.client.effects import (
     Reconciled,
     Reconciling,
     Remember,
-    is_error_except_not_found,
     requeue_after_error,
 )
 from wavetank.model.client.flags import NO_MAX_UNAVAILABLE_FLAG
@@ -60,6 +59,7 @@ from wavetank.model.controllers.stateful_set.members import (
     uses_current_revision,
 )
 from wavetank.model.controllers.stateful_set.status import compute_stateful_set_status
+from wavetank.model.controllers.writes import send_writes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
@@ -305,11 +305,7 @@ def _process_condemned(sync: SyncContext, pod: Pod) -> SyncStep:
 
 def _delete_outdated_pods(sync: SyncContext) -> SyncStep:
     """Delete outdated pods from the highest ordinal down, within maxUnavailable."""
-    for pod in outdated_pods(sync):
-        deleted: Response = yield sync.view.delete(pod)
-        if is_error_except_not_found(deleted):
-            return deleted
-    return None
+    return (yield from send_writes(map(sync.view.delete, outdated_pods(sync))))
 
 
 def outdated_pods(sync: SyncContext) -> list[Pod]:
