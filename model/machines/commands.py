@@ -137,9 +137,13 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
             return machine.with_pod(sandbox), (started,)
         case StartContainers(sandbox) | UpdateSandbox(sandbox):
             return machine.with_pod(sandbox), ()
+        case StopPod(uid) | KillPod(uid) | EvictPod(uid) | StopContainer(uid) if (
+            uid not in machine.pods
+        ):
+            return machine, ()
         case StopPod(uid):
-            existing: Sandbox | None = machine.pods.get(uid)
-            if existing is None or existing.state != "running":
+            existing = machine.pods[uid]
+            if existing.state != "running":
                 return machine, ()
             nothing_runs = existing.is_known and all(
                 r.state != "running" for r in existing.containers
@@ -147,9 +151,7 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
             state = "stopped" if nothing_runs else "stopping"
             return machine.with_pod(evolve(existing, state=state)), ()
         case KillPod(uid, why):
-            existing = machine.pods.get(uid)
-            if existing is None:
-                return machine, ()
+            existing = machine.pods[uid]
             observed = (
                 () if existing.state == "stopped" else (PodStopped(node, existing.key, uid, why),)
             )
@@ -160,9 +162,7 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
                 return machine, ()
             return evolve(machine, forwarding=rules), (RulesWritten(node, service, chains),)
         case EvictPod(uid, now, why):
-            existing = machine.pods.get(uid)
-            if existing is None:
-                return machine, ()
+            existing = machine.pods[uid]
             runs = tuple(
                 evolve(run, ends_at=now + 1, ends_with=SIGKILL_EXIT_CODE, ends_for="")
                 if run.state == "running"
@@ -171,9 +171,7 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
             )
             return machine.with_pod(evolve(existing, containers=runs, evicted=why)), ()
         case StopContainer(uid, name, hook, grace, now, why):
-            existing = machine.pods.get(uid)
-            if existing is None:
-                return machine, ()
+            existing = machine.pods[uid]
             runs = tuple(
                 evolve(schedule_graceful_stop(run, hook, grace, now), stopped_for=why)
                 if run.name == name and run.state == "running"

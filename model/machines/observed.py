@@ -9,8 +9,8 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class PodStarted(Observation):
-    """Observation: a pod's containers started on a node.
+class AboutPodOnNode(Observation):
+    """An observation about one pod on a node.
 
     ``node``: the node's name. ``pod``, ``uid``: the pod's key and UID.
     """
@@ -19,20 +19,22 @@ class PodStarted(Observation):
     pod: ObjectKey
     uid: Uid
 
+
+@frozen
+class PodStarted(AboutPodOnNode):
+    """Observation: a pod's containers started on a node."""
+
     def sentence(self) -> str:
         return f"node {self.node} starts pod {self.pod} ({self.uid})"
 
 
 @frozen
-class PodStopped(Observation):
+class PodStopped(AboutPodOnNode):
     """Observation: a pod's containers stopped running on a node.
 
-    ``node``: the node's name. ``pod``, ``uid``: the pod's key and UID. ``why``: the reason.
+    ``why``: the reason.
     """
 
-    node: NodeName
-    pod: ObjectKey
-    uid: Uid
     why: str = "stopped"
 
     def sentence(self) -> str:
@@ -40,17 +42,12 @@ class PodStopped(Observation):
 
 
 @frozen
-class PodRejected(Observation):
+class PodRejected(AboutPodOnNode):
     """Observation: the kubelet rejected a pod that was bound to its node.
 
-    - ``node``: the node's name.
-    - ``pod``, ``uid``: the pod's key and UID.
-    - ``reason``: the reason in the pod's status, such as ``OutOfcpu``.
+    ``reason``: the reason in the pod's status, such as ``OutOfcpu``.
     """
 
-    node: NodeName
-    pod: ObjectKey
-    uid: Uid
     reason: str
 
     def sentence(self) -> str:

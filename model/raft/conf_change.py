@@ -6,13 +6,12 @@ change to a configuration.
 
 from __future__ import annotations
 
-from enum import Enum
-
+from wavetank.model.raft.enums import FastEnum
 from wavetank.model.semantic_types import Ascending, MemberId
 from wavetank.model.values import frozen
 
 
-class ChangeType(Enum):
+class ChangeType(FastEnum):
     """The kind of change to one member. The value is the letter used in etcd's test scripts."""
 
     ADD_NODE = "v"
@@ -20,10 +19,8 @@ class ChangeType(Enum):
     UPDATE_NODE = "u"
     ADD_LEARNER_NODE = "l"
 
-    __hash__ = object.__hash__
 
-
-class ConfChangeTransition(Enum):
+class ConfChangeTransition(FastEnum):
     """The way a change uses joint consensus. The value is etcd's ``ConfChangeTransition`` suffix.
 
     - ``AUTO``: use a joint configuration only if necessary, and leave it as soon as possible.
@@ -34,8 +31,6 @@ class ConfChangeTransition(Enum):
     AUTO = "Auto"
     IMPLICIT = "JointImplicit"
     EXPLICIT = "JointExplicit"
-
-    __hash__ = object.__hash__
 
 
 @frozen

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from enum import Enum
-
 from wavetank.model.evolve import evolve
+from wavetank.model.raft.enums import FastEnum
 from wavetank.model.raft.log import Log, is_up_to_date, new_proposal_entry
 from wavetank.model.raft.logger import DEBUG, INFO, WARN
 from wavetank.model.raft.message import CAMPAIGN_TRANSFER, Message, MessageType
@@ -21,14 +20,12 @@ from wavetank.model.raft.roles import (
 from wavetank.model.semantic_types import Index, MemberId, Term
 
 
-class CampaignType(Enum):
+class CampaignType(FastEnum):
     """The type of an election campaign."""
 
     PRE_ELECTION = "pre-election"
     ELECTION = "election"
     TRANSFER = "transfer"
-
-    __hash__ = object.__hash__
 
 
 def is_promotable(node: Node) -> bool:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from enum import Enum
-
+from wavetank.model.raft.enums import FastEnum
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.model.values import frozen
@@ -17,7 +16,7 @@ APPLY_THREAD = MemberId(-2)
 _THREAD_NAMES = {APPEND_THREAD: "AppendThread", APPLY_THREAD: "ApplyThread"}
 
 
-class MessageType(Enum):
+class MessageType(FastEnum):
     """The type of a message. The value is etcd's name for it."""
 
     HUP = "MsgHup"
@@ -44,8 +43,6 @@ class MessageType(Enum):
     STORAGE_APPLY = "MsgStorageApply"
     STORAGE_APPLY_RESP = "MsgStorageApplyResp"
     FORGET_LEADER = "MsgForgetLeader"
-
-    __hash__ = object.__hash__
 
 
 @frozen

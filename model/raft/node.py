@@ -7,11 +7,10 @@ holds its own ``PersistentState``; see ``model/raft/group/group.py``.
 
 from __future__ import annotations
 
-from enum import Enum
-
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
+from wavetank.model.raft.enums import FastEnum
 from wavetank.model.raft.log import Log, Snapshot
 from wavetank.model.raft.logger import LogRecord
 from wavetank.model.raft.message import Message, MessageType
@@ -23,7 +22,7 @@ NO_MEMBER = MemberId(0)
 """The null member id, meaning no vote or no known leader."""
 
 
-class Role(Enum):
+class Role(FastEnum):
     """The role of a node. The value is etcd's name without the ``State`` prefix."""
 
     FOLLOWER = "follower"
@@ -31,10 +30,8 @@ class Role(Enum):
     CANDIDATE = "candidate"
     LEADER = "leader"
 
-    __hash__ = object.__hash__
 
-
-class ReadOnlyOption(Enum):
+class ReadOnlyOption(FastEnum):
     """The method by which a leader confirms its leadership before it serves a read.
 
     - ``SAFE``: it contacts a majority.
@@ -43,8 +40,6 @@ class ReadOnlyOption(Enum):
 
     SAFE = "safe"
     LEASE_BASED = "lease-based"
-
-    __hash__ = object.__hash__
 
 
 @frozen(slots=False)

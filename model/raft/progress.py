@@ -6,14 +6,13 @@ leader may send next; this module sends nothing.
 
 from __future__ import annotations
 
-from enum import Enum
-
 from wavetank.model.evolve import evolve
+from wavetank.model.raft.enums import FastEnum
 from wavetank.model.semantic_types import Bytes, Index
 from wavetank.model.values import frozen
 
 
-class ProgressState(Enum):
+class ProgressState(FastEnum):
     """The leader's replication mode for a follower. The value is etcd's name for it.
 
     - ``PROBE``: send one message at a time, until the follower responds.
@@ -24,8 +23,6 @@ class ProgressState(Enum):
     PROBE = "StateProbe"
     REPLICATE = "StateReplicate"
     SNAPSHOT = "StateSnapshot"
-
-    __hash__ = object.__hash__
 
 
 @frozen(slots=False)

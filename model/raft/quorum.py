@@ -7,9 +7,9 @@ agrees to everything.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from enum import Enum
 
 from wavetank.model.raft.conf_change import Configuration
+from wavetank.model.raft.enums import FastEnum
 from wavetank.model.semantic_types import Index, MemberId
 
 MAX_INDEX = Index(2**64 - 1)
@@ -19,14 +19,12 @@ MAX_INDEX = Index(2**64 - 1)
 ZERO_INDEX = Index(0)
 
 
-class VoteResult(Enum):
+class VoteResult(FastEnum):
     """The state of an election. The value is etcd's name for it."""
 
     PENDING = "VotePending"
     LOST = "VoteLost"
     WON = "VoteWon"
-
-    __hash__ = object.__hash__
 
 
 def quorum_size(voters: int) -> int:

@@ -7,7 +7,7 @@ the cache shows the binding or the binding fails.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
 from itertools import chain
@@ -175,11 +175,7 @@ class NodeInfo:
         """The inter-pod affinity terms of the node's pods, with the number of pods that have
         each.
         """
-        counts: dict[ResolvedAffinityTerm, int] = {}
-        for pod in self.pods:
-            for term in pod_affinity_terms(pod):
-                counts[term] = counts.get(term, 0) + 1
-        return counts
+        return Counter(term for pod in self.pods for term in pod_affinity_terms(pod))
 
     @cached_property
     def label_values(self) -> frozenset[str]:

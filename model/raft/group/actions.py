@@ -93,6 +93,20 @@ def why_not_handle_request(group: RaftGroup, action: OfMember, what: str) -> str
     return why_limit_reached(group, what)
 
 
+_Guard = Callable[[RaftGroup, Any], str | None]
+
+
+def request_guard(what: str) -> Callable[[_Guard], _Guard]:
+    """Return a decorator that checks :func:`why_not_handle_request` before a guard."""
+
+    def decorate(guard: _Guard) -> _Guard:
+        return lambda group, action: (
+            why_not_handle_request(group, action, what) or guard(group, action)
+        )
+
+    return decorate
+
+
 def nonzero_limit_predicate(what: str) -> Callable[[RaftGroup], bool]:
     """Return a predicate: whether the group's limit named ``what`` is above 0."""
     return lambda group: getattr(group.config, what) > 0
@@ -107,7 +121,7 @@ def bounded_rule(
     step: Callable[[RaftGroup, Any], GroupTransition],
     what: str,
     domains: Callable[[RaftGroup], tuple[Sequence[Any], ...]] = member_domains,
-    why_not: Callable[[RaftGroup, Any], str | None] | None = None,
+    why_not: _Guard | None = None,
     weight: int = 2,
 ) -> Rule[RaftGroup]:
     """Build a rule for an action that the configuration field ``what`` limits per run."""

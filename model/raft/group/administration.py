@@ -13,9 +13,9 @@ from wavetank.model.raft.group.actions import (
     member_domains,
     new_message,
     nonzero_limit_predicate,
+    request_guard,
     some_leader_is_known,
     submit_proposal,
-    why_not_handle_request,
 )
 from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
 from wavetank.model.raft.log import new_proposal_entry
@@ -61,10 +61,8 @@ class ChangeMember(OfMember):
         return f"member {self.member} receives a request to {template.format(self.target)}"
 
 
+@request_guard("changes")
 def _why_not_change_member(group: RaftGroup, action: ChangeMember) -> str | None:
-    reason = why_not_handle_request(group, action, "changes")
-    if reason is not None:
-        return reason
     configuration = group.running(action.member).configuration
     target = action.target
     if action.change == "voter" and target in configuration.voters:
@@ -126,10 +124,8 @@ class ReplaceMember(OfMember):
         )
 
 
+@request_guard("changes")
 def _why_not_replace_member(group: RaftGroup, action: ReplaceMember) -> str | None:
-    reason = why_not_handle_request(group, action, "changes")
-    if reason is not None:
-        return reason
     voters = group.running(action.member).configuration.voters
     if action.joins in voters:
         return f"member {action.joins} is already a voter"
@@ -203,10 +199,8 @@ class TransferLeadership(OfMember):
         )
 
 
+@request_guard("transfers")
 def _why_not_transfer_leadership(group: RaftGroup, action: TransferLeadership) -> str | None:
-    reason = why_not_handle_request(group, action, "transfers")
-    if reason is not None:
-        return reason
     is_leader = group.running(action.member).leader == action.target
     return f"member {action.target} is already the leader" if is_leader else None
 
@@ -229,10 +223,8 @@ class ForgetLeader(OfMember):
         return f"member {self.member} forgets its leader"
 
 
+@request_guard("forgets")
 def _why_not_forget_leader(group: RaftGroup, action: ForgetLeader) -> str | None:
-    reason = why_not_handle_request(group, action, "forgets")
-    if reason is not None:
-        return reason
     is_follower = group.running(action.member).role is Role.FOLLOWER
     return None if is_follower else f"member {action.member} is not a follower"
 

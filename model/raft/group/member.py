@@ -17,13 +17,13 @@ current applied state.
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from enum import Enum
 from typing import Any
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.raft.configure import apply_conf_change
+from wavetank.model.raft.enums import FastEnum
 from wavetank.model.raft.group.application import (
     VALUE_LIST_APPLICATION,
     Application,
@@ -116,7 +116,7 @@ class Member:
     application: Application = VALUE_LIST_APPLICATION
 
 
-class LocalInput(Enum):
+class LocalInput(FastEnum):
     """A member input that is not a message."""
 
     TICK = "its clock ticks"
@@ -124,8 +124,6 @@ class LocalInput(Enum):
     SYNC = "its disk has done its oldest write"
     HEAR_DISK = "its node hears what its disk has told it"
     APPLY = "its application applies the next entry that it was handed"
-
-    __hash__ = object.__hash__
 
 
 _TICK, _TIME_OUT = (

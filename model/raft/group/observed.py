@@ -12,14 +12,20 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class BecameLeader(Observation):
+class AboutMember(Observation):
+    """An observation about the member with the id ``member``."""
+
+    member: MemberId
+
+
+@frozen
+class BecameLeader(AboutMember):
     """``member`` was elected leader in ``term``.
 
     ``log``: its log at that time, including its own first entry. ``configuration``: its
     configuration as of the applied index.
     """
 
-    member: MemberId
     term: Term
     log: Log
     configuration: Configuration = Configuration()
@@ -29,10 +35,9 @@ class BecameLeader(Observation):
 
 
 @frozen
-class Promised(Observation):
+class Promised(AboutMember):
     """``member`` sent ``message``, which is an acknowledgement or a vote."""
 
-    member: MemberId
     message: Message
 
     def sentence(self) -> str:
@@ -63,10 +68,9 @@ class Handled(Observation):
 
 
 @frozen
-class Committed(Observation):
+class Committed(AboutMember):
     """``member`` has learned, in ``term``, that ``entries`` are committed."""
 
-    member: MemberId
     term: Term
     entries: tuple[Entry, ...]
 
@@ -75,10 +79,9 @@ class Committed(Observation):
 
 
 @frozen
-class Applied(Observation):
+class Applied(AboutMember):
     """``member`` has applied ``entries`` to its state machine, in this order."""
 
-    member: MemberId
     entries: tuple[Entry, ...]
 
     def sentence(self) -> str:
@@ -86,10 +89,9 @@ class Applied(Observation):
 
 
 @frozen
-class ReadInvoked(Observation):
+class ReadInvoked(AboutMember):
     """A client requests a linearizable read from ``member``, identified by ``context``."""
 
-    member: MemberId
     context: str
 
     def sentence(self) -> str:
@@ -97,13 +99,12 @@ class ReadInvoked(Observation):
 
 
 @frozen
-class ReadConfirmed(Observation):
+class ReadConfirmed(AboutMember):
     """``member``, in ``term``, may serve the read ``context`` once it has applied ``index``.
 
     ``on_lease``: the leader relied on its lease instead of confirming leadership with a quorum.
     """
 
-    member: MemberId
     context: str
     index: Index
     term: Term = Term(0)
@@ -117,20 +118,17 @@ class ReadConfirmed(Observation):
 
 
 @frozen
-class Crashed(Observation):
+class Crashed(AboutMember):
     """``member`` crashed and lost its memory. Its disk holds at least the synced data."""
-
-    member: MemberId
 
     def sentence(self) -> str:
         return f"member {self.member} is down"
 
 
 @frozen
-class Restored(Observation):
+class Restored(AboutMember):
     """``member``'s application was restored from ``snapshot``."""
 
-    member: MemberId
     snapshot: Snapshot
 
     def sentence(self) -> str:
@@ -138,10 +136,9 @@ class Restored(Observation):
 
 
 @frozen
-class ClockTicked(Observation):
+class ClockTicked(AboutMember):
     """``member``'s clock advanced to ``clock`` ticks. Emitted only if clock skew is bounded."""
 
-    member: MemberId
     clock: int
 
     def sentence(self) -> str:
@@ -149,10 +146,9 @@ class ClockTicked(Observation):
 
 
 @frozen
-class Restarted(Observation):
+class Restarted(AboutMember):
     """``member`` restarted from its disk, with the state in ``snapshot`` applied."""
 
-    member: MemberId
     snapshot: Snapshot = Snapshot()
 
     def sentence(self) -> str:
