@@ -12,14 +12,18 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscalerSpec,
     ScaleTarget,
 )
+from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
-from wavetank.model.api.json_mapping import freeze
+from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.api.meta import ObjectMeta, OwnerReference
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
-from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
-from wavetank.model.cluster.config import KubeConfig, web_deployment
+from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
+from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 
@@ -67,6 +71,17 @@ def with_pod_template(owner: Any, notes: Mapping[str, str] = FrozenMap(), **said
     return with_spec(owner, template=with_spec(template, **said))
 
 
+def with_only_resources(node: Node, allocatable: Mapping[str, int]) -> Node:
+    """Return the node with only these allocatable resources."""
+    return evolve(node, status=evolve(node.status, allocatable=FrozenMap(allocatable)))
+
+
+def loaded_web_deployment(replicas: int, cpu: str) -> Deployment:
+    """Return the ``web`` Deployment under a load that takes this much ``cpu`` in total."""
+    web, load = web_deployment(replicas), FrozenMap({f"{LOAD_ANNOTATION_PREFIX}cpu": cpu})
+    return evolve(web, metadata=evolve(web.metadata, annotations=load))
+
+
 def web_replica_set(replicas: int, name: str = "web") -> ReplicaSet:
     """Return a standalone ReplicaSet with the pod template of the ``web`` Deployment."""
     web = web_deployment().spec
@@ -92,6 +107,11 @@ def web_pod(name: str) -> Pod:
     return Pod(ObjectMeta(name, labels=template.labels), evolve(template.spec, node_name="n1"))
 
 
+def web_service(name: str = "web", namespace: str = "default", **spec: Any) -> Service:
+    """Return a Service that selects the pods of ``web``, with these further spec fields."""
+    return Service(ObjectMeta(name, namespace), ServiceSpec(WEB, (ServicePort(80, 8080),), **spec))
+
+
 def web_pdb(**bound: Any) -> PodDisruptionBudget:
     """Return a PodDisruptionBudget that selects the pods of ``web``."""
     spec = PodDisruptionBudgetSpec(web_deployment().spec.selector, **bound)
@@ -108,6 +128,18 @@ def per_pod_metric(metric: str, target: int) -> Any:
     """Return an autoscaler metric of type Pods with an average value of ``target``."""
     goal = {"type": "AverageValue", "averageValue": str(target)}
     return freeze({"type": "Pods", "pods": {"metric": {"name": metric}, "target": goal}})
+
+
+def cron_job(name: str, schedule: str, **spec: Any) -> CronJob:
+    """Return a CronJob whose Jobs run one pod that succeeds, with these further spec fields."""
+    template = JobTemplate(spec=batch_job(JobSpec()).spec)
+    return CronJob(ObjectMeta(name), CronJobSpec(schedule, template, **spec))
+
+
+def claim_template(name: str) -> FrozenJson:
+    """Return a StatefulSet's template for claims of 1 GiB."""
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    return freeze({"metadata": {"name": name}, "spec": spec})
 
 
 def with_owners(obj: Any, **owners: int) -> Any:

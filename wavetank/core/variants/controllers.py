@@ -15,6 +15,7 @@ from wavetank.core.variants.building_blocks import (
     minimal_config,
     per_pod_metric,
     web_autoscaler,
+    web_daemon_set,
     web_pdb,
     web_replica_set,
     with_metadata,
@@ -99,9 +100,8 @@ def old_replicasets() -> KubeConfig:
 
 def _with_revision(web: Any, name: str, collisions: int) -> Any:
     """Return the Deployment with another template, whose pods no other revision selects."""
-    template = with_metadata(web.spec.template, annotations=FrozenMap({"version": name}))
     status = evolve(web.status, collision_count=collisions)
-    return evolve(with_spec(web, template=template), status=status)
+    return evolve(with_pod_template(web, {"version": name}), status=status)
 
 
 def nested_owners() -> KubeConfig:
@@ -225,8 +225,7 @@ def job_cleanup() -> KubeConfig:
 
 def daemonset_updates() -> KubeConfig:
     """A DaemonSet that is updated node by node or with a surge, or whose pods a node rejects."""
-    web = web_deployment().spec
-    log = DaemonSet(ObjectMeta("log"), DaemonSetSpec(web.selector, web.template))
+    log = with_metadata(web_daemon_set(), name="log")
     large = Container("web", "web:bad", ResourceRequirements(FrozenMap({"cpu": 9000})))
     on_first_node = FrozenMap({"kubernetes.io/hostname": "n1"})
     return _focused_config(

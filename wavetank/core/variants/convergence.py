@@ -57,10 +57,7 @@ def pending_work(state: Any) -> list[str]:
             return ["endpoint changes have not reached kube-proxy"]
         return pending
     group = getattr(state, "group", state)
-    from wavetank.model.raft.node import Role  # slow to import
-
-    has_leader = any(node and node.role is Role.LEADER for node in map(group.node, group.members))
-    return [] if has_leader else ["no leader is elected"]
+    return [] if group.leaders() else ["no leader is elected"]
 
 
 def pending_objects(plane: ControlPlane) -> list[tuple[str, str]]:

@@ -13,20 +13,28 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.variants import controllers, kubelet, scheduler
-from wavetank.core.variants.building_blocks import WEB, with_spec
+from wavetank.core.variants.building_blocks import (
+    WEB,
+    claim_template,
+    cron_job,
+    loaded_web_deployment,
+    web_autoscaler,
+    web_pdb,
+    web_service,
+    web_stateful_set,
+    with_metadata,
+    with_only_resources,
+    with_pod_template,
+    with_spec,
+)
 from wavetank.core.variants.optional_controllers import OPTIONAL_CONTROLLER_VARIANTS
 from wavetank.core.variants.renamed import Variants
-from wavetank.model.api.autoscaling import (
-    HorizontalPodAutoscaler,
-    HorizontalPodAutoscalerSpec,
-    ScaleTarget,
-)
-from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
+from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
-from wavetank.model.api.json_mapping import UntypedFields, freeze
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.node import Node, NodeSpec, NodeStatus
+from wavetank.model.api.node import Node, NodeSpec
 from wavetank.model.api.pod import (
     Container,
     Pod,
@@ -35,11 +43,9 @@ from wavetank.model.api.pod import (
     TopologySpreadConstraint,
     pod_template,
 )
-from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.quota import PriorityClass, ResourceQuota
 from wavetank.model.api.selectors import LabelSelector, Taint, Toleration
-from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.stateful_set import ClaimRetentionPolicy, StatefulSet, StatefulSetSpec
+from wavetank.model.api.stateful_set import ClaimRetentionPolicy
 from wavetank.model.api.workloads import Deployment, DeploymentStrategy
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS
 from wavetank.model.cluster.config import (
@@ -50,7 +56,6 @@ from wavetank.model.cluster.config import (
     example_node,
     web_deployment,
 )
-from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
 
 ZONE = "topology.kubernetes.io/zone"
@@ -67,20 +72,8 @@ FREQUENT_FAULTS = FrozenMap(
 """Higher limits for faults that the default configuration allows once or not at all."""
 
 
-def _pdb(name: str, **limit: Any) -> PodDisruptionBudget:
-    return PodDisruptionBudget(
-        ObjectMeta(name), PodDisruptionBudgetSpec(LabelSelector(WEB), **limit)
-    )
-
-
-def _service(namespace: str = "default", **spec: Any) -> Service:
-    return Service(ObjectMeta("web", namespace), ServiceSpec(WEB, (ServicePort(80, 8080),), **spec))
-
-
 def _small_node(name: str, zone: str, cpu: int, memory: int) -> Node:
-    allocatable = FrozenMap({"cpu": cpu, "memory": memory, "pods": 10})
-    node = example_node(name, zone)
-    return evolve(node, status=NodeStatus(allocatable, node.status.conditions))
+    return with_only_resources(example_node(name, zone), {"cpu": cpu, "memory": memory, "pods": 10})
 
 
 def _pod(name: str, cpu: int, memory: int = 0, **spec: Any) -> Pod:
@@ -93,8 +86,8 @@ def _pod(name: str, cpu: int, memory: int = 0, **spec: Any) -> Pod:
 def pdb_drains() -> KubeConfig:
     """Running pods under a PodDisruptionBudget that is edited, and node drains."""
     return KubeConfig(
-        objects=(web_deployment(), _service(), _pdb("web", min_available=2)),
-        edits=(_pdb("web", max_unavailable=1), _pdb("web", min_available="50%")),
+        objects=(web_deployment(), web_service(), web_pdb(min_available=2)),
+        edits=(web_pdb(max_unavailable=1), web_pdb(min_available="50%")),
         max_user_operations=8,
         rare_user_operations=True,
         faults=FREQUENT_FAULTS,
@@ -108,14 +101,14 @@ def name_reuse() -> KubeConfig:
     """
     first = with_spec(web_deployment(2), strategy=DeploymentStrategy("Recreate"))
     other = with_spec(web_deployment(1), min_ready_seconds=15)
-    other = evolve(other, metadata=evolve(other.metadata, namespace="other"))
+    other = with_metadata(other, namespace="other")
     return KubeConfig(
         objects=(
             Namespace(ObjectMeta("other", "")),
             first,
-            _service(),
+            web_service(),
             other,
-            _service("other", publish_not_ready_addresses=True),
+            web_service(namespace="other", publish_not_ready_addresses=True),
         ),
         edits=(with_spec(first, paused=True), with_spec(web_deployment(3), paused=True)),
         flags=FrozenMap({"max-endpoints-per-slice": 2}),
@@ -144,7 +137,7 @@ def taints() -> KubeConfig:
         ),
         objects=(
             web_deployment(2),
-            _service(),
+            web_service(),
             _pod(
                 "db",
                 500,
@@ -171,7 +164,12 @@ def pod_name_reuse() -> KubeConfig:
             "pod-garbage-collector",
         ),
         nodes=(_small_node("n1", "zone-a", 2000, GIB), _small_node("n2", "zone-b", 600, 4 * GIB)),
-        objects=(_pod("db", 200, GIB), _pod("log", 500, GIB // 2), web_deployment(1), _service()),
+        objects=(
+            _pod("db", 200, GIB),
+            _pod("log", 500, GIB // 2),
+            web_deployment(1),
+            web_service(),
+        ),
         edits=(_pod("cache", 200, GIB), _pod("big", 1900, GIB), _pod("cron", 1500, node_name="n1")),
         flags=FrozenMap({"terminated-pod-gc-threshold": 1}),
         max_user_operations=12,
@@ -188,29 +186,19 @@ def statefulset_and_daemonset() -> KubeConfig:
     """
     template = web_deployment().spec.template
     spread = TopologySpreadConstraint(ZONE, label_selector=LabelSelector(WEB))
-    spreading = evolve(template.spec, topology_spread_constraints=(spread,))
-    gigabyte = {"requests": {"storage": "1Gi"}}
-    claim = freeze(
-        {
-            "metadata": {"name": "data"},
-            "spec": {"accessModes": ["ReadWriteOnce"], "resources": gigabyte},
-        }
-    )
-    set_spec = StatefulSetSpec(
+    stateful_set = web_stateful_set(
         2,
-        LabelSelector(WEB),
-        evolve(template, spec=spreading),
         service_name="web",
-        volume_claim_templates=(claim,),
+        volume_claim_templates=(claim_template("data"),),
         persistent_volume_claim_retention_policy=ClaimRetentionPolicy(when_scaled="Delete"),
     )
     log = FrozenMap({"app": "log"})
     daemon = pod_template(log, template.spec)
     return KubeConfig(
         objects=(
-            StatefulSet(ObjectMeta("web"), set_spec),
+            with_pod_template(stateful_set, topology_spread_constraints=(spread,)),
             DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(log), daemon)),
-            _service(),
+            web_service(),
         ),
         spare_nodes=(example_node("n4", "zone-a"),),
         max_user_operations=8,
@@ -225,14 +213,11 @@ def jobs() -> KubeConfig:
         parallelism=2, completions=3, backoff_limit=2, ttl_seconds_after_finished=60
     )
     indexed_job = JobSpec(parallelism=2, completions=2, completion_mode="Indexed")
-    cron_spec = CronJobSpec(
-        "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"
-    )
     return KubeConfig(
         objects=(
             batch_job(parallel_job),
             batch_job(indexed_job, "numbered"),
-            CronJob(ObjectMeta("tick"), cron_spec),
+            cron_job("tick", "* * * * *", concurrency_policy="Forbid"),
         ),
         max_user_operations=6,
         faults=FREQUENT_FAULTS,
@@ -241,18 +226,13 @@ def jobs() -> KubeConfig:
 
 def hpa_with_quota() -> KubeConfig:
     """A Deployment that is autoscaled on its load, within a ResourceQuota."""
-    web = web_deployment(2)
-    load = FrozenMap({f"{LOAD_ANNOTATION_PREFIX}cpu": "1100m"})
     quota_spec = FrozenMap({"hard": FrozenMap({"pods": "4", "requests.cpu": "2"})})
     return KubeConfig(
         objects=(
-            evolve(web, metadata=evolve(web.metadata, annotations=load)),
-            HorizontalPodAutoscaler(
-                ObjectMeta("web"),
-                HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 5),
-            ),
+            loaded_web_deployment(2, "1100m"),
+            web_autoscaler(),
             ResourceQuota(ObjectMeta("all"), UntypedStruct(quota_spec)),
-            _service(),
+            web_service(),
         ),
         max_user_operations=8,
         rare_user_operations=True,
@@ -270,7 +250,7 @@ def preemption() -> KubeConfig:
     )
     return KubeConfig(
         nodes=tuple(_small_node(f"n{n}", f"zone-{n}", 1000, 4 * GIB) for n in (1, 2)),
-        objects=(*classes, web_deployment(4), _pdb("web", min_available=3), _service()),
+        objects=(*classes, web_deployment(4), web_pdb(min_available=3), web_service()),
         edits=(
             deployment_with_priority("db", "high", 500),
             deployment_with_priority("queue", "mid", 500, replicas=2),

@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from attrs import evolve
-
+from wavetank.core.variants.building_blocks import with_only_resources
 from wavetank.model.api.codec import decode, with_explicit_defaults
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.pod import Pod
@@ -186,7 +185,7 @@ def node_pressure() -> KubeConfig:
     """
     allocatable = FrozenMap({"cpu": 2000, "memory": GIB, "pods": 10, "ephemeral-storage": 10 * GIB})
     nodes = tuple(
-        evolve(node, status=evolve(node.status, allocatable=allocatable))
+        with_only_resources(node, allocatable)
         for node in (example_node("n1", "zone-a"), example_node("n2", "zone-b"))
     )
 

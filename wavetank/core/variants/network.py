@@ -13,6 +13,7 @@ from attrs import evolve
 from wavetank.core.variants.building_blocks import WEB
 from wavetank.core.variants.renamed import Variants
 from wavetank.model.api.ingress import Ingress
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.pod import Container, ContainerPort, PodSpec, pod_template
 from wavetank.model.api.selectors import LabelSelector
@@ -126,33 +127,19 @@ def build_ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | s
     Paths are prefixes; ``= /cart`` is an exact match.
     """
 
-    def backend(service: str, port: int | str) -> FrozenMap[str, Any]:
-        port_field = FrozenMap({"number" if isinstance(port, int) else "name": port})
-        return FrozenMap({"service": FrozenMap({"name": service, "port": port_field})})
+    def route(path: str, service: str, port: int | str) -> dict[str, Any]:
+        port_field = {"number" if isinstance(port, int) else "name": port}
+        return {
+            "path": path.removeprefix("= "),
+            "pathType": "Exact" if path.startswith("= ") else "Prefix",
+            "backend": {"service": {"name": service, "port": port_field}},
+        }
 
-    rules = tuple(
-        FrozenMap(
-            {
-                "host": host,
-                "http": FrozenMap(
-                    {
-                        "paths": tuple(
-                            FrozenMap(
-                                {
-                                    "path": path.removeprefix("= "),
-                                    "pathType": "Exact" if path.startswith("= ") else "Prefix",
-                                    "backend": backend(*service),
-                                }
-                            )
-                            for path, service in paths.items()
-                        )
-                    }
-                ),
-            }
-        )
+    rules = [
+        {"host": host, "http": {"paths": [route(path, *to) for path, to in paths.items()]}}
         for host, paths in hosts.items()
-    )
-    return Ingress(ObjectMeta(name), UntypedStruct(FrozenMap({"rules": rules})))
+    ]
+    return Ingress(ObjectMeta(name), UntypedStruct(FrozenMap({"rules": freeze(rules)})))
 
 
 def traffic_distribution() -> NetworkConfig:

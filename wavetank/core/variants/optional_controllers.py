@@ -10,18 +10,19 @@ from collections.abc import Mapping
 from typing import Any
 
 from wavetank.core.variants.building_blocks import (
-    WEB,
+    claim_template,
+    cron_job,
     web_replica_set,
+    web_service,
+    web_stateful_set,
     with_metadata,
     with_owners,
+    with_pod_template,
     with_spec,
 )
 from wavetank.core.variants.kubelet import build_object
 from wavetank.model.api.batch import (
-    CronJob,
-    CronJobSpec,
     JobSpec,
-    JobTemplate,
     OnExitCodes,
     OnPodCondition,
     PodFailurePolicy,
@@ -41,13 +42,10 @@ from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node, NodeSpec
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements, pod_template
 from wavetank.model.api.selectors import LabelSelector, Taint
-from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.stateful_set import (
     ClaimRetentionPolicy,
     RollingUpdateStatefulSetStrategy,
-    StatefulSet,
     StatefulSetOrdinals,
-    StatefulSetSpec,
     StatefulSetUpdateStrategy,
 )
 from wavetank.model.api.storage import (
@@ -117,14 +115,9 @@ def _pod_with_claim(name: str, claim: str) -> Pod:
 
 def volumes() -> KubeConfig:
     """Pods that wait for existing or provisioned volumes, which are attached to the pods' nodes."""
-    claim_spec = {"accessModes": [*READ_WRITE_ONCE], "resources": {"requests": {"storage": "1Gi"}}}
-    template = {"metadata": {"name": "data"}, "spec": claim_spec}
-    web = web_deployment().spec
-    set_spec = StatefulSetSpec(
+    stateful_set = web_stateful_set(
         1,
-        LabelSelector(WEB),
-        web.template,
-        volume_claim_templates=(freeze(template),),
+        volume_claim_templates=(claim_template("data"),),
         persistent_volume_claim_retention_policy=ClaimRetentionPolicy("Delete", "Delete"),
     )
     return KubeConfig(
@@ -140,7 +133,7 @@ def volumes() -> KubeConfig:
             _claim("new", GIB, "soon"),
             _pod_with_claim("old", "old"),
             _pod_with_claim("new", "new"),
-            StatefulSet(ObjectMeta("web"), set_spec),
+            stateful_set,
         ),
         faults=_faults(cut_node=2, crash_node=2),
         max_user_operations=8,
@@ -161,9 +154,9 @@ def delayed_volume_binding() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(
             _storage_class("fast", "WaitForFirstConsumer"),
-            evolve(disk, spec=evolve(disk.spec, storage_class_name="fast", rest=rest)),
+            with_spec(disk, storage_class_name="fast", rest=rest),
             *(_claim(name, GIB, "fast") for name in ("first", "second", "third", "unused")),
-            evolve(placed, spec=evolve(placed.spec, node_name="n2")),
+            with_spec(placed, node_name="n2"),
             *(_pod_with_claim(name, name) for name in ("second", "third")),
         ),
         controllers=("scheduler", "persistentvolume-binder-controller", "attachdetach-controller"),
@@ -174,11 +167,7 @@ def delayed_volume_binding() -> KubeConfig:
 
 def _job_with_exit_codes(spec: JobSpec, name: str, code: str, **pod: Any) -> Any:
     """Return a Job whose containers exit with this code."""
-    job = batch_job(spec, name)
-    template = job.spec.template
-    metadata = evolve(template.metadata, annotations=FrozenMap({EXIT_CODES_ANNOTATION: code}))
-    template = evolve(template, metadata=metadata, spec=evolve(template.spec, **pod))
-    return evolve(job, spec=evolve(job.spec, template=template))
+    return with_pod_template(batch_job(spec, name), {EXIT_CODES_ANNOTATION: code}, **pod)
 
 
 def job_failures() -> KubeConfig:
@@ -229,7 +218,7 @@ def indexed_jobs() -> KubeConfig:
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(first, second, _job_with_exit_codes(per_index, "none", "1")),
-        edits=tuple(evolve(job, spec=evolve(job.spec, suspend=True)) for job in (first, second)),
+        edits=tuple(with_spec(job, suspend=True) for job in (first, second)),
         controllers=JOB_CONTROLLERS,
         warm_up=1,
         faults=_faults(unwell_pod=6),
@@ -239,18 +228,13 @@ def indexed_jobs() -> KubeConfig:
 
 def cronjob_time_zones() -> KubeConfig:
     """CronJobs in several time zones, on the night of a daylight saving time change."""
-    template = JobTemplate(spec=batch_job(JobSpec()).spec)
-
-    def cron(name: str, schedule: str, **more: Any) -> CronJob:
-        return CronJob(ObjectMeta(name), CronJobSpec(schedule, template, **more))
-
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         objects=(
-            cron("skipped", "*/10 2 * * *", time_zone="Europe/Berlin"),
-            cron("late", "5,20-50/15 3 * mar,apr sun", time_zone="Europe/Berlin"),
-            cron("replaced", "@every 90s", concurrency_policy="Replace"),
-            cron("brief", "*/5 * 1,29 mar 1-5", starting_deadline_seconds=60),
+            cron_job("skipped", "*/10 2 * * *", time_zone="Europe/Berlin"),
+            cron_job("late", "5,20-50/15 3 * mar,apr sun", time_zone="Europe/Berlin"),
+            cron_job("replaced", "@every 90s", concurrency_policy="Replace"),
+            cron_job("brief", "*/5 * 1,29 mar 1-5", starting_deadline_seconds=60),
         ),
         begins="2026-03-29T00:45:00Z",
         faults=_faults(crash_process=2, skew_clock=1),
@@ -262,10 +246,8 @@ def update_strategies() -> KubeConfig:
     """StatefulSet and DaemonSet with non-default updates: several pods at once, or with a surge."""
     template = web_deployment().spec.template
     two_at_a_time = StatefulSetUpdateStrategy(rolling_update=RollingUpdateStatefulSetStrategy(1, 2))
-    set_spec = StatefulSetSpec(
+    stateful_set = web_stateful_set(
         3,
-        LabelSelector(WEB),
-        template,
         pod_management_policy="Parallel",
         update_strategy=two_at_a_time,
         min_ready_seconds=15,
@@ -283,14 +265,11 @@ def update_strategies() -> KubeConfig:
     )
     n1, n2, n3 = (example_node(f"n{number}", "zone-a") for number in (1, 2, 3))
     dedicated = NodeSpec(taints=(Taint("dedicated", "db", "NoSchedule"),))
-    on_delete = evolve(set_spec, update_strategy=StatefulSetUpdateStrategy("OnDelete"))
+    on_delete = with_spec(stateful_set, update_strategy=StatefulSetUpdateStrategy("OnDelete"))
     return KubeConfig(
         nodes=(n1, n2, Node(n3.metadata, dedicated, n3.status)),
-        objects=(
-            StatefulSet(ObjectMeta("web"), set_spec),
-            DaemonSet(ObjectMeta("log"), daemon),
-        ),
-        edits=(StatefulSet(ObjectMeta("web"), on_delete),),
+        objects=(stateful_set, DaemonSet(ObjectMeta("log"), daemon)),
+        edits=(on_delete,),
         faults=_faults(unwell_pod=4),
         max_user_operations=8,
         rare_user_operations=True,
@@ -302,17 +281,13 @@ def service_ip_allocation() -> KubeConfig:
     """Services whose addresses are allocated and released, with API server crashes between
     writes.
     """
-
-    def service(name: str, **spec: Any) -> Service:
-        return Service(ObjectMeta(name), ServiceSpec(WEB, (ServicePort(80, 8080),), **spec))
-
     return KubeConfig(
         nodes=(),
         objects=(),
         edits=(
-            service("web"),
-            service("dns", cluster_ip="10.0.0.17"),
-            service("db", type="NodePort"),
+            web_service("web"),
+            web_service("dns", cluster_ip="10.0.0.17"),
+            web_service("db", type="NodePort"),
         ),
         controllers=("address-repair", "endpointslice-controller"),
         faults=_faults(crash_api_server=3),

@@ -7,7 +7,11 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.variants.building_blocks import DEPLOYMENT_CONTROLLERS
+from wavetank.core.variants.building_blocks import (
+    DEPLOYMENT_CONTROLLERS,
+    with_metadata,
+    with_pod_template,
+)
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import ZONE_LABEL
@@ -26,9 +30,8 @@ TWO_SCHEDULERS = (SchedulerConfig(), SchedulerConfig((ProfileConfig("batch"),)))
 
 def web_with_pod_spec(replicas: int, **said: Any) -> Deployment:
     """Return the ``web`` Deployment with these fields in its pod spec."""
-    web = web_deployment(replicas)
-    template = evolve(web.spec.template, spec=evolve(web.spec.template.spec, **said))
-    return evolve(web, spec=evolve(web.spec, template=template))
+    web: Deployment = with_pod_template(web_deployment(replicas), **said)
+    return web
 
 
 def web_pod(name: str, **said: Any) -> Pod:
@@ -73,7 +76,7 @@ def scheduling_queue() -> KubeConfig:
     """Only the scheduler, with pods that wait for each other's node, finish and are relabelled."""
     pods = [web_pod(name, affinity=ONE_PER_NODE, restart_policy="Never") for name in "abc"]
     labels = pods[0].metadata.labels.set("tier", "front")
-    edits = tuple(evolve(pod, metadata=evolve(pod.metadata, labels=labels)) for pod in pods)
+    edits = tuple(with_metadata(pod, labels=labels) for pod in pods)
     faults = DEFAULT_FAULTS.set("refuse write", 2)
     return config_in_zones(
         "ab",

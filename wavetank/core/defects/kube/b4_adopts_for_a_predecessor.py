@@ -1,14 +1,12 @@
 """B4: a deleted owner adopts orphans, which the garbage collector then deletes."""
 
 from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.core.variants.building_blocks import WEB, web_replica_set, with_metadata
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.effects import Effect
-from wavetank.model.cluster.config import KubeConfig, web_deployment
-from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.program import Program
 
 
@@ -18,13 +16,8 @@ def recheck_can_adopt(owner: KubeObject) -> Program[Effect, Response, Response |
     return None
 
 
-_WEB_DEPLOYMENT_SPEC = web_deployment(1).spec
-_LABELS: FrozenMap[str, str] = _WEB_DEPLOYMENT_SPEC.template.labels
-_REPLICA_SET = ReplicaSet(
-    ObjectMeta("web", labels=_LABELS),
-    ReplicaSetSpec(1, LabelSelector(_LABELS), _WEB_DEPLOYMENT_SPEC.template),
-)
-_ORPHAN_POD = Pod(ObjectMeta("stray", labels=_LABELS), _WEB_DEPLOYMENT_SPEC.template.spec)
+_REPLICA_SET = with_metadata(web_replica_set(1), labels=WEB)
+_ORPHAN_POD = Pod(ObjectMeta("stray", labels=WEB), _REPLICA_SET.spec.template.spec)
 
 DEFECT = Defect(
     id="B4",

@@ -2,19 +2,11 @@
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import (
+    claim_template,
     web_stateful_set,
 )
-from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.stateful_set import ClaimRetentionPolicy
 from wavetank.model.cluster.config import KubeConfig, example_node
-
-_CLAIM_RESOURCES = {"requests": {"storage": "1Gi"}}
-_CLAIM_TEMPLATE = freeze(
-    {
-        "metadata": {"name": "data"},
-        "spec": {"accessModes": ["ReadWriteOnce"], "resources": _CLAIM_RESOURCES},
-    }
-)
 
 DEFECT = Anomaly(
     id="C10",
@@ -31,7 +23,7 @@ DEFECT = Anomaly(
         objects=(
             web_stateful_set(
                 1,
-                volume_claim_templates=(_CLAIM_TEMPLATE,),
+                volume_claim_templates=(claim_template("data"),),
                 persistent_volume_claim_retention_policy=ClaimRetentionPolicy(when_scaled="Delete"),
             ),
         ),

@@ -2,22 +2,16 @@
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import (
+    claim_template,
     web_stateful_set,
 )
-from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
 
 
-def _claim_template(name: str) -> FrozenJson:
-    size = {"requests": {"storage": "1Gi"}}
-    spec = {"accessModes": ["ReadWriteOnce"], "resources": size}
-    return freeze({"metadata": {"name": name}, "spec": spec})
-
-
 def _stateful_set_with_claims(*names: str) -> StatefulSet:
-    return web_stateful_set(1, volume_claim_templates=tuple(map(_claim_template, names)))
+    return web_stateful_set(1, volume_claim_templates=tuple(map(claim_template, names)))
 
 
 DEFECT = Anomaly(

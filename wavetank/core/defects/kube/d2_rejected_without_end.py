@@ -2,18 +2,16 @@
 
 from typing import Any
 
-from attrs import evolve
-
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.building_blocks import (
     web_daemon_set,
+    with_only_resources,
     with_pod_template,
 )
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.client.effects import Effect
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.controllers.daemon_set.planning import SyncPlan
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 
 
@@ -25,10 +23,7 @@ def apply_failed_pod_backoff(
     return plan, None
 
 
-_NODE = example_node("n1", "zone-a")
-_TINY_NODE = evolve(
-    _NODE, status=evolve(_NODE.status, allocatable=FrozenMap({"cpu": 100, "pods": 10}))
-)
+_TINY_NODE = with_only_resources(example_node("n1", "zone-a"), {"cpu": 100, "pods": 10})
 
 DEFECT = Defect(
     id="D2",

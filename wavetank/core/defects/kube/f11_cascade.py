@@ -2,9 +2,8 @@
 
 from collections.abc import Mapping
 
-from attrs import evolve
-
 from wavetank.core.defects.defect import Anomaly
+from wavetank.core.variants.building_blocks import with_only_resources, with_pod_template
 from wavetank.core.variants.kube import deployment_with_priority
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.quota import PriorityClass
@@ -32,8 +31,7 @@ def full_cluster_config(
     nodes = []
     for name, amount in cpu.items():
         node = example_node(name, f"zone-{name}")
-        allocatable = FrozenMap({"cpu": amount, "memory": 4 * GIB, "pods": 10})
-        nodes.append(evolve(node, status=evolve(node.status, allocatable=allocatable)))
+        nodes.append(with_only_resources(node, {"cpu": amount, "memory": 4 * GIB, "pods": 10}))
     return KubeConfig(
         nodes=tuple(nodes),
         objects=objects,
@@ -49,10 +47,9 @@ def full_cluster_config(
 
 def _pinned_to_node(node: str, deployment: Deployment) -> Deployment:
     """Return the Deployment with its pods pinned to one node."""
-    template = deployment.spec.template
     where = FrozenMap({"kubernetes.io/hostname": node})
-    template = evolve(template, spec=evolve(template.spec, node_selector=where))
-    return evolve(deployment, spec=evolve(deployment.spec, template=template))
+    pinned: Deployment = with_pod_template(deployment, node_selector=where)
+    return pinned
 
 
 DEFECT = Anomaly(

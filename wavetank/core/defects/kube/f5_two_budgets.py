@@ -3,15 +3,12 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
+from wavetank.core.variants.building_blocks import web_pdb
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-_SELECTOR = web_deployment().spec.selector
-_FIRST_PDB = PodDisruptionBudget(
-    ObjectMeta("web"), PodDisruptionBudgetSpec(_SELECTOR, max_unavailable=1)
-)
+_FIRST_PDB = web_pdb(max_unavailable=1)
 
 DEFECT = Anomaly(
     id="F5",

@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.variants.building_blocks import DEPLOYMENT_CONTROLLERS
+from wavetank.core.variants.building_blocks import DEPLOYMENT_CONTROLLERS, with_pod_template
 from wavetank.model.api.node import Node
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
@@ -16,15 +16,7 @@ def with_labels(node: Node, **labels: str) -> Node:
 
 
 N1 = example_node("n1", "zone-a")
-_WEB_DEPLOYMENT = web_deployment(1)
-_SSD_POD_SPEC = evolve(_WEB_DEPLOYMENT.spec.template.spec, node_selector=FrozenMap({"disk": "ssd"}))
-SSD_DEPLOYMENT = evolve(
-    _WEB_DEPLOYMENT,
-    spec=evolve(
-        _WEB_DEPLOYMENT.spec, template=evolve(_WEB_DEPLOYMENT.spec.template, spec=_SSD_POD_SPEC)
-    ),
-)
-"""A Deployment whose pods require nodes with the label ``disk=ssd``."""
+SSD_DEPLOYMENT = with_pod_template(web_deployment(1), node_selector=FrozenMap({"disk": "ssd"}))
 
 DEFECT = Anomaly(
     id="H15",

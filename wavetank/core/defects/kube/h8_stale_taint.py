@@ -1,14 +1,12 @@
 """H8: a pod is scheduled to a node whose taint was removed, and is evicted for that taint."""
 
-from attrs import evolve
-
 from wavetank.core.defects.defect import Anomaly
+from wavetank.core.variants.building_blocks import with_spec
 from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
 _NODE_N1 = example_node("n1", "zone-a")
-_TAINTED_NODE_SPEC = evolve(_NODE_N1.spec, taints=(Taint("repair", "", "NoExecute"),))
 
 DEFECT = Anomaly(
     id="H8",
@@ -21,7 +19,7 @@ DEFECT = Anomaly(
     holds=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="none (the pod and node watches are not synchronized)",
     config=KubeConfig(
-        nodes=(evolve(_NODE_N1, spec=_TAINTED_NODE_SPEC),),
+        nodes=(with_spec(_NODE_N1, taints=(Taint("repair", "", "NoExecute"),)),),
         objects=(web_deployment(1),),
         edits=(_NODE_N1,),
         images=(),

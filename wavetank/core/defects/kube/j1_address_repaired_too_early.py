@@ -1,10 +1,7 @@
 """J1: the repair loop frees the IP of a Service that is being created, and another gets it."""
 
-from attrs import evolve
-
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.core.variants.building_blocks import web_service
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
@@ -14,12 +11,8 @@ def is_address_leaked(times: int) -> bool:
     return True
 
 
-WEB_SERVICE = Service(
-    ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),))
-)
-DNS_SERVICE = evolve(
-    WEB_SERVICE, metadata=ObjectMeta("dns"), spec=evolve(WEB_SERVICE.spec, cluster_ip="10.0.0.17")
-)
+WEB_SERVICE = web_service()
+DNS_SERVICE = web_service("dns", cluster_ip="10.0.0.17")
 
 DEFECT = Defect(
     id="J1",

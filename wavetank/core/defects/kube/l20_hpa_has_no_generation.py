@@ -1,17 +1,9 @@
 """L20: an autoscaler has neither metadata.generation nor status.observedGeneration."""
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.variants.building_blocks import minimal_config
-from wavetank.model.api.autoscaling import (
-    HorizontalPodAutoscaler,
-    HorizontalPodAutoscalerSpec,
-    ScaleTarget,
-)
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.core.variants.building_blocks import minimal_config, web_autoscaler, with_spec
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edits import ObjectPatch
-
-_HPA_SPEC = HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 3)
 
 DEFECT = Anomaly(
     id="L20",
@@ -24,7 +16,7 @@ DEFECT = Anomaly(
     holds=("hpa_eventually_reports_able_to_scale",),
     config=minimal_config(
         web_deployment(1),
-        HorizontalPodAutoscaler(ObjectMeta("web"), _HPA_SPEC),
+        with_spec(web_autoscaler(), max_replicas=3),
         nodes=1,
         patches=(ObjectPatch("HorizontalPodAutoscaler", "*", {"spec": {"minReplicas": 2}}),),
     ),

@@ -1,6 +1,7 @@
 """T1: the Job controller counts a pod again after it has removed the pod's finalizer."""
 
 from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.core.defects.kube.b1_rs_no_expectations import describe_unobserved_write
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import KubeConfig, batch_job, example_node
 
@@ -10,11 +11,6 @@ def pending_finalizer_removals(
 ) -> tuple[str, ...]:
     """Bug: trust the cache, and forget which finalizers were just removed."""
     return ()
-
-
-def describe_unobserved_write(*what: object) -> str:
-    """Never wait for the cache, as before Kubernetes 1.36. Waiting would mask the bug."""
-    return ""
 
 
 DEFECT = Defect(

@@ -1,9 +1,9 @@
 """T6: a CronJob that has missed more than 100 schedules never starts a Job again."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.cluster.config import KubeConfig, batch_job
+from wavetank.core.variants.building_blocks import cron_job
+from wavetank.model.api.batch import CronJob
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.cron_job.schedule import Schedule
 from wavetank.model.controllers.cron_job.time_zones import TimeZone
 
@@ -22,8 +22,6 @@ def most_recent_schedule_time(
     return None if count > MAX_MISSED_SCHEDULES else latest
 
 
-_JOB_TEMPLATE = JobTemplate(spec=batch_job(JobSpec()).spec)
-
 DEFECT = Defect(
     id="T6",
     name="cronjob-100-missed",
@@ -39,7 +37,5 @@ DEFECT = Defect(
             most_recent_schedule_time,
         ),
     ),
-    config=KubeConfig(
-        objects=(CronJob(ObjectMeta("tick"), CronJobSpec("@every 2s", _JOB_TEMPLATE)),)
-    ),
+    config=KubeConfig(objects=(cron_job("tick", "@every 2s"),)),
 )

@@ -1,14 +1,7 @@
 """T8: concurrencyPolicy Forbid delays a CronJob run instead of skipping it."""
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.variants.building_blocks import minimal_config
-from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.cluster.config import batch_job
-
-_EVERY_MINUTE_SPEC = CronJobSpec(
-    "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"
-)
+from wavetank.core.variants.building_blocks import cron_job, minimal_config
 
 DEFECT = Anomaly(
     id="T8",
@@ -21,7 +14,7 @@ DEFECT = Anomaly(
     holds=("cronjob_forbid_prevents_concurrent_jobs",),
     faults="none",
     config=minimal_config(
-        CronJob(ObjectMeta("tick"), _EVERY_MINUTE_SPEC),
+        cron_job("tick", "* * * * *", concurrency_policy="Forbid"),
         nodes=1,
         max_user_operations=0,
         controllers=("cronjob-controller", "job-controller", "scheduler"),

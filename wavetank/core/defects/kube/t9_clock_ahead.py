@@ -1,12 +1,7 @@
 """T9: a CronJob is scheduled by its controller's clock, so a fast clock starts Jobs early."""
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.variants.building_blocks import minimal_config
-from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.cluster.config import batch_job
-
-_EVERY_MINUTE_SPEC = CronJobSpec("* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec))
+from wavetank.core.variants.building_blocks import cron_job, minimal_config
 
 DEFECT = Anomaly(
     id="T9",
@@ -19,7 +14,7 @@ DEFECT = Anomaly(
     holds=("cronjob_creates_one_job_per_scheduled_time",),
     faults="a clock jump",
     config=minimal_config(
-        CronJob(ObjectMeta("tick"), _EVERY_MINUTE_SPEC),
+        cron_job("tick", "* * * * *"),
         nodes=1,
         max_user_operations=0,
         faults={"skew clock": 1},
