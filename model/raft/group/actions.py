@@ -15,6 +15,7 @@ from typing import Any
 
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
+from wavetank.model.raft.group.member import VolatileState
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NO_MEMBER
@@ -94,6 +95,18 @@ def why_not_handle_request(group: RaftGroup, action: OfMember, what: str) -> str
 
 
 _Guard = Callable[[RaftGroup, Any], str | None]
+
+
+def running_member_guard(guard: Callable[[RaftGroup, Any, VolatileState], str | None]) -> _Guard:
+    """Return a guard that requires the action's member to be up, and passes on its memory."""
+
+    def why_not(group: RaftGroup, action: OfMember) -> str | None:
+        memory = group.members[action.member].memory
+        if memory is None:
+            return f"member {action.member} is down"
+        return guard(group, action, memory)
+
+    return why_not
 
 
 def request_guard(what: str) -> Callable[[_Guard], _Guard]:

@@ -14,10 +14,12 @@ from wavetank.model.raft.group.actions import (
     new_message,
     nonzero_limit_predicate,
     request_guard,
+    running_member_guard,
     some_leader_is_known,
     submit_proposal,
 )
 from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
+from wavetank.model.raft.group.member import VolatileState
 from wavetank.model.raft.log import new_proposal_entry
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NO_MEMBER, Role
@@ -158,10 +160,9 @@ class LeaveJoint(OfMember):
         return f"member {self.member} receives a request to leave the joint configuration"
 
 
-def _why_not_leave_joint(group: RaftGroup, action: LeaveJoint) -> str | None:
-    node = group.node(action.member)
-    if node is None:
-        return f"member {action.member} is down"
+@running_member_guard
+def _why_not_leave_joint(group: RaftGroup, action: LeaveJoint, memory: VolatileState) -> str | None:
+    node = memory.node
     if not node.configuration.is_joint or node.configuration.auto_leave:
         return (
             f"member {action.member} is not in a joint configuration that must be left explicitly"

@@ -8,10 +8,11 @@ from wavetank.model.raft.group.actions import (
     GroupTransition,
     OfMember,
     member_domains,
+    running_member_guard,
     why_member_down,
 )
 from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
-from wavetank.model.raft.group.member import LocalInput
+from wavetank.model.raft.group.member import LocalInput, VolatileState
 from wavetank.model.raft.group.observed import ClockTicked
 from wavetank.model.values import frozen
 
@@ -24,10 +25,11 @@ class TimeOut(OfMember):
         return f"the election timer of member {self.member} fires"
 
 
-def _why_not_election_timeout(group: RaftGroup, action: TimeOut) -> str | None:
-    node = group.node(action.member)
-    if node is None:
-        return f"member {action.member} is down"
+@running_member_guard
+def _why_not_election_timeout(
+    group: RaftGroup, action: TimeOut, memory: VolatileState
+) -> str | None:
+    node = memory.node
     if node.leader == node.id:
         return f"member {action.member} is the leader"
     if node.term >= group.config.terms:

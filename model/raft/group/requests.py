@@ -7,11 +7,12 @@ from wavetank.model.raft.group.actions import (
     GroupTransition,
     OfMember,
     bounded_rule,
+    running_member_guard,
     submit_proposal,
     why_not_handle_request,
 )
 from wavetank.model.raft.group.group import RaftGroup, apply_member_outcome
-from wavetank.model.raft.group.member import request_read_index
+from wavetank.model.raft.group.member import VolatileState, request_read_index
 from wavetank.model.raft.group.observed import ReadInvoked
 from wavetank.model.raft.log import new_proposal_entry
 from wavetank.model.semantic_types import MemberId
@@ -67,10 +68,8 @@ class RetryRead(OfMember):
         return f"member {self.member} retries its oldest pending read"
 
 
-def _why_not_retry_read(group: RaftGroup, action: RetryRead) -> str | None:
-    memory = group.members[action.member].memory
-    if memory is None:
-        return f"member {action.member} is down"
+@running_member_guard
+def _why_not_retry_read(group: RaftGroup, action: RetryRead, memory: VolatileState) -> str | None:
     if not memory.asked:
         return f"member {action.member} has no pending read"
     return why_not_handle_request(group, action, "reads")

@@ -9,14 +9,15 @@ from wavetank.model.raft.group.actions import (
     OfMember,
     member_domains,
     nonzero_limit_predicate,
+    running_member_guard,
     why_limit_reached,
 )
 from wavetank.model.raft.group.disk import Disk, snapshot_and_compact
 from wavetank.model.raft.group.group import RaftGroup, apply_member_outcome, deliver_member_input
 from wavetank.model.raft.group.member import (
     LocalInput,
-    Member,
     MemberStepResult,
+    VolatileState,
     take_member_snapshot,
 )
 from wavetank.model.raft.snapshot import compact
@@ -34,11 +35,9 @@ class Sync(OfMember):
         return f"member {self.member} syncs its disk"
 
 
-def _why_not_sync_disk(group: RaftGroup, action: Sync) -> str | None:
-    member: Member = group.members[action.member]
-    if member.memory is None:
-        return f"member {action.member} is down"
-    return None if member.memory.writes else f"member {action.member} has nothing to sync"
+@running_member_guard
+def _why_not_sync_disk(group: RaftGroup, action: Sync, memory: VolatileState) -> str | None:
+    return None if memory.writes else f"member {action.member} has nothing to sync"
 
 
 def sync_member_disk(group: RaftGroup, action: Sync) -> GroupTransition:
@@ -58,10 +57,10 @@ class HearDisk(OfMember):
         return f"member {self.member} receives the responses from its asynchronous storage"
 
 
-def _why_no_storage_responses(group: RaftGroup, action: HearDisk) -> str | None:
-    memory = group.members[action.member].memory
-    if memory is None:
-        return f"member {action.member} is down"
+@running_member_guard
+def _why_no_storage_responses(
+    group: RaftGroup, action: HearDisk, memory: VolatileState
+) -> str | None:
     return (
         None
         if memory.storage_responses
@@ -91,15 +90,9 @@ class ApplyEntry(OfMember):
         return f"member {self.member} applies its next committed entry"
 
 
-def _why_not_apply(group: RaftGroup, action: OfMember) -> str | None:
-    member: Member = group.members[action.member]
-    if member.memory is None:
-        return f"member {action.member} is down"
-    return (
-        None
-        if member.memory.to_apply
-        else f"member {action.member} has no committed entries to apply"
-    )
+@running_member_guard
+def _why_not_apply(group: RaftGroup, action: OfMember, memory: VolatileState) -> str | None:
+    return None if memory.to_apply else f"member {action.member} has no committed entries to apply"
 
 
 def apply_entry(group: RaftGroup, action: ApplyEntry) -> GroupTransition:
@@ -139,13 +132,10 @@ class Compact(OfMember):
         return f"member {self.member} saves a snapshot and compacts its log"
 
 
-def _why_not_compact(group: RaftGroup, action: Compact) -> str | None:
-    member: Member = group.members[action.member]
-    memory = member.memory
-    if memory is None:
-        return f"member {action.member} is down"
-    if group.used.get("snapshots", 0) >= group.config.snapshots:
-        return f"the run has reached its limit (snapshots={group.config.snapshots})"
+@running_member_guard
+def _why_not_compact(group: RaftGroup, action: Compact, memory: VolatileState) -> str | None:
+    if reason := why_limit_reached(group, "snapshots"):
+        return reason
     if memory.writes or memory.storage_responses:
         return f"member {action.member} has a disk write in progress"
     if memory.node.applied <= memory.node.snapshot.index:
