@@ -28,7 +28,8 @@ from wavetank.model.cluster.request_handling import (
     terminate_process,
     with_request_handler,
 )
-from wavetank.model.cluster.subjects import OfNode, OfProcess
+from wavetank.model.cluster.subjects import OfNode as OfNode
+from wavetank.model.cluster.subjects import OfProcess as OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact, impact_of
 from wavetank.model.faults import fault_rule

@@ -13,9 +13,9 @@ from typing import Any
 from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
-from wavetank.model.cluster.failures import OfProcess
 from wavetank.model.cluster.processes import spawn_in_process
 from wavetank.model.cluster.request_handling import terminate_process
+from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName

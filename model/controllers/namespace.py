@@ -79,8 +79,10 @@ def delete_all_of_kind(
         return listed
     if not listed.obj:
         return ()
-    live = (item.value for item in listed.obj if not is_deleting(item.value))
-    deletions = (Delete(kind, key_of(obj), uid=obj.metadata.uid) for obj in live)
+    objects = (item.value for item in listed.obj)
+    deletions = (
+        Delete(kind, key_of(obj), uid=obj.metadata.uid) for obj in objects if not is_deleting(obj)
+    )
     if failure := (yield from send_writes(deletions)):
         return failure
     remaining: Response = yield List(kind, f"{namespace}/")

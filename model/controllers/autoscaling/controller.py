@@ -22,7 +22,6 @@ from wavetank.model.api.quantity import format_cpu
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.apiserver.requests import Get, Response, Update
-from wavetank.model.apiserver.updates import with_pod_condition
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
     Effect,
@@ -156,9 +155,12 @@ def _update_status(
 
     The next sync repeats a failed write.
     """
+    by_type = {each.type: each for each in status.conditions}
     for type, (value, reason, message) in conditions.items():
-        new = Condition(type, value, view.now, reason, message)
-        status = evolve(status, conditions=with_pod_condition(status.conditions, new))
+        unchanged = type in by_type and by_type[type].status == value
+        since = by_type[type].last_transition_time if unchanged else view.now
+        by_type[type] = Condition(type, value, since, reason, message)
+    status = evolve(status, conditions=tuple(by_type.values()))
     if status != hpa.status:
         yield view.update_status(evolve(hpa, status=status))
     return Reconciled(SYNC_PERIOD_SECONDS, f"desiredReplicas={status.desired_replicas}")
