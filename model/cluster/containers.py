@@ -13,18 +13,18 @@ from typing import Any
 
 from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.api.pod import PodSpec
-from wavetank.model.client.process import enqueue
+from wavetank.model.cluster.choices import pod_choices
 from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.cluster.probe_needs import waits_for_service
+from wavetank.model.cluster.processes import with_sandbox
 from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.container import ContainerRun, container_type_of, mark_exited
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
@@ -119,11 +119,6 @@ def _why_not_overload(plane: ControlPlane, action: Overload) -> str | None:
     return None if pod in ready and len(ready) < int(needed) else "the pod is not overloaded"
 
 
-def _pod_choices(plane: ControlPlane) -> tuple[Sequence[object], ...]:
-    """Return the values that an action's ``pod`` can take: all pod keys so far."""
-    return (plane.pods,)
-
-
 def _running_pod_candidates(action: type[OfPod]) -> Callable[[ControlPlane], Iterator[Action]]:
     """Return a candidate generator that offers ``action`` only for pods running on some node."""
 
@@ -206,13 +201,7 @@ def _make_sandbox_step(
 
     def step(plane: ControlPlane, action: OfPod) -> ClusterTransition:
         node, sandbox = next(_matching_sandboxes(plane, action.pod, predicate))
-        process = plane.processes[kubelet_process_name(node)]
-        machine = plane.machines[node].with_pod(change(sandbox, plane.now(process)))
-        plane = evolve(plane, machines=plane.machines.set(node, machine))
-        if not process.up:
-            return Transition(plane)
-        process = evolve(process, queue=enqueue(process.queue, (sandbox.key,)))
-        return Transition(evolve(plane, processes=plane.processes.set(process.name, process)))
+        return Transition(with_sandbox(plane, node, change(sandbox, plane.node_time(node))))
 
     return step
 
@@ -412,7 +401,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             Rule(
                 each.action,
                 each.step,
-                _pod_choices,
+                pod_choices,
                 each.why_not,
                 weight=each.weight,
                 candidates=_running_pod_candidates(each.action),
@@ -423,7 +412,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
         Rule(
             Overload,
             _make_sandbox_step(_is_ready, _crash_container),
-            _pod_choices,
+            pod_choices,
             _why_not_overload,
             weight=6,
             candidates=_running_pod_candidates(Overload),
@@ -435,7 +424,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             _make_sandbox_step(
                 _is_ready, lambda sandbox, now: _with_readiness(sandbox, False, now)
             ),
-            _pod_choices,
+            pod_choices,
             _unless_excluded(_sandbox_precondition(_is_ready, "the pod is not ready")),
             candidates=_running_pod_candidates(LoseReadiness),
         ),
@@ -443,7 +432,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             "unwell pod",
             ContainerCrashes,
             _make_sandbox_step(_is_sandbox_running, _crash_container),
-            _pod_choices,
+            pod_choices,
             _unless_excluded(_sandbox_precondition(_is_sandbox_running, "the pod is not running")),
             candidates=_running_pod_candidates(ContainerCrashes),
         ),

@@ -20,7 +20,7 @@ from wavetank.model.cluster.cluster import (
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST
-from wavetank.model.cluster.processes import deliver_api_response, fire_due_timers
+from wavetank.model.cluster.processes import deliver_api_response, fire_due_timers, with_process
 from wavetank.model.cluster.programs import OfProgram, describe_request
 from wavetank.model.cluster.request_handling import (
     abandon_request,
@@ -28,6 +28,8 @@ from wavetank.model.cluster.request_handling import (
     terminate_process,
     with_request_handler,
 )
+from wavetank.model.cluster.subjects import OfNode as OfNode
+from wavetank.model.cluster.subjects import OfProcess as OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact, impact_of
 from wavetank.model.faults import fault_rule
@@ -35,21 +37,11 @@ from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.resize import checkpoint_allocation
 from wavetank.model.machines.observed import PodStopped
-from wavetank.model.semantic_types import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName
 from wavetank.model.values import frozen
 
 CLOCK_SKEW_SECONDS = (60, 310)
 """The sizes of a clock jump: beyond a grace period, and beyond an expectation timeout."""
-
-
-@frozen
-class OfProcess(Action):
-    """An action on one process.
-
-    ``process``: the process's name.
-    """
-
-    process: ProcessName
 
 
 @frozen
@@ -136,16 +128,6 @@ class BreakWatch(OfWatch):
 
 
 @frozen
-class OfNode(Action):
-    """An action on one node.
-
-    ``node``: the node's name.
-    """
-
-    node: NodeName
-
-
-@frozen
 class CrashNode(OfNode):
     """A node loses power: its kubelet and everything else running on it stop."""
 
@@ -218,9 +200,7 @@ def _heal_node_partition(plane: ControlPlane, action: HealNode) -> ClusterTransi
 def _skew_clock(plane: ControlPlane, action: SkewClock) -> ClusterTransition:
     process = plane.processes[action.process]
     process = evolve(process, skew=process.skew + action.seconds)
-    return Transition(
-        fire_due_timers(evolve(plane, processes=plane.processes.set(process.name, process)))
-    )
+    return Transition(fire_due_timers(with_process(plane, process)))
 
 
 def power_off_node(

@@ -15,6 +15,7 @@ from typing import Any
 
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
+from wavetank.model.raft.group.member import VolatileState
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NO_MEMBER
@@ -93,6 +94,32 @@ def why_not_handle_request(group: RaftGroup, action: OfMember, what: str) -> str
     return why_limit_reached(group, what)
 
 
+_Guard = Callable[[RaftGroup, Any], str | None]
+
+
+def running_member_guard(guard: Callable[[RaftGroup, Any, VolatileState], str | None]) -> _Guard:
+    """Return a guard that requires the action's member to be up, and passes on its memory."""
+
+    def why_not(group: RaftGroup, action: OfMember) -> str | None:
+        memory = group.members[action.member].memory
+        if memory is None:
+            return f"member {action.member} is down"
+        return guard(group, action, memory)
+
+    return why_not
+
+
+def request_guard(what: str) -> Callable[[_Guard], _Guard]:
+    """Return a decorator that checks :func:`why_not_handle_request` before a guard."""
+
+    def decorate(guard: _Guard) -> _Guard:
+        return lambda group, action: (
+            why_not_handle_request(group, action, what) or guard(group, action)
+        )
+
+    return decorate
+
+
 def nonzero_limit_predicate(what: str) -> Callable[[RaftGroup], bool]:
     """Return a predicate: whether the group's limit named ``what`` is above 0."""
     return lambda group: getattr(group.config, what) > 0
@@ -107,7 +134,7 @@ def bounded_rule(
     step: Callable[[RaftGroup, Any], GroupTransition],
     what: str,
     domains: Callable[[RaftGroup], tuple[Sequence[Any], ...]] = member_domains,
-    why_not: Callable[[RaftGroup, Any], str | None] | None = None,
+    why_not: _Guard | None = None,
     weight: int = 2,
 ) -> Rule[RaftGroup]:
     """Build a rule for an action that the configuration field ``what`` limits per run."""

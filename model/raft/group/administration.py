@@ -13,11 +13,13 @@ from wavetank.model.raft.group.actions import (
     member_domains,
     new_message,
     nonzero_limit_predicate,
+    request_guard,
+    running_member_guard,
     some_leader_is_known,
     submit_proposal,
-    why_not_handle_request,
 )
 from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
+from wavetank.model.raft.group.member import VolatileState
 from wavetank.model.raft.log import new_proposal_entry
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NO_MEMBER, Role
@@ -61,10 +63,8 @@ class ChangeMember(OfMember):
         return f"member {self.member} receives a request to {template.format(self.target)}"
 
 
+@request_guard("changes")
 def _why_not_change_member(group: RaftGroup, action: ChangeMember) -> str | None:
-    reason = why_not_handle_request(group, action, "changes")
-    if reason is not None:
-        return reason
     configuration = group.running(action.member).configuration
     target = action.target
     if action.change == "voter" and target in configuration.voters:
@@ -126,10 +126,8 @@ class ReplaceMember(OfMember):
         )
 
 
+@request_guard("changes")
 def _why_not_replace_member(group: RaftGroup, action: ReplaceMember) -> str | None:
-    reason = why_not_handle_request(group, action, "changes")
-    if reason is not None:
-        return reason
     voters = group.running(action.member).configuration.voters
     if action.joins in voters:
         return f"member {action.joins} is already a voter"
@@ -162,10 +160,9 @@ class LeaveJoint(OfMember):
         return f"member {self.member} receives a request to leave the joint configuration"
 
 
-def _why_not_leave_joint(group: RaftGroup, action: LeaveJoint) -> str | None:
-    node = group.node(action.member)
-    if node is None:
-        return f"member {action.member} is down"
+@running_member_guard
+def _why_not_leave_joint(group: RaftGroup, action: LeaveJoint, memory: VolatileState) -> str | None:
+    node = memory.node
     if not node.configuration.is_joint or node.configuration.auto_leave:
         return (
             f"member {action.member} is not in a joint configuration that must be left explicitly"
@@ -203,10 +200,8 @@ class TransferLeadership(OfMember):
         )
 
 
+@request_guard("transfers")
 def _why_not_transfer_leadership(group: RaftGroup, action: TransferLeadership) -> str | None:
-    reason = why_not_handle_request(group, action, "transfers")
-    if reason is not None:
-        return reason
     is_leader = group.running(action.member).leader == action.target
     return f"member {action.target} is already the leader" if is_leader else None
 
@@ -229,10 +224,8 @@ class ForgetLeader(OfMember):
         return f"member {self.member} forgets its leader"
 
 
+@request_guard("forgets")
 def _why_not_forget_leader(group: RaftGroup, action: ForgetLeader) -> str | None:
-    reason = why_not_handle_request(group, action, "forgets")
-    if reason is not None:
-        return reason
     is_follower = group.running(action.member).role is Role.FOLLOWER
     return None if is_follower else f"member {action.member} is not a follower"
 
