@@ -7,16 +7,12 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.values import frozen
 
 
 @frozen
-class ServiceAccount:
+class ServiceAccount(UntypedObject):
     """A ServiceAccount. Has ``metadata``; its secrets are in ``rest``."""
 
     kind: ClassVar[str] = "ServiceAccount"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -8,17 +8,12 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.untyped_objects import UntypedObjectWithSpec
 from wavetank.model.values import frozen
 
 
 @frozen
-class IPAddress:
+class IPAddress(UntypedObjectWithSpec):
     """A cluster-scoped IPAddress with ``metadata``; ``spec`` names the address's owner."""
 
     kind: ClassVar[str] = "IPAddress"
-
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS

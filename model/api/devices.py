@@ -11,15 +11,16 @@ from typing import Any, ClassVar
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import with_explicit_defaults
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import validate_one_of, validate_required
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.meta import UntypedStruct
 from wavetank.model.api.untyped_fields import (
     enumerate_list_field,
     nested_object,
     string_field,
     with_struct_defaults,
 )
+from wavetank.model.api.untyped_objects import UntypedObjectWithSpec, UntypedObjectWithStatus
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -28,48 +29,31 @@ ADMIN_ACCESS_LABEL = "resource.kubernetes.io/admin-access"
 
 
 @frozen
-class DeviceClass:
+class DeviceClass(UntypedObjectWithSpec):
     """A DeviceClass, which selects devices for requests: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "DeviceClass"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ResourceClaim:
+class ResourceClaim(UntypedObjectWithStatus):
     """A ResourceClaim, for devices that pods can share: ``metadata``, ``spec``, ``status``."""
 
     kind: ClassVar[str] = "ResourceClaim"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ResourceClaimTemplate:
+class ResourceClaimTemplate(UntypedObjectWithSpec):
     """A ResourceClaimTemplate, which gives each pod its own claim: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "ResourceClaimTemplate"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ResourceSlice:
+class ResourceSlice(UntypedObjectWithSpec):
     """A ResourceSlice, in which a driver publishes devices: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "ResourceSlice"
-
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 CLAIM_KINDS = (ResourceClaim.kind, ResourceClaimTemplate.kind)

@@ -10,13 +10,12 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import (
     validate_format,
     validate_required,
     validate_schema_enum,
 )
-from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.name_formats import (
     dns_label_error,
     dns_subdomain_error,
@@ -29,18 +28,16 @@ from wavetank.model.api.untyped_fields import (
     string_field,
     with_struct_defaults,
 )
+from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 
 @frozen
-class Endpoints:
+class Endpoints(UntypedObject):
     """An Endpoints object. ``metadata`` has the Service's name; ``subsets`` is in ``rest``."""
 
     kind: ClassVar[str] = "Endpoints"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def set_endpoints_defaults(obj: Endpoints) -> Endpoints:

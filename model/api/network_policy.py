@@ -11,42 +11,34 @@ from typing import ClassVar
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import decode, with_explicit_defaults
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.label_validation import (
     validate_immutable,
     validate_label_selector,
     validate_one_of,
     validate_required,
 )
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.name_formats import dns_subdomain_error, port_name_error
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.untyped_objects import UntypedObjectWithSpec
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
 @frozen
-class NetworkPolicy:
+class NetworkPolicy(UntypedObjectWithSpec):
     """A NetworkPolicy, the allowed traffic to and from some pods: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "NetworkPolicy"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class IngressClass:
+class IngressClass(UntypedObjectWithSpec):
     """An IngressClass, which names the controller for its Ingresses: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "IngressClass"
-
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 _DIRECTION_PEER_FIELDS = (("ingress", "from"), ("egress", "to"))

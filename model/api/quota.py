@@ -10,32 +10,24 @@ from collections.abc import Mapping
 from typing import Any, ClassVar
 
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.untyped_objects import UntypedObjectWithSpec, UntypedObjectWithStatus
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
 @frozen
-class ResourceQuota:
+class ResourceQuota(UntypedObjectWithStatus):
     """A ResourceQuota: ``metadata``, hard limits (``spec``) and usage (``status``)."""
 
     kind: ClassVar[str] = "ResourceQuota"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class LimitRange:
+class LimitRange(UntypedObjectWithSpec):
     """A LimitRange: ``metadata``, and bounds and defaults for containers (``spec``)."""
 
     kind: ClassVar[str] = "LimitRange"
-
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen

@@ -10,11 +10,11 @@ from typing import Any, ClassVar, TypeAlias
 
 from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import with_explicit_defaults
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import validate_required
-from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.name_formats import dns_subdomain_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -57,13 +57,10 @@ def service_account_user(namespace: str, name: str) -> User:
 
 
 @frozen
-class Role:
+class Role(UntypedObject):
     """A Role: permissions in one namespace. Has ``metadata``; the rules are in ``rest``."""
 
     kind: ClassVar[str] = "Role"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 RbacRole: TypeAlias = Role
@@ -71,17 +68,14 @@ RbacRole: TypeAlias = Role
 
 
 @frozen
-class ClusterRole:
+class ClusterRole(UntypedObject):
     """A ClusterRole: cluster-wide permissions. Has ``metadata``; the rules are in ``rest``."""
 
     kind: ClassVar[str] = "ClusterRole"
 
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class RoleBinding:
+class RoleBinding(UntypedObject):
     """A RoleBinding, which grants a role in one namespace.
 
     Has ``metadata``; roleRef and subjects are in ``rest``.
@@ -89,21 +83,15 @@ class RoleBinding:
 
     kind: ClassVar[str] = "RoleBinding"
 
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ClusterRoleBinding:
+class ClusterRoleBinding(UntypedObject):
     """A ClusterRoleBinding, which grants a role cluster-wide.
 
     Has ``metadata``; roleRef and subjects are in ``rest``.
     """
 
     kind: ClassVar[str] = "ClusterRoleBinding"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 AnyRole: TypeAlias = Role | ClusterRole

@@ -13,6 +13,7 @@ from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, js
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import ResourceRequirements
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
@@ -97,13 +98,10 @@ class StorageClass:
 
 
 @frozen
-class CSINode:
+class CSINode(UntypedObject):
     """A CSINode, which is cluster-scoped: the CSI drivers of the node named in ``metadata``."""
 
     kind: ClassVar[str] = "CSINode"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def attach_limits(node: CSINode) -> dict[str, int]:

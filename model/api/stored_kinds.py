@@ -22,30 +22,28 @@ from wavetank.model.api.untyped_fields import (
     with_missing_defaults,
     with_struct_defaults,
 )
+from wavetank.model.api.untyped_objects import (
+    UntypedObject,
+    UntypedObjectWithSpec,
+    UntypedObjectWithStatus,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
 @frozen
-class CSIDriver:
+class CSIDriver(UntypedObjectWithSpec):
     """The capabilities of a CSI driver: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "CSIDriver"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class CSIStorageCapacity:
+class CSIStorageCapacity(UntypedObject):
     """The capacity of a storage class in one topology segment: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "CSIStorageCapacity"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -61,108 +59,68 @@ class VolumeAttachment:
 
 
 @frozen
-class VolumeAttributesClass:
+class VolumeAttributesClass(UntypedObject):
     """A set of mutable volume attributes: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "VolumeAttributesClass"
 
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ServiceCIDR:
+class ServiceCIDR(UntypedObjectWithStatus):
     """A range of Service addresses: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ServiceCIDR"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class CertificateSigningRequest:
+class CertificateSigningRequest(UntypedObjectWithStatus):
     """A request for a certificate: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "CertificateSigningRequest"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ValidatingAdmissionPolicy:
+class ValidatingAdmissionPolicy(UntypedObjectWithStatus):
     """Admission rules written in CEL: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ValidatingAdmissionPolicy"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ValidatingAdmissionPolicyBinding:
+class ValidatingAdmissionPolicyBinding(UntypedObjectWithSpec):
     """The scope and parameters of a ValidatingAdmissionPolicy: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "ValidatingAdmissionPolicyBinding"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class APIService:
+class APIService(UntypedObjectWithStatus):
     """The registration of an aggregated API: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "APIService"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class StoredPodTemplate:
+class StoredPodTemplate(UntypedObject):
     """A PodTemplate object, as opposed to a workload's field: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "PodTemplate"
 
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class FlowSchema:
+class FlowSchema(UntypedObjectWithStatus):
     """A classification of requests for API Priority and Fairness: ``metadata``, ``spec``,
     ``status``.
     """
 
     kind: ClassVar[str] = "FlowSchema"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class PriorityLevelConfiguration:
+class PriorityLevelConfiguration(UntypedObjectWithStatus):
     """A priority level of API Priority and Fairness: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PriorityLevelConfiguration"
-
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 NAMESPACED_STORED_KINDS = (CSIStorageCapacity.kind, StoredPodTemplate.kind)

@@ -14,30 +14,24 @@ from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRE
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.label_validation import validate_one_of, validate_required
-from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.name_formats import dns_1035_label_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
+from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.values import frozen
 
 
 @frozen
-class MutatingWebhookConfiguration:
+class MutatingWebhookConfiguration(UntypedObject):
     """Webhooks that may modify a write request. Has ``metadata``; the webhooks are in ``rest``."""
 
     kind: ClassVar[str] = "MutatingWebhookConfiguration"
 
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ValidatingWebhookConfiguration:
+class ValidatingWebhookConfiguration(UntypedObject):
     """Webhooks that may reject a write request. Has ``metadata``; the webhooks are in ``rest``."""
 
     kind: ClassVar[str] = "ValidatingWebhookConfiguration"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 WebhookConfiguration: TypeAlias = MutatingWebhookConfiguration | ValidatingWebhookConfiguration
