@@ -105,10 +105,9 @@ def _build_class(cls: Any, /, **options: Any) -> Any:
         _add_construction(made, fields)
         return made
     else:
-        if caches_hash:
-            made = attrs.frozen(cls, eq=False, repr=False, unsafe_hash=True, cache_hash=True)
-        else:
-            made = _frozen_without_methods(cls)
+        made = attrs.frozen(
+            cls, eq=False, repr=False, unsafe_hash=caches_hash, cache_hash=caches_hash
+        )
         _add_comparison(made, _compared_fields(made), caches_hash)
         made.__repr__ = vars(cls).get("_short_repr", fields_repr)
     is_own = "__init__" in vars(cls) or hasattr(made, CACHED_HASH_SLOT) != bool(
@@ -117,44 +116,6 @@ def _build_class(cls: Any, /, **options: Any) -> Any:
     if not is_own and not made.__dictoffset__ and _has_plain_constructor(made, attrs.fields(made)):
         _add_construction(made, attrs.fields(made))
     return made
-
-
-def _frozen_without_methods(cls: Any) -> Any:
-    """Return the attrs class, without a working constructor if ``_add_construction`` supplies it.
-
-    attrs always compiles a constructor. That is quick if it is shown fields that take no argument.
-    """
-    hidden: list[Any] = []
-
-    def hide(_: type, fields: list[Any]) -> list[Any]:
-        has_default = [each.default is not attrs.NOTHING for each in fields]
-        # Required fields must precede those with a default.
-        is_valid = has_default == sorted(has_default)
-        if (
-            not is_valid
-            or hasattr(cls, CACHED_HASH_SLOT)
-            or not _has_plain_constructor(cls, fields)
-        ):
-            return fields
-        hidden.extend(each if each.alias else each.evolve(alias=each.name) for each in fields)
-        return [_no_init_field(each.name, each.inherited) for each in fields]
-
-    made: Any = attrs.frozen(cls, eq=False, repr=False, field_transformer=hide)
-    if hidden:
-        made.__attrs_attrs__ = type(attrs.fields(made))(hidden)
-        if "__match_args__" not in vars(cls):
-            made.__match_args__ = tuple([each.name for each in hidden])  # type: ignore[misc]
-    return made
-
-
-_NO_INIT_FIELD_TEMPLATE = attrs.fields(
-    attrs.make_class("Blank", {"blank": attrs.field(init=False)})
-)[0]
-
-
-@cache
-def _no_init_field(name: str, inherited: bool) -> Any:
-    return _NO_INIT_FIELD_TEMPLATE.evolve(name=name, alias=name, inherited=inherited)
 
 
 if TYPE_CHECKING:
