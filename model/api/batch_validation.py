@@ -11,7 +11,11 @@ from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRE
 from wavetank.model.api.codec import encode
 from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.json_mapping import UntypedFields, freeze
-from wavetank.model.api.label_validation import validate_non_negative, validate_one_of
+from wavetank.model.api.label_validation import (
+    validate_immutable,
+    validate_non_negative,
+    validate_one_of,
+)
 from wavetank.model.api.name_formats import qualified_name_error
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.pod_validation import validate_pod_template
@@ -162,9 +166,7 @@ def _validate_pod_failure_policy(policy: UntypedFields, spec: JobSpec, path: str
     for number, rule in enumerate_list_field(policy, "rules"):
         rule_path, codes = f"{path}.rules[{number}]", nested_object(rule, "onExitCodes")
         action = string_field(rule, "action")
-        if action and action not in _FAILURE_POLICY_ACTIONS:
-            message = f"expected one of {', '.join(_FAILURE_POLICY_ACTIONS)}, found {action!r}"
-            yield Cause(f"{rule_path}.action", NOT_SUPPORTED, message)
+        yield from validate_one_of(action or None, _FAILURE_POLICY_ACTIONS, f"{rule_path}.action")
         has_codes = rule.get("onExitCodes") is not None
         if has_codes == bool(rule.get("onPodConditions")):
             message = "specifying one of OnExitCodes and OnPodConditions is required"
@@ -228,19 +230,17 @@ _IMMUTABLE_JOB_FIELDS = (
 
 def validate_job_spec_update(old: Job, new: Job) -> Causes:
     """Validate that an update leaves a Job's immutable fields alone (``ValidateJobSpecUpdate``)."""
-    old_spec, new_spec, message = old.spec, new.spec, "field is immutable"
-    if old_spec.completions != new_spec.completions and not _is_elastic_indexed_job(new_spec):
-        yield Cause("spec.completions", INVALID, message)
-    if old_spec.selector != new_spec.selector:
-        yield Cause("spec.selector", INVALID, message)
-    if old_spec.template != new_spec.template and not _is_scheduling_only_update(
-        old, new_spec.template
-    ):
-        yield Cause("spec.template", INVALID, message)
+    old_spec, new_spec = old.spec, new.spec
+    if not _is_elastic_indexed_job(new_spec):
+        yield from validate_immutable(
+            old_spec.completions, new_spec.completions, "spec.completions"
+        )
+    yield from validate_immutable(old_spec.selector, new_spec.selector, "spec.selector")
+    if not _is_scheduling_only_update(old, new_spec.template):
+        yield from validate_immutable(old_spec.template, new_spec.template, "spec.template")
     before, after = _untyped_spec_fields(old_spec), _untyped_spec_fields(new_spec)
     for key in _IMMUTABLE_JOB_FIELDS:
-        if before.get(key) != after.get(key):
-            yield Cause(f"spec.{key}", INVALID, message)
+        yield from validate_immutable(before.get(key), after.get(key), f"spec.{key}")
 
 
 def _is_elastic_indexed_job(spec: JobSpec) -> bool:

@@ -17,7 +17,11 @@ from wavetank.model.api.causes import (
     Cause,
     Causes,
 )
-from wavetank.model.api.label_validation import validate_non_negative, validate_schema_enum
+from wavetank.model.api.label_validation import (
+    validate_non_negative,
+    validate_required,
+    validate_schema_enum,
+)
 from wavetank.model.api.name_formats import dns_label_error, port_name_error, qualified_name_error
 from wavetank.model.api.pod import Container, ContainerPort, Probe
 from wavetank.model.api.quantity import format_resource_quantity, parse_quantity
@@ -33,12 +37,8 @@ def validate_container(
     ``first`` marks an init container, which may be a sidecar. ``volumes`` holds the names of the
     pod's volumes, or is None if more will be added later.
     """
-    if not container.name:
-        yield Cause(f"{path}.name", REQUIRED, "the field is missing")
-    elif (error := dns_label_error(container.name)) is not None:
-        yield Cause(f"{path}.name", INVALID, f"{container.name!r}: {error}")
-    if not container.image:
-        yield Cause(f"{path}.image", REQUIRED, "the field is missing")
+    yield from validate_required(container.name, f"{path}.name", dns_label_error)
+    yield from validate_required(container.image, f"{path}.image")
     yield from _validate_container_ports(container.ports, f"{path}.ports")
     if container.rest:
         yield from validate_untyped_fields(container.rest, "core/v1/Container", path)

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
+from wavetank.model.api.label_validation import validate_required
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -60,8 +61,15 @@ def default_job_labels(obj: Any) -> Any:
 def validate_new_job_selector(job: Job) -> Iterator[Cause]:
     """Validate that a new Job's selector, generated or manual, matches its template's labels."""
     yield from validate_generated_selector(job)
-    selector, labels = job.spec.selector, job.spec.template.labels
-    if selector is not None and not matches(selector, labels):
+    if job.spec.selector is not None:
+        yield from validate_job_selector(job)
+
+
+def validate_job_selector(job: Job) -> Iterator[Cause]:
+    """Validate that a Job has a selector, and that it matches its template's labels."""
+    spec = job.spec
+    yield from validate_required(spec.selector, "spec.selector")
+    if not matches(spec.selector, spec.template.labels):
         message = "`selector` does not match template `labels`"
         yield Cause("spec.template.metadata.labels", INVALID, message)
 

@@ -13,6 +13,7 @@ from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRE
 from wavetank.model.api.codec import decode, with_explicit_defaults
 from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.label_validation import (
+    validate_format,
     validate_immutable,
     validate_label_selector,
     validate_one_of,
@@ -101,9 +102,8 @@ def _validate_policy_port(entry: UntypedFields, path: str) -> Causes:
     port, end_port = entry.get("port"), entry.get("endPort")
     if entry.get("protocol") not in (None, "TCP", "UDP", "SCTP"):
         yield Cause(f"{path}.protocol", NOT_SUPPORTED, "expected TCP, UDP or SCTP")
-    if isinstance(port, str) and (error := port_name_error(port)) is not None:
-        yield Cause(f"{path}.port", INVALID, f"{port!r}: {error}")
-    elif isinstance(port, int) and not 1 <= port <= 65535:
+    yield from validate_format(port, port_name_error, f"{path}.port")
+    if isinstance(port, int) and not 1 <= port <= 65535:
         yield Cause(f"{path}.port", INVALID, "must be between 1 and 65535, inclusive")
     if end_port is not None and not isinstance(port, int):
         yield Cause(f"{path}.endPort", INVALID, "may only be specified with a numeric `port`")

@@ -161,5 +161,5 @@ def validate_endpoint_slice(obj: EndpointSlice) -> Causes:
                 yield Cause(f"{path}[{index}]", INVALID, f"{address!r}: must be an IPv4 address")
             elif type == "IPv6" and "." in address and ":" not in address:
                 yield Cause(f"{path}[{index}]", INVALID, f"{address!r}: must be an IPv6 address")
-            elif (error := check_format(address)) is not None:
-                yield Cause(f"{path}[{index}]", INVALID, f"{address!r}: {error}")
+            else:
+                yield from validate_format(address, check_format, f"{path}[{index}]")

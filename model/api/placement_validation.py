@@ -57,8 +57,8 @@ def validate_toleration(toleration: Toleration, path: str) -> Causes:
             yield FeatureGateCause(f"{path}.operator", NOT_SUPPORTED, message)
         else:
             yield Cause(f"{path}.operator", NOT_SUPPORTED, message)
-    elif (error := label_value_error(toleration.value)) is not None:
-        yield Cause(f"{path}.operator", INVALID, f"{toleration.value!r}: {error}")
+    else:
+        yield from validate_format(toleration.value, label_value_error, f"{path}.operator")
     if toleration.effect:
         yield from validate_schema_enum(
             toleration.effect, "core/v1/Toleration", "effect", f"{path}.effect"

@@ -13,6 +13,7 @@ from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, C
 from wavetank.model.api.container_validation import validate_container, validate_container_resource
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import (
+    validate_format,
     validate_label_key,
     validate_labels,
     validate_schema_enum,
@@ -59,8 +60,7 @@ def validate_pod_spec(spec: PodSpec, path: str, *, whole: bool = True) -> Causes
         yield from validate_topology_spread(
             spec.topology_spread_constraints, f"{path}.topologySpreadConstraints"
         )
-    if spec.node_name and (error := dns_subdomain_error(spec.node_name)) is not None:
-        yield Cause(f"{path}.nodeName", INVALID, f"{spec.node_name!r}: {error}")
+    yield from validate_format(spec.node_name or None, dns_subdomain_error, f"{path}.nodeName")
     for number, toleration in enumerate(spec.tolerations):
         yield from validate_toleration(toleration, f"{path}.tolerations[{number}]")
     for name, amount in spec.overhead.items():
@@ -155,9 +155,8 @@ def _validate_untyped_spec_fields(untyped: UntypedFields, path: str) -> Causes:
             yield Cause(f"{path}.volumes[{number}].name", DUPLICATE, message)
         volume_names.add(name)
     for key, check_format in _NAME_FIELD_FORMATS.items():
-        text = string_field(untyped, key)
-        if text and (error := check_format(text)) is not None:
-            yield Cause(f"{path}.{key}", INVALID, f"{text!r}: {error}")
+        if untyped.get(key):
+            yield from validate_format(untyped[key], check_format, f"{path}.{key}")
     deadline = untyped.get("activeDeadlineSeconds")
     if isinstance(deadline, int) and not 1 <= deadline < 2**31:
         message = f"must be between 1 and {2**31 - 1}, inclusive"

@@ -11,7 +11,7 @@ from typing import Any, ClassVar, TypeAlias
 from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import with_explicit_defaults
 from wavetank.model.api.json_mapping import UntypedFields
-from wavetank.model.api.label_validation import validate_required
+from wavetank.model.api.label_validation import validate_format, validate_required
 from wavetank.model.api.name_formats import dns_subdomain_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.api.untyped_objects import UntypedObject
@@ -160,8 +160,7 @@ def _validate_subject(subject: UntypedFields, is_namespaced: bool, path: str) ->
     kind, name, group = (string_field(subject, key) for key in ("kind", "name", "apiGroup"))
     yield from validate_required(name, f"{path}.name")
     if kind == "ServiceAccount":
-        if name and (error := dns_subdomain_error(name)) is not None:
-            yield Cause(f"{path}.name", INVALID, f"{name!r}: {error}")
+        yield from validate_format(name or None, dns_subdomain_error, f"{path}.name")
         if group:
             yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, "expected none")
         if not is_namespaced and not string_field(subject, "namespace"):

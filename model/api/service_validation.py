@@ -24,6 +24,8 @@ from wavetank.model.api.label_validation import (
     validate_format,
     validate_label_key,
     validate_labels,
+    validate_one_of,
+    validate_required,
     validate_schema_enum,
 )
 from wavetank.model.api.name_formats import (
@@ -145,10 +147,7 @@ def _validate_external_name(spec: ServiceSpec) -> Causes:
             yield Cause(f"spec.{key}", FORBIDDEN, "may not be set for ExternalName services")
     external_name = spec.rest.get("externalName")
     name = external_name.removesuffix(".") if isinstance(external_name, str) else ""
-    if not name:
-        yield Cause("spec.externalName", REQUIRED, "the field is missing")
-    elif (error := dns_subdomain_error(name)) is not None:
-        yield Cause("spec.externalName", INVALID, f"{name!r}: {error}")
+    yield from validate_required(name, "spec.externalName", dns_subdomain_error)
 
 
 def validate_cluster_ips(spec: ServiceSpec) -> Causes:
@@ -199,21 +198,17 @@ def _validate_type_specific_fields(spec: ServiceSpec) -> Causes:
     if spec.type != "LoadBalancer":
         if untyped.get("loadBalancerSourceRanges"):
             yield Cause("spec.LoadBalancerSourceRanges", FORBIDDEN, lb_only_message)
-        if untyped.get("allocateLoadBalancerNodePorts") is not None:
-            yield Cause("spec.allocateLoadBalancerNodePorts", FORBIDDEN, lb_only_message)
-        if untyped.get("loadBalancerClass") is not None:
-            yield Cause("spec.loadBalancerClass", FORBIDDEN, lb_only_message)
+        for key in ("allocateLoadBalancerNodePorts", "loadBalancerClass"):
+            if untyped.get(key) is not None:
+                yield Cause(f"spec.{key}", FORBIDDEN, lb_only_message)
     else:
         for number, network in enumerate(untyped.get("loadBalancerSourceRanges") or ()):
             path = f"spec.LoadBalancerSourceRanges[{number}]"
             yield from validate_format(str(network).strip(), cidr_error, path)
         name = untyped.get("loadBalancerClass")
-        if name is not None and (error := qualified_name_error(str(name))) is not None:
-            yield Cause("spec.loadBalancerClass", INVALID, f"{name!r}: {error}")
+        yield from validate_format(name, qualified_name_error, "spec.loadBalancerClass")
     distribution = untyped.get("trafficDistribution")
-    if distribution is not None and distribution not in _TRAFFIC_DISTRIBUTIONS:
-        message = f"expected one of {', '.join(_TRAFFIC_DISTRIBUTIONS)}, found {distribution!r}"
-        yield Cause("spec.trafficDistribution", NOT_SUPPORTED, message)
+    yield from validate_one_of(distribution, _TRAFFIC_DISTRIBUTIONS, "spec.trafficDistribution")
     is_external = spec.type in ("NodePort", "LoadBalancer") or bool(untyped.get("externalIPs"))
     if untyped.get("externalTrafficPolicy") and not is_external:
         message = "may only be set for externally-accessible services"

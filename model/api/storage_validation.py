@@ -11,7 +11,12 @@ from collections.abc import Iterator
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import Undecodable, decode, encode
 from wavetank.model.api.json_mapping import UntypedFields, thaw
-from wavetank.model.api.label_validation import validate_immutable
+from wavetank.model.api.label_validation import (
+    validate_format,
+    validate_immutable,
+    validate_one_of,
+    validate_required,
+)
 from wavetank.model.api.name_formats import dns_subdomain_error, qualified_name_error
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema import openapi
@@ -29,17 +34,14 @@ def _validate_access_modes(untyped: UntypedFields) -> Causes:
     if not modes:
         yield Cause("spec.accessModes", REQUIRED, "at least 1 access mode is required")
     for mode in modes if isinstance(modes, tuple) else ():
-        if mode not in ACCESS_MODES:
-            message = f"expected one of {', '.join(ACCESS_MODES)}, found {mode!r}"
-            yield Cause("spec.accessModes", NOT_SUPPORTED, message)
+        yield from validate_one_of(mode, ACCESS_MODES, "spec.accessModes")
     if modes and "ReadWriteOncePod" in modes and len(modes) > 1:
         message = "may not use ReadWriteOncePod with other access modes"
         yield Cause("spec.accessModes", FORBIDDEN, message)
 
 
 def _validate_storage_class_name(name: str | None) -> Causes:
-    if name and (error := dns_subdomain_error(name)) is not None:
-        yield Cause("spec.storageClassName", INVALID, f"{name!r}: {error}")
+    return validate_format(name or None, dns_subdomain_error, "spec.storageClassName")
 
 
 def validate_persistent_volume(obj: PersistentVolume) -> Causes:
@@ -179,21 +181,18 @@ def validate_pvc_update(old: PersistentVolumeClaim, new: PersistentVolumeClaim) 
 
 def validate_storage_class(obj: StorageClass) -> Causes:
     """Validate a StorageClass."""
-    if not obj.provisioner:
-        yield Cause("provisioner", REQUIRED, "the field is missing")
-    elif (error := qualified_name_error(obj.provisioner.lower())) is not None:
-        yield Cause("provisioner", INVALID, f"{obj.provisioner!r}: {error}")
+    yield from validate_required(
+        obj.provisioner, "provisioner", lambda name: qualified_name_error(name.lower())
+    )
     yield from validate_untyped_fields(obj.rest, "storage/v1/StorageClass", "")
 
 
 def validate_storage_class_update(old: StorageClass, new: StorageClass) -> Causes:
     """Validate a StorageClass update: its provisioning settings are immutable."""
-    if old.rest.get("parameters") != new.rest.get("parameters"):
-        yield Cause("parameters", FORBIDDEN, "updates to parameters are forbidden")
-    if old.provisioner != new.provisioner:
-        yield Cause("provisioner", FORBIDDEN, "updates to provisioner are forbidden")
-    if old.rest.get("reclaimPolicy") != new.rest.get("reclaimPolicy"):
-        yield Cause("reclaimPolicy", FORBIDDEN, "updates to reclaimPolicy are forbidden")
+    before, after = (each.rest.set("provisioner", each.provisioner) for each in (old, new))
+    for key in ("parameters", "provisioner", "reclaimPolicy"):
+        if before.get(key) != after.get(key):
+            yield Cause(key, FORBIDDEN, f"updates to {key} are forbidden")
     yield from validate_immutable(
         old.rest.get("volumeBindingMode"), new.rest.get("volumeBindingMode"), "volumeBindingMode"
     )

@@ -120,11 +120,8 @@ def _format_validator(
 
     def rule(value: UntypedFields, path: str) -> Causes:
         text = string_field(value, key)
-        if not text:
-            if needed:
-                yield Cause(join_field_path(path, key), REQUIRED, MISSING_FIELD_MESSAGE)
-        elif (error := check_format(text)) is not None:
-            yield Cause(join_field_path(path, key), INVALID, f"{text!r}: {error}")
+        if text or needed:
+            yield from validate_required(text, join_field_path(path, key), check_format)
 
     return rule
 
@@ -236,8 +233,7 @@ def _validate_resource_field_ref(selector: UntypedFields, path: str) -> Causes:
 def _validate_env_var(value: UntypedFields, path: str) -> Causes:
     """Validate an environment variable, which has either a value or exactly one value source."""
     name, source = string_field(value, "name"), value.get("valueFrom")
-    if name and (error := env_var_name_error(name)) is not None:
-        yield Cause(f"{path}.name", INVALID, f"{name!r}: {error}")
+    yield from validate_format(name or None, env_var_name_error, f"{path}.name")
     if not isinstance(source, FrozenMap):
         return
     source_path = f"{path}.valueFrom"
@@ -312,8 +308,7 @@ def _validate_seccomp_profile(value: UntypedFields, path: str) -> Causes:
 def _validate_host_alias(value: UntypedFields, path: str) -> Causes:
     yield from _format_validator("ip", ip_address_error)(value, path)
     for name in value.get("hostnames") or ():
-        if (error := dns_subdomain_error(str(name))) is not None:
-            yield Cause(f"{path}.hostnames", INVALID, f"{name!r}: {error}")
+        yield from validate_format(name, dns_subdomain_error, f"{path}.hostnames")
 
 
 def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
@@ -321,8 +316,7 @@ def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
     if len(servers) > 3:
         yield Cause(f"{path}.nameservers", INVALID, "must not have more than 3 nameservers")
     for number, server in enumerate(servers):
-        if (error := ip_address_error(str(server))) is not None:
-            yield Cause(f"{path}.nameservers[{number}]", INVALID, f"{server!r}: {error}")
+        yield from validate_format(server, ip_address_error, f"{path}.nameservers[{number}]")
     for number, option in enumerate(value.get("options") or ()):
         if isinstance(option, FrozenMap) and not string_field(option, "name"):
             yield Cause(f"{path}.options[{number}]", REQUIRED, "must not be empty")

@@ -15,12 +15,12 @@ from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import Job
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import decode, encode
-from wavetank.model.api.job_selector import validate_generated_selector
+from wavetank.model.api.job_selector import validate_generated_selector, validate_job_selector
 from wavetank.model.api.json_mapping import UntypedFields, to_camel_case
 from wavetank.model.api.node import Node
 from wavetank.model.api.placement_validation import validate_toleration
 from wavetank.model.api.pod import Container, Pod, PodSpec, restart_policy_of
-from wavetank.model.api.selectors import Toleration, matches
+from wavetank.model.api.selectors import Toleration
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 
@@ -37,20 +37,11 @@ def validate_node_update(old: Node, new: Node) -> Iterator[Cause]:
 def validate_job_update(old: Job, new: Job) -> Iterator[Cause]:
     """Validate a Job update. The Job must have a selector that matches its template's labels."""
     yield from validate_generated_selector(new, old)
-    yield from _validate_job_selector(new)
+    yield from validate_job_selector(new)
     # The selector is checked before and after this, as upstream reports its errors twice.
     yield from batch_validation.validate_job(new)
-    yield from _validate_job_selector(new)
+    yield from validate_job_selector(new)
     yield from batch_validation.validate_job_spec_update(old, new)
-
-
-def _validate_job_selector(job: Job) -> Iterator[Cause]:
-    spec = job.spec
-    if spec.selector is None:
-        yield Cause("spec.selector", REQUIRED, "the field is missing")
-    if not matches(spec.selector, spec.template.labels):
-        message = "`selector` does not match template `labels`"
-        yield Cause("spec.template.metadata.labels", INVALID, message)
 
 
 def validate_service_ips_update(old: Service, new: Service) -> Iterator[Cause]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from base64 import b64decode
 from collections.abc import Callable, Mapping
+from operator import attrgetter
 from typing import Any
 
 from wavetank.model.api.causes import (
@@ -249,9 +250,7 @@ def validate_node(obj: Node) -> Causes:
     if len({":" in network for network in networks}) < len(networks):
         yield Cause("spec.podCIDRs", INVALID, "expected at most one CIDR for each IP family")
     for name, amount in obj.status.allocatable.items():
-        if amount < 0:
-            message = f"expected at least 0, found {amount}"
-            yield Cause(f"status.allocatable.{name}", INVALID, message)
+        yield from validate_non_negative(amount, f"status.allocatable.{name}")
 
 
 def validate_pdb(obj: PodDisruptionBudget) -> Causes:
@@ -359,10 +358,8 @@ def accept_any_object(obj: Any) -> Causes:
 def validate_immutable_fields(old: Any, new: Any, paths: tuple[str, ...]) -> Causes:
     """Validate that the attributes at these paths (``spec.node_name``) have not changed."""
     for path in paths:
-        before, after = old, new
-        for name in path.split("."):
-            before, after = getattr(before, name), getattr(after, name)
-        if before != after:
+        read = attrgetter(path)
+        if read(old) != read(new):
             field = ".".join(to_camel_case(name) for name in path.split("."))
             yield Cause(field, INVALID, "field is immutable")
 

@@ -239,7 +239,6 @@ def _validate_schema_default(node: SchemaNode, path: str) -> Causes:
     default = node["default"]
     if not same_json(prune_unknown_fields(default, node), default):
         yield Cause(f"{path}.default", INVALID, "must not have unknown fields")
-    for cause in validate_against_schema(
+    yield from validate_against_schema(
         apply_schema_defaults(default, node), node, f"{path}.default"
-    ):
-        yield Cause(cause.field, cause.reason, cause.message)
+    )
