@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from wavetank.model.api.causes import (
-    DUPLICATE,
     FORBIDDEN,
     INVALID,
     NOT_FOUND,
@@ -21,6 +20,7 @@ from wavetank.model.api.label_validation import (
     validate_non_negative,
     validate_required,
     validate_schema_enum,
+    validate_unique_name,
 )
 from wavetank.model.api.name_formats import dns_label_error, port_name_error, qualified_name_error
 from wavetank.model.api.pod import Container, ContainerPort, Probe
@@ -78,9 +78,8 @@ def _validate_container_ports(ports: tuple[ContainerPort, ...], path: str) -> Ca
         port_path = f"{path}[{number}]"
         if port.name and (error := port_name_error(port.name)) is not None:
             yield Cause(f"{port_path}.name", INVALID, f"{port.name!r}: {error}")
-        elif port.name and port.name in names:
-            yield Cause(f"{port_path}.name", DUPLICATE, f"the name {port.name!r} is given twice")
-        names.add(port.name)
+        elif port.name:
+            yield from validate_unique_name(port.name, names, port_path)
         if not port.container_port:
             yield Cause(f"{port_path}.containerPort", REQUIRED, "the field is missing")
         else:

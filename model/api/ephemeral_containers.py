@@ -7,10 +7,11 @@ validated as a container with a restricted set of fields.
 
 from __future__ import annotations
 
-from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, NOT_FOUND, Cause, Causes
+from wavetank.model.api.causes import FORBIDDEN, NOT_FOUND, Cause, Causes
 from wavetank.model.api.codec import decode
 from wavetank.model.api.container_validation import validate_container
 from wavetank.model.api.json_mapping import UntypedFields, thaw
+from wavetank.model.api.label_validation import validate_unique_name
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.pod_validation import EPHEMERAL_CONTAINERS_FIELD
 from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
@@ -53,9 +54,7 @@ def validate_ephemeral_containers(spec: PodSpec, path: str) -> Causes:
         for key in FORBIDDEN_EPHEMERAL_FIELDS:
             allowed = allowed.discard(key)
         yield from validate_container(decode(Container, thaw(allowed)), volumes, field_path)
-        if name in used_names:
-            yield Cause(f"{field_path}.name", DUPLICATE, f"the name {name!r} is given twice")
-        used_names.add(name)
+        yield from validate_unique_name(name, used_names, field_path)
         if (
             string_field(container, target_field)
             and string_field(container, target_field) not in regular_names

@@ -6,10 +6,18 @@ invalid label has the path of the map that contains the label.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any
 
-from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
+from wavetank.model.api.causes import (
+    DUPLICATE,
+    FORBIDDEN,
+    INVALID,
+    NOT_SUPPORTED,
+    REQUIRED,
+    Cause,
+    Causes,
+)
 from wavetank.model.api.name_formats import label_value_error
 from wavetank.model.api.name_formats import qualified_name_error as not_a_key
 from wavetank.model.api.schema import openapi
@@ -26,6 +34,18 @@ def validate_immutable(old: object, new: object, path: str) -> Causes:
     """Validate that an update keeps a field's value (``ValidateImmutableField``)."""
     if old != new:
         yield Cause(path, INVALID, "field is immutable")
+
+
+def validate_unique(key: Hashable, earlier: set[Any], path: str, described: str) -> Causes:
+    """Validate that a list item's key is not one of the ``earlier`` ones, and add it to them."""
+    if key in earlier:
+        yield Cause(path, DUPLICATE, f"{described} is given twice")
+    earlier.add(key)
+
+
+def validate_unique_name(name: str, earlier: set[str], item_path: str) -> Causes:
+    """Apply :func:`validate_unique` to the ``name`` of the list item at this path."""
+    return validate_unique(name, earlier, f"{item_path}.name", f"the name {name!r}")
 
 
 def validate_schema_enum(value: str, struct: str, field: str, path: str) -> Causes:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause, Causes
+from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause, Causes
 from wavetank.model.api.container_validation import validate_container, validate_container_resource
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import (
@@ -17,6 +17,8 @@ from wavetank.model.api.label_validation import (
     validate_label_key,
     validate_labels,
     validate_schema_enum,
+    validate_unique,
+    validate_unique_name,
 )
 from wavetank.model.api.name_formats import (
     dns_label_error,
@@ -88,11 +90,7 @@ def _validate_containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
             yield from validate_container(
                 container, volumes, field_path, first=field == "initContainers"
             )
-            if container.name in names:
-                yield Cause(
-                    f"{field_path}.name", DUPLICATE, f"the name {container.name!r} is given twice"
-                )
-            names.add(container.name)
+            yield from validate_unique_name(container.name, names, field_path)
     if any(container.ports for container in spec.containers):
         yield from _validate_host_ports(spec, f"{path}.containers")
 
@@ -122,9 +120,9 @@ def _validate_host_ports(spec: PodSpec, path: str) -> Causes:
                 continue
             field_path = f"{path}[{position}].ports[{number}]"
             key = (port.protocol, port.host_ip, port.host_port)
-            if key in used_ports:
-                yield Cause(f"{field_path}.hostPort", DUPLICATE, f"{port.host_port} is given twice")
-            used_ports.add(key)
+            yield from validate_unique(
+                key, used_ports, f"{field_path}.hostPort", str(port.host_port)
+            )
             if port.host_port != port.container_port and spec.rest.get("hostNetwork") is True:
                 message = "must match `hostPort` when `hostNetwork` is true"
                 yield Cause(f"{field_path}.containerPort", INVALID, message)
@@ -150,10 +148,8 @@ def _validate_untyped_spec_fields(untyped: UntypedFields, path: str) -> Causes:
     volume_names: set[str] = set()
     for number, volume in enumerate_list_field(untyped, "volumes"):
         name = string_field(volume, "name")
-        if name and name in volume_names:
-            message = f"the name {name!r} is given twice"
-            yield Cause(f"{path}.volumes[{number}].name", DUPLICATE, message)
-        volume_names.add(name)
+        if name:
+            yield from validate_unique_name(name, volume_names, f"{path}.volumes[{number}]")
     for key, check_format in _NAME_FIELD_FORMATS.items():
         if untyped.get(key):
             yield from validate_format(untyped[key], check_format, f"{path}.{key}")
@@ -177,9 +173,7 @@ def _validate_scheduling_gates(untyped: UntypedFields, path: str) -> Causes:
     for number, gate in enumerate_list_field(untyped, "schedulingGates"):
         name = string_field(gate, "name")
         yield from validate_label_key(name, f"{path}[{number}]")
-        if name in gates:
-            yield Cause(f"{path}[{number}]", DUPLICATE, f"{name!r} is given twice")
-        gates.add(name)
+        yield from validate_unique(name, gates, f"{path}[{number}]", repr(name))
 
 
 def _validate_host_namespaces(untyped: UntypedFields, path: str) -> Causes:

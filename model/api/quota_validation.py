@@ -6,12 +6,13 @@ Models ``ValidateResourceQuota`` and ``ValidateLimitRange`` (pkg/apis/core/valid
 
 from __future__ import annotations
 
-from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause, Causes
+from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause, Causes
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import (
     validate_immutable,
     validate_label_key,
     validate_one_of,
+    validate_unique,
 )
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
@@ -69,9 +70,7 @@ def validate_limit_range(obj: LimitRange) -> Causes:
     earlier_types: set[str] = set()
     for number, item in enumerate_list_field(obj.spec.rest, "limits"):
         item_path, type = f"spec.limits[{number}]", string_field(item, "type")
-        if type in earlier_types:
-            yield Cause(f"{item_path}.type", DUPLICATE, f"{type!r} is given twice")
-        earlier_types.add(type)
+        yield from validate_unique(type, earlier_types, f"{item_path}.type", repr(type))
         yield from validate_label_key(type, f"{item_path}.type")
         if type and "/" not in type and type not in ("Pod", "Container", "PersistentVolumeClaim"):
             yield Cause(

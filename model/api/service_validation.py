@@ -27,6 +27,8 @@ from wavetank.model.api.label_validation import (
     validate_one_of,
     validate_required,
     validate_schema_enum,
+    validate_unique,
+    validate_unique_name,
 )
 from wavetank.model.api.name_formats import (
     cidr_error,
@@ -107,11 +109,9 @@ def _validate_service_ports(ports: tuple[ServicePort, ...]) -> Causes:
             yield Cause(
                 f"{port_path}.name", REQUIRED, "required when the Service has more than one port"
             )
-        if port.name and (error := dns_label_error(port.name)) is not None:
-            yield Cause(f"{port_path}.name", INVALID, f"{port.name!r}: {error}")
-        if port.name and port.name in names:
-            yield Cause(f"{port_path}.name", DUPLICATE, f"the name {port.name!r} is given twice")
-        names.add(port.name)
+        if port.name:
+            yield from validate_format(port.name, dns_label_error, f"{port_path}.name")
+            yield from validate_unique_name(port.name, names, port_path)
         yield from validate_port_number(port.port, f"{port_path}.port")
         yield from validate_schema_enum(
             port.protocol, "core/v1/ServicePort", "protocol", f"{port_path}.protocol"
@@ -132,12 +132,13 @@ def _validate_unique_ports(ports: tuple[ServicePort, ...], type: str) -> Causes:
             yield Cause(
                 f"{port_path}.nodePort", FORBIDDEN, "may not be used when `type` is 'ClusterIP'"
             )
-        if node_port and (port.protocol, node_port) in node_ports:
-            yield Cause(f"{port_path}.nodePort", DUPLICATE, f"{node_port} is given twice")
-        node_ports.add((port.protocol, node_port))
-        if (port.protocol, port.port) in used_ports:
-            yield Cause(port_path, DUPLICATE, f"{port.port}/{port.protocol} is given twice")
-        used_ports.add((port.protocol, port.port))
+        if node_port:
+            yield from validate_unique(
+                (port.protocol, node_port), node_ports, f"{port_path}.nodePort", str(node_port)
+            )
+        yield from validate_unique(
+            (port.protocol, port.port), used_ports, port_path, f"{port.port}/{port.protocol}"
+        )
 
 
 def _validate_external_name(spec: ServiceSpec) -> Causes:

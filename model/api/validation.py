@@ -14,7 +14,6 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.model.api.causes import (
-    DUPLICATE,
     FORBIDDEN,
     INVALID,
     NOT_SUPPORTED,
@@ -38,6 +37,7 @@ from wavetank.model.api.label_validation import (
     validate_non_negative,
     validate_required,
     validate_schema_enum,
+    validate_unique,
 )
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference
 from wavetank.model.api.name_formats import (
@@ -231,12 +231,15 @@ def validate_pod_create(obj: Pod) -> Causes:
 
 def validate_node(obj: Node) -> Causes:
     """Validate a Node."""
-    taints = obj.spec.taints
-    for number, taint in enumerate(taints):
+    earlier_taints: set[tuple[str, str]] = set()
+    for number, taint in enumerate(obj.spec.taints):
         yield from validate_label_key(taint.key, f"spec.taints[{number}].key")
-        if any((each.key, each.effect) == (taint.key, taint.effect) for each in taints[:number]):
-            message = f"{taint.key} with {taint.effect} is given twice"
-            yield Cause(f"spec.taints[{number}]", DUPLICATE, message)
+        yield from validate_unique(
+            (taint.key, taint.effect),
+            earlier_taints,
+            f"spec.taints[{number}]",
+            f"{taint.key} with {taint.effect}",
+        )
         yield from validate_format(taint.value, label_value_error, f"spec.taints[{number}].value")
         field_path = f"spec.taints[{number}].effect"
         yield from (

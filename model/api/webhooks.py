@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, TypeAlias
 
-from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.label_validation import validate_one_of, validate_required
+from wavetank.model.api.label_validation import validate_one_of, validate_required, validate_unique
 from wavetank.model.api.name_formats import dns_1035_label_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
 from wavetank.model.api.untyped_objects import UntypedObject
@@ -52,9 +52,7 @@ def validate_webhook_configuration(obj: WebhookConfiguration) -> Iterator[Cause]
         if name.count(".") < 2 or not all(name.split(".")):
             message = "should be a domain with at least three segments separated by dots"
             yield Cause(f"{hook_path}.name", INVALID if name else REQUIRED, message)
-        if name in earlier_names:
-            yield Cause(f"{hook_path}.name", DUPLICATE, f"{name!r} is given twice")
-        earlier_names.add(name)
+        yield from validate_unique(name, earlier_names, f"{hook_path}.name", repr(name))
         if not hook.get("admissionReviewVersions"):
             yield Cause(
                 f"{hook_path}.admissionReviewVersions", REQUIRED, "must specify one of v1, v1beta1"

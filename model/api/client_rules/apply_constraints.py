@@ -11,7 +11,6 @@ from functools import cache
 from typing import Any
 
 from wavetank.model.api.causes import (
-    DUPLICATE,
     FORBIDDEN,
     INVALID,
     REQUIRED,
@@ -27,7 +26,7 @@ from wavetank.model.api.client_rules.field_constraints import FIELD_CONSTRAINTS
 from wavetank.model.api.client_rules.formats import FORMAT_CHECKS
 from wavetank.model.api.json_mapping import FrozenJson, UntypedFields, freeze
 from wavetank.model.api.kinds import kind_by_name
-from wavetank.model.api.label_validation import validate_one_of
+from wavetank.model.api.label_validation import validate_one_of, validate_unique
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
@@ -157,19 +156,13 @@ def _apply_field_check(value: FrozenJson, check: str, path: str) -> Causes:
             unit = "characters" if isinstance(value, str) else "items"
             yield Cause(path, TOO_LONG, f"must have at most {check[2:]} {unit}")
     elif check.startswith("unique"):
-        key, identities = check.partition("=")[2], set()
+        key, identities = check.partition("=")[2], set[Any]()
         for item, item_path in _items_with_paths(value, path):
             identity = string_field(item, key) if key else item
-            if identity in identities:
-                described = (
-                    describe_json_value(identity) if isinstance(identity, str) else "the item"
-                )
-                yield Cause(
-                    join_field_path(item_path, key).rstrip("."),
-                    DUPLICATE,
-                    f"{described} is given twice",
-                )
-            identities.add(identity)
+            described = describe_json_value(identity) if isinstance(identity, str) else "the item"
+            yield from validate_unique(
+                identity, identities, join_field_path(item_path, key).rstrip("."), described
+            )
     elif check != "!":
         for item, item_path in _items_with_paths(value, path):
             yield from _apply_value_check(item, check, item_path)
