@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
-from ipaddress import ip_address, ip_network
+from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 
 _DNS_LABEL_PATTERN = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 _DNS_SUBDOMAIN_RE = re.compile(rf"{_DNS_LABEL_PATTERN}(\.{_DNS_LABEL_PATTERN})*\Z")
@@ -17,7 +17,6 @@ _DNS_LABEL_RE = re.compile(rf"{_DNS_LABEL_PATTERN}\Z")
 _DNS_1035_LABEL_RE = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
 _QUALIFIED_NAME_RE = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]\Z")
 _CONFIG_KEY_RE = re.compile(r"[-._a-zA-Z0-9]+\Z")
-_PORT_NAME_RE = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?\Z")
 
 _match_label = lru_cache(1024)(_DNS_LABEL_RE.match)
 _match_subdomain = lru_cache(1024)(_DNS_SUBDOMAIN_RE.match)
@@ -110,7 +109,7 @@ def port_name_error(text: str) -> str | None:
     """Check a container port name (an IANA service name)."""
     if len(text) > 15:
         return "must be no more than 15 characters"
-    if not _PORT_NAME_RE.match(text) or "--" in text:
+    if not _DNS_LABEL_RE.match(text) or "--" in text:
         return (
             "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-), and neither "
             "start nor end with one nor have two in a row"
@@ -136,11 +135,15 @@ def ip_address_error(text: str) -> str | None:
 
 def cidr_error(text: str) -> str | None:
     """Check for a CIDR with a prefix length. Host bits may be set."""
+    return "expected a CIDR like 10.0.0.0/8" if parse_cidr(text) is None else None
+
+
+def parse_cidr(text: str, *, strict: bool = False) -> IPv4Network | IPv6Network | None:
+    """Parse a CIDR with a prefix length, or return None. ``strict`` rejects host bits."""
     try:
-        ip_network(text if "/" in text else "", strict=False)
+        return ip_network(text, strict=strict) if "/" in text else None
     except ValueError:
-        return "expected a CIDR like 10.0.0.0/8"
-    return None
+        return None
 
 
 def relative_path_error(text: str) -> str | None:

@@ -6,7 +6,6 @@ enforces the policies.
 
 from __future__ import annotations
 
-from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import ClassVar
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
@@ -19,7 +18,7 @@ from wavetank.model.api.label_validation import (
     validate_one_of,
     validate_required,
 )
-from wavetank.model.api.name_formats import dns_subdomain_error, port_name_error
+from wavetank.model.api.name_formats import dns_subdomain_error, parse_cidr, port_name_error
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.api.untyped_objects import UntypedObjectWithSpec
@@ -135,24 +134,17 @@ def _validate_ip_block(block: UntypedFields, path: str) -> Causes:
     if not text:
         yield Cause(f"{path}.cidr", REQUIRED, "the field is missing")
         return
-    network = _parse_cidr(text)
+    network = parse_cidr(text)
     if network is None:
         yield Cause(f"{path}.cidr", INVALID, f"{text!r}: expected a CIDR like 10.9.8.0/24")
         return
     for number, each in enumerate(block.get("except") or ()):
-        excepted = _parse_cidr(str(each))
+        excepted = parse_cidr(str(each))
         if excepted is None:
             message = f"{each!r}: expected a CIDR like 10.9.8.0/24"
             yield Cause(f"{path}.except[{number}]", INVALID, message)
         elif excepted.network_address not in network or excepted.prefixlen <= network.prefixlen:
             yield Cause(f"{path}.except[{number}]", INVALID, "must be a strict subset of `cidr`")
-
-
-def _parse_cidr(text: str) -> IPv4Network | IPv6Network | None:
-    try:
-        return ip_network(text, strict=False) if "/" in text else None
-    except ValueError:
-        return None
 
 
 def validate_ingress_class(obj: IngressClass) -> Causes:

@@ -8,7 +8,6 @@ Models their defaults, required fields and immutable fields (``pkg/apis/storage`
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from ipaddress import ip_network
 from typing import Any, ClassVar
 
 from wavetank.model.api.causes import INVALID, Cause
@@ -16,6 +15,7 @@ from wavetank.model.api.codec import with_explicit_defaults
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, UntypedFields
 from wavetank.model.api.label_validation import validate_immutable, validate_required
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.name_formats import parse_cidr
 from wavetank.model.api.untyped_fields import (
     nested_object,
     string_field,
@@ -200,20 +200,12 @@ def validate_stored_kind(obj: Any) -> Iterator[Cause]:
             yield Cause("metadata.name", INVALID, f'must be `spec.version+"."+spec.group`: {name}')
     if isinstance(obj, ServiceCIDR):
         for number, cidr in enumerate(obj.spec.rest.get("cidrs") or ()):
-            if not _is_cidr(str(cidr)):
+            if parse_cidr(str(cidr), strict=True) is None:
                 yield Cause(f"spec.cidrs[{number}]", INVALID, "expected a range like 10.9.8.0/24")
         ranges = obj.spec.rest.get("cidrs") or ()
         # Only IPv6 ranges contain a colon, so the set has one item for each IP family.
         if len({":" in each for each in ranges}) < len(ranges):
             yield Cause("spec.cidrs", INVALID, "expected at most one range for each IP family")
-
-
-def _is_cidr(text: str) -> bool:
-    try:
-        ip_network(text)
-    except ValueError:
-        return False
-    return "/" in text
 
 
 def validate_stored_kind_update(old: Any, new: Any) -> Iterator[Cause]:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from ipaddress import ip_address, ip_network
+from ipaddress import ip_address
 
+from wavetank.model.api.name_formats import parse_cidr
 from wavetank.model.api.times import parse_time
 
 _HEX = "[0-9a-fA-F]"
@@ -25,14 +26,6 @@ def _is_ip_address(text: str, version: int) -> bool:
         return False
 
 
-def _is_cidr(text: str) -> bool:
-    try:
-        ip_network(text, strict=False)
-    except ValueError:
-        return False
-    return "/" in text
-
-
 def _is_date(text: str) -> bool:
     return _regex_matcher(r"\d{4}-\d\d-\d\d")(text) and parse_time(f"{text}T00:00:00Z") is not None
 
@@ -48,7 +41,7 @@ _FORMAT_MATCHERS: Mapping[str, Callable[[str], bool]] = {
     "hostname": lambda text: all(map(_is_label, text.removesuffix(".").split("."))),
     "ipv4": lambda text: _is_ip_address(text, 4),
     "ipv6": lambda text: _is_ip_address(text, 6),
-    "cidr": _is_cidr,
+    "cidr": lambda text: parse_cidr(text) is not None,
     "mac": _regex_matcher(rf"{_HEX}{{2}}([:-]{_HEX}{{2}}){{5}}"),
     "uri": _regex_matcher(r"([a-zA-Z][a-zA-Z0-9+.-]*:\S+|/\S*)"),
     "uuid": _regex_matcher(_UUID_PATTERN % (_HEX, _HEX)),
