@@ -207,7 +207,8 @@ def _validate_type_specific_fields(spec: ServiceSpec) -> Causes:
             path = f"spec.LoadBalancerSourceRanges[{number}]"
             yield from validate_format(str(network).strip(), cidr_error, path)
         name = untyped.get("loadBalancerClass")
-        yield from validate_format(name, qualified_name_error, "spec.loadBalancerClass")
+        if name is not None:
+            yield from validate_format(str(name), qualified_name_error, "spec.loadBalancerClass")
     distribution = untyped.get("trafficDistribution")
     yield from validate_one_of(distribution, _TRAFFIC_DISTRIBUTIONS, "spec.trafficDistribution")
     is_external = spec.type in ("NodePort", "LoadBalancer") or bool(untyped.get("externalIPs"))

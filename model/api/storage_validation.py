@@ -34,7 +34,7 @@ def _validate_access_modes(untyped: UntypedFields) -> Causes:
     if not modes:
         yield Cause("spec.accessModes", REQUIRED, "at least 1 access mode is required")
     for mode in modes if isinstance(modes, tuple) else ():
-        yield from validate_one_of(mode, ACCESS_MODES, "spec.accessModes")
+        yield from validate_one_of(str(mode), ACCESS_MODES, "spec.accessModes")
     if modes and "ReadWriteOncePod" in modes and len(modes) > 1:
         message = "may not use ReadWriteOncePod with other access modes"
         yield Cause("spec.accessModes", FORBIDDEN, message)

@@ -308,7 +308,7 @@ def _validate_seccomp_profile(value: UntypedFields, path: str) -> Causes:
 def _validate_host_alias(value: UntypedFields, path: str) -> Causes:
     yield from _format_validator("ip", ip_address_error)(value, path)
     for name in value.get("hostnames") or ():
-        yield from validate_format(name, dns_subdomain_error, f"{path}.hostnames")
+        yield from validate_format(str(name), dns_subdomain_error, f"{path}.hostnames")
 
 
 def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
@@ -316,7 +316,7 @@ def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
     if len(servers) > 3:
         yield Cause(f"{path}.nameservers", INVALID, "must not have more than 3 nameservers")
     for number, server in enumerate(servers):
-        yield from validate_format(server, ip_address_error, f"{path}.nameservers[{number}]")
+        yield from validate_format(str(server), ip_address_error, f"{path}.nameservers[{number}]")
     for number, option in enumerate(value.get("options") or ()):
         if isinstance(option, FrozenMap) and not string_field(option, "name"):
             yield Cause(f"{path}.options[{number}]", REQUIRED, "must not be empty")
