@@ -20,7 +20,12 @@ from wavetank.model.api.name_formats import qualified_name_error
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.pod_validation import validate_pod_template
 from wavetank.model.api.struct_validation import validate_untyped_fields
-from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.untyped_fields import (
+    enumerate_list_field,
+    nested_object,
+    string_field,
+    with_untyped_field,
+)
 from wavetank.model.evolve import evolve
 
 _NON_NEGATIVE_FIELDS = (
@@ -249,8 +254,7 @@ def _is_elastic_indexed_job(spec: JobSpec) -> bool:
 
 
 def _without_scheduling_gates(template: PodTemplate) -> PodTemplate:
-    spec = template.spec
-    return evolve(template, spec=evolve(spec, rest=spec.rest.discard("schedulingGates")))
+    return evolve(template, spec=with_untyped_field(template.spec, "schedulingGates", None))
 
 
 def _is_scheduling_only_update(old: Job, new_template: PodTemplate) -> bool:

@@ -14,7 +14,7 @@ from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.label_validation import validate_unique_name
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.pod_validation import EPHEMERAL_CONTAINERS_FIELD
-from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
+from wavetank.model.api.untyped_fields import enumerate_list_field, string_field, with_untyped_field
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -79,11 +79,8 @@ def _forbid_sub_path_mounts(container: UntypedFields, path: str) -> Causes:
 
 def with_ephemeral_containers(pod: Pod, wanted: Pod) -> Pod:
     """Return ``pod`` with only its ephemeral containers replaced by those of ``wanted``."""
-    rest = pod.spec.rest.discard(EPHEMERAL_CONTAINERS_FIELD)
     containers = wanted.spec.rest.get(EPHEMERAL_CONTAINERS_FIELD)
-    if containers:
-        rest = rest.set(EPHEMERAL_CONTAINERS_FIELD, containers)
-    return evolve(pod, spec=evolve(pod.spec, rest=rest))
+    return evolve(pod, spec=with_untyped_field(pod.spec, EPHEMERAL_CONTAINERS_FIELD, containers))
 
 
 def validate_ephemeral_containers_update(old: Pod, new: Pod) -> Causes:

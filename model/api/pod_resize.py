@@ -11,14 +11,13 @@ from collections.abc import Mapping
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause, Causes
 from wavetank.model.api.defaults import qos_class
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.resize_resources import (
     allocated_spec,
     desired_resources,
     with_allocated_resources,
 )
-from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.api.untyped_fields import nested_object, string_field, with_untyped_field
 from wavetank.model.evolve import evolve
 
 _RESIZE_POLICY_FIELD = "resizePolicy"
@@ -58,13 +57,10 @@ def _container_names(spec: PodSpec) -> tuple[tuple[str, ...], ...]:
 
 
 def _resize_container(container: Container, resized: Container) -> Container:
-    rest, policy = (
-        container.rest.discard(_RESIZE_POLICY_FIELD),
-        resized.rest.get(_RESIZE_POLICY_FIELD),
+    container = evolve(container, resources=resized.resources)
+    return with_untyped_field(
+        container, _RESIZE_POLICY_FIELD, resized.rest.get(_RESIZE_POLICY_FIELD)
     )
-    if policy:
-        rest = rest.set(_RESIZE_POLICY_FIELD, policy)
-    return evolve(container, resources=resized.resources, rest=rest or NO_UNTYPED_FIELDS)
 
 
 def validate_pod_resize(old: Pod, new: Pod) -> Causes:

@@ -65,8 +65,7 @@ def parse_quantity(text: str, units: int = 1) -> int:
         scale = Fraction(10) ** _DECIMAL_SUFFIXES[suffix]
     else:
         scale = Fraction(10) ** int(suffix[1:])
-    number = match["number"]
-    exact = Fraction(number if not number.startswith(".") else "0" + number) * scale
+    exact = Fraction(match["number"]) * scale
     if exact > _MAX_INT64:
         raise NotAQuantity(f"{text!r} is larger than the largest quantity, 2^63 - 1")
     amount = exact * units

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, TypeAlias
 
-from wavetank.model.api.json_mapping import FrozenJson, UntypedFields, thaw
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, UntypedFields, thaw
 from wavetank.model.api.quantity import NotAQuantity, canonical_quantity, parse_resource_quantity
 from wavetank.model.api.schema import openapi
 from wavetank.model.evolve import evolve
@@ -201,8 +201,6 @@ STRUCT_DEFAULTS: Mapping[str, _Defaults] = {
 }
 """Defaults by struct: the values of omitted fields, or a function that fills them in."""
 
-_NO_DEFAULTS: UntypedFields = FrozenMap()
-
 
 @lru_cache(maxsize=1024)
 def with_struct_defaults(carried: UntypedFields, struct: str) -> UntypedFields:
@@ -239,16 +237,21 @@ def _apply_field_defaults(item: FrozenJson, type: str) -> FrozenJson:
         if value is None:
             fields = fields.discard(key)
     fields = with_struct_defaults(fields, type)
-    defaults = STRUCT_DEFAULTS.get(type, _NO_DEFAULTS)
+    defaults = STRUCT_DEFAULTS.get(type, NO_UNTYPED_FIELDS)
     return defaults(fields) if callable(defaults) else with_missing_defaults(fields, defaults)
 
 
-def parse_resource_list(said: UntypedFields) -> dict[str, int]:
-    """Parse quantities by resource name into integer amounts, skipping invalid ones."""
+def parse_resource_list(
+    said: UntypedFields, resource_of: Callable[[str], str] = str
+) -> dict[str, int]:
+    """Parse quantities by resource name into integer amounts, skipping invalid ones.
+
+    ``resource_of`` maps a name to the resource that determines its units.
+    """
     amounts = {}
     for name, text in said.items():
         try:
-            amounts[name] = parse_resource_quantity(name, str(text))
+            amounts[name] = parse_resource_quantity(resource_of(name), str(text))
         except NotAQuantity:
             continue
     return amounts

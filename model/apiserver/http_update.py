@@ -42,6 +42,7 @@ from wavetank.model.apiserver.transaction import PreparedTxn
 from wavetank.model.apiserver.updates import (
     prepare_validated_status,
     prepare_validated_update,
+    rest_with_status_of,
     with_server_managed_fields,
     with_server_managed_metadata,
     with_stored_finalizers,
@@ -186,8 +187,7 @@ def merge_status_update(stored: Any, obj: Any) -> Any:
     """
     if isinstance(stored, CustomResource):
         managers = obj.metadata.rest.get("managedFields")
-        rest = stored.rest.discard("status")  # an empty status differs from an absent one
-        rest = rest.set("status", obj.rest["status"]) if "status" in obj.rest else rest
+        rest = rest_with_status_of(obj.rest, stored.rest)
         return evolve(
             stored,
             status=obj.status,

@@ -17,7 +17,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Hashable
-from typing import Any, TypeAlias
+from operator import itemgetter
+from typing import TypeAlias
 
 from wavetank.model.api.causes import describe_json_value
 from wavetank.model.api.json_mapping import freeze
@@ -284,14 +285,14 @@ def _normalize_element_order(
             for identity, item in identified
             if identity in new_index
         ),
-        key=_position_sort_key,
+        key=itemgetter(0),
     )
     others = [
         (old_index.get(identity, len(existing)), item)
         for identity, item in identified
         if identity not in new_index
     ]
-    others.sort(key=_position_sort_key)
+    others.sort(key=itemgetter(0))
     out: list[Json] = []
     remaining = deque(others)
     for _, identity, item in ordered:
@@ -299,8 +300,3 @@ def _normalize_element_order(
             out.append(remaining.popleft()[1])
         out.append(item)
     return out + [item for _, item in remaining]
-
-
-def _position_sort_key(entry: tuple[Any, ...]) -> int:
-    position: int = entry[0]
-    return position

@@ -363,7 +363,7 @@ def with_server_managed_fields(
     has_status_subresource = row.has_status and not terms.whole
     changed = evolve(obj, status=stored.status) if has_status_subresource else obj
     if has_status_subresource and isinstance(obj, CustomResource):
-        changed = evolve(changed, rest=_rest_with_stored_status(stored.rest, obj.rest))
+        changed = evolve(changed, rest=rest_with_status_of(stored.rest, obj.rest))
     changed = with_server_managed_metadata(stored, changed)
     same = evolve(changed, metadata=old) == stored
     if same and terms.in_full and row.counts_annotations:
@@ -378,12 +378,9 @@ def with_server_managed_fields(
     return evolve(changed, metadata=evolve(changed.metadata, generation=old.generation + 1))
 
 
-def _rest_with_stored_status(stored: UntypedFields, sent: UntypedFields) -> UntypedFields:
-    """Return a custom resource's untyped fields with the stored ``status`` entry, if any.
-
-    An empty status is kept among the untyped fields.
-    """
-    return sent.set("status", stored["status"]) if "status" in stored else sent.discard("status")
+def rest_with_status_of(source: UntypedFields, rest: UntypedFields) -> UntypedFields:
+    """Return a custom resource's untyped fields with the ``status`` entry of ``source``, if any."""
+    return rest.set("status", source["status"]) if "status" in source else rest.discard("status")
 
 
 def is_ready_for_removal(metadata: ObjectMeta) -> bool:

@@ -13,7 +13,7 @@ from wavetank.model.api.job_selector import default_job_labels
 from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.namespace import SYSTEM_NAMESPACES, Namespace
 from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.rbac import User
 from wavetank.model.api.times import format_time
@@ -284,12 +284,9 @@ def check_name_and_namespace(obj: Any, route: Route) -> Any:
     return ensure_request_namespace(obj, route)
 
 
-_SYSTEM_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
-
-
 def check_namespace_exists(namespace: str) -> Subroutine:
     """Return a 404 response if the namespace does not exist, otherwise None."""
-    if not namespace or namespace in _SYSTEM_NAMESPACES:
+    if not namespace or namespace in SYSTEM_NAMESPACES:
         return None
     cached = yield GetFromCache(Namespace.kind, namespace)
     if cached is None and (yield from etcd_get(store_key(Namespace.kind, namespace))) is None:

@@ -17,6 +17,7 @@ from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.pod import PodStatus
 from wavetank.model.api.schema.always_serialized import always_serialized_fields
 from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
+from wavetank.model.api.untyped_fields import with_untyped_field
 from wavetank.model.apiserver.json_patch import deep_copy_json
 from wavetank.model.apiserver.release import Release
 from wavetank.model.evolve import evolve
@@ -49,8 +50,7 @@ def expand_to_wire_format(data: dict[str, Any], obj: Any, release: Release) -> N
 def to_stored_form(obj: Any) -> Any:
     """Return a freshly decoded object without the fields that ``expand_to_wire_format`` adds."""
     if obj.kind == "Job" and obj.spec.rest.get("manualSelector") is False:
-        rest = obj.spec.rest.discard("manualSelector")
-        return evolve(obj, spec=evolve(obj.spec, rest=rest))
+        return evolve(obj, spec=with_untyped_field(obj.spec, "manualSelector", None))
     if obj.kind == "Pod" and "podIPs" in obj.status.rest:
         return evolve(obj, status=_sync_pod_ips(obj.status))
     if not isinstance(obj, CronJob):

@@ -20,6 +20,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.rbac import RBAC_GROUP
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from wavetank.model.api.untyped_fields import with_untyped_field
 from wavetank.model.apiserver.admission import config, pod_security
 from wavetank.model.apiserver.admission.attributes import (
     CREATE,
@@ -123,8 +124,9 @@ def run_mutating_admission(about: AdmissionAttributes, terms: HandlerOptions) ->
     mutated = yield from _mutate_with_reinvocation(about, terms)
     if mutated is obj or not isinstance(mutated, Pod):
         return mutated
-    rest = mutated.status.rest.set("qosClass", qos_class(mutated.spec))
-    return evolve(mutated, status=evolve(mutated.status, rest=rest))
+    return evolve(
+        mutated, status=with_untyped_field(mutated.status, "qosClass", qos_class(mutated.spec))
+    )
 
 
 def _mutate_with_reinvocation(

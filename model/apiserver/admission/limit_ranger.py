@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.meta import with_annotation
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.quantity import (
@@ -62,9 +63,7 @@ def with_default_limits(about: AdmissionAttributes) -> Subroutine:
     if not notes:
         return pod
     text = f"LimitRanger plugin set: {'; '.join(notes)}"
-    metadata = pod.metadata
-    metadata = evolve(metadata, annotations=metadata.annotations.set(LIMIT_RANGER_ANNOTATION, text))
-    return evolve(pod, metadata=metadata)
+    return with_annotation(pod, LIMIT_RANGER_ANNOTATION, text)
 
 
 def apply_limit_range_defaults(pod: Pod, items: Iterable[UntypedFields]) -> tuple[Pod, list[str]]:

@@ -7,7 +7,7 @@ rejects shrinking a claim or expanding an unbound one.
 from __future__ import annotations
 
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
-from wavetank.model.api.volume_binding import storage_class_name_of
+from wavetank.model.api.volume_binding import requested_storage_bytes, storage_class_name_of
 from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
 from wavetank.model.apiserver.effects import GetFromCache, Subroutine
 
@@ -17,15 +17,11 @@ _NOT_EXPANDABLE_MESSAGE = (
 )
 
 
-def _requested_storage(claim: PersistentVolumeClaim) -> int:
-    return claim.spec.resources.requests["storage"]
-
-
 def check_claim_expansion(about: AdmissionAttributes) -> Subroutine:
     """Return a rejection if the claim grows and its class does not allow expansion, else None."""
     claim: PersistentVolumeClaim = about.obj
     before: PersistentVolumeClaim = about.old
-    if _requested_storage(claim) <= _requested_storage(before):
+    if requested_storage_bytes(claim) <= requested_storage_bytes(before):
         return None
     name = storage_class_name_of(claim)
     found = (

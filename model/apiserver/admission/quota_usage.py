@@ -17,17 +17,20 @@ from wavetank.model.api.kind import Kind
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.quantity import (
-    NotAQuantity,
     canonical_quantity,
     format_resource_quantity,
-    parse_resource_quantity,
 )
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.resize_resources import effective_resource_spec
 from wavetank.model.api.selectors import Requirement, matches_requirement
 from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.untyped_fields import (
+    enumerate_list_field,
+    nested_object,
+    parse_resource_list,
+    string_field,
+)
 from wavetank.model.api.volume_binding import storage_class_name_of
 from wavetank.model.apiserver.admission.limit_ranger import effective_limits
 from wavetank.model.frozen_map import FrozenMap
@@ -58,13 +61,7 @@ def base_resource_name(name: str) -> str:
 
 def parse_quota_entries(said: UntypedFields) -> dict[str, int]:
     """Parse quota entries into integer amounts, skipping invalid quantities."""
-    amounts = {}
-    for name, text in said.items():
-        try:
-            amounts[name] = parse_resource_quantity(base_resource_name(name), str(text))
-        except NotAQuantity:
-            continue
-    return amounts
+    return parse_resource_list(said, base_resource_name)
 
 
 def format_quota_entries(amounts: QuotaUsage) -> UntypedFields:

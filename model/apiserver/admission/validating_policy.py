@@ -12,19 +12,18 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.causes import Cause
-from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.json_mapping import UntypedFields, thaw
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.rbac import ADMINISTRATOR
-from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.structural.cel_validation import CelErrorMessage, CelEvaluator
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
 from wavetank.model.apiserver.admission.config import POLICY_BINDING_KIND, POLICY_KIND
 from wavetank.model.apiserver.admission.webhook_requests import (
     admission_request_fields,
+    selector_field_matches,
     should_call_webhook,
 )
 from wavetank.model.apiserver.custom_resources import find_custom_kind
@@ -168,11 +167,7 @@ def _resolve_params(
 def _matches_param_ref(obj: Any, reference: UntypedFields) -> bool:
     if name := string_field(reference, "name"):
         return bool(obj.metadata.name == name)
-    try:
-        selector = decode(LabelSelector, thaw(nested_object(reference, "selector")))
-    except Undecodable:
-        return False
-    return matches(selector, obj.metadata.labels)
+    return selector_field_matches(reference, "selector", obj.metadata.labels)
 
 
 def _request_variables(attributes: AdmissionAttributes, options: HandlerOptions) -> Subroutine:

@@ -87,21 +87,24 @@ def should_call_webhook(
     if not has_matching_rule(hook, about, (yield from equivalent_versions(hook, about, terms))):
         return False
     objects = [each for each in (about.obj, about.old) if each is not None]
-    if not any(_selector_matches(hook, "objectSelector", each.metadata.labels) for each in objects):
+    if not any(
+        selector_field_matches(hook, "objectSelector", each.metadata.labels) for each in objects
+    ):
         return False
     namespace = about.subject.metadata.namespace
     if about.subject.kind == Namespace.kind:
-        return _selector_matches(hook, "namespaceSelector", about.subject.metadata.labels)
+        return selector_field_matches(hook, "namespaceSelector", about.subject.metadata.labels)
     if not namespace or not nested_object(hook, "namespaceSelector"):
         return True
     cached = yield GetFromCache(Namespace.kind, namespace)
     labels: Mapping[str, str] = {"kubernetes.io/metadata.name": namespace}
-    return _selector_matches(
+    return selector_field_matches(
         hook, "namespaceSelector", labels if cached is None else cached.obj.metadata.labels
     )
 
 
-def _selector_matches(hook: UntypedFields, field: str, labels: Mapping[str, str]) -> bool:
+def selector_field_matches(hook: UntypedFields, field: str, labels: Mapping[str, str]) -> bool:
+    """Return whether the label selector in a field matches. A malformed one matches nothing."""
     try:
         return matches(decode(LabelSelector, thaw(nested_object(hook, field))), labels)
     except Undecodable:
