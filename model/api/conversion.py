@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json
+from wavetank.model.api.untyped_fields import value_at_path
 
 JsonObject: TypeAlias = "dict[str, Any]"
 Converter: TypeAlias = Callable[[JsonObject], JsonObject]
@@ -103,7 +104,7 @@ def _metric_to_v1(metric: JsonObject) -> JsonObject:
     for source, names in _V1_METRIC_FIELDS.items():
         if isinstance(metric.get(source), dict):
             values = {
-                v1_name: _value_at_path(metric[source], path) for path, v1_name in names.items()
+                v1_name: value_at_path(metric[source], path) for path, v1_name in names.items()
             }
             out[source] = {v1_name: value for v1_name, value in values.items() if value is not None}
     return out
@@ -137,20 +138,13 @@ def _metric_target_type(target: JsonObject) -> str:
     return "AverageValue" if "averageValue" in target else "Value"
 
 
-def _value_at_path(data: JsonObject, path: str) -> Any:
-    """Return the value at a path of one or two keys, such as ``target.value``, or None."""
-    first, _, inner = path.partition(".")
-    value = data.get(first)
-    return value if not inner else value.get(inner) if isinstance(value, dict) else None
-
-
 def _is_cpu_utilization(metric: JsonObject) -> bool:
     """Return whether the metric is CPU utilization, for which autoscaling/v1 has a field."""
     resource = metric.get("resource")
     if metric.get("type") != "Resource" or not isinstance(resource, dict):
         return False
     utilizations = (
-        _value_at_path(resource, f"{each}.averageUtilization") for each in ("target", "current")
+        value_at_path(resource, f"{each}.averageUtilization") for each in ("target", "current")
     )
     return resource.get("name") == "cpu" and any(percent is not None for percent in utilizations)
 

@@ -17,8 +17,8 @@ from wavetank.model.api.label_validation import validate_immutable, validate_req
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.name_formats import parse_cidr
 from wavetank.model.api.untyped_fields import (
-    nested_object,
     string_field,
+    value_at_path,
     with_missing_defaults,
     with_struct_defaults,
 )
@@ -171,10 +171,9 @@ _IMMUTABLE_FIELDS_BY_KIND: Mapping[str, tuple[str, ...]] = {
 
 
 def _value_at_path(obj: Any, path: str) -> FrozenJson:
-    *parents, last = path.split(".")
-    if parents[:1] == ["spec"]:
-        return nested_object(obj.spec.rest, *parents[1:]).get(last)
-    return nested_object(obj.rest, *parents).get(last)
+    return value_at_path(
+        obj.spec.rest if path.startswith("spec.") else obj.rest, path.removeprefix("spec.")
+    )
 
 
 def with_spec_defaults(obj: Any) -> Any:

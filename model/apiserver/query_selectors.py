@@ -16,6 +16,7 @@ from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.name_formats import label_value_error, qualified_name_error
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.selectors import Requirement, matches_requirement
+from wavetank.model.api.untyped_fields import value_at_path
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.values import frozen
 
@@ -182,8 +183,7 @@ def parse_field_selector(text: str, route: Route) -> tuple[tuple[str, str, bool]
 
 def _field_as_string(data: Any, path: str) -> str:
     """Return a field as the string that selectors compare, using its zero value if unset."""
-    for key in _FIELD_ALIASES.get(path, path).split("."):
-        data = data.get(key) if isinstance(data, dict) else None
+    data = value_at_path(data, _FIELD_ALIASES.get(path, path))
     if data is None:
         return _FIELD_ZERO_VALUES.get(
             path, "false" if path in ("spec.unschedulable", "spec.hostNetwork") else ""

@@ -12,6 +12,7 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.structural.schema import StructuralSchema
 from wavetank.model.api.times import format_time
+from wavetank.model.api.untyped_fields import value_at_path
 from wavetank.model.apiserver.field_paths import FieldPath
 from wavetank.model.apiserver.managed_fields import (
     VersionedFieldSet,
@@ -76,11 +77,7 @@ SPEC_REPLICAS_PATH = "specReplicasPath"
 
 def _value_at_path(obj: CustomResource, path: str) -> Any:
     """Return the value at a path such as ``.spec.replicas``, or None if it is absent."""
-    first, *names = path.removeprefix(".").split(".")
-    value = getattr(obj, first) if first in ("spec", "status") else None
-    for name in names:
-        value = value.get(name) if isinstance(value, FrozenMap) else None
-    return value
+    return value_at_path({"spec": obj.spec, "status": obj.status}, path.removeprefix("."))
 
 
 def with_replicas(obj: Any, replicas: int, schema: StructuralSchema | None) -> Any:
