@@ -222,25 +222,25 @@ def check_write_options(method: str, query: Mapping[str, str], *, applies: bool)
     Models ``ValidatePatchOptions`` and related functions
     (apimachinery/pkg/apis/meta/v1/validation). Raises :class:`Refused`.
     """
-    causes = []
-    manager = query.get("fieldManager", "")
-    if method == "PATCH" and not applies and "force" in query:
-        causes.append(Cause("force", FORBIDDEN, "may not be specified for non-apply patch"))
-    if applies and not manager:
-        causes.append(Cause("fieldManager", REQUIRED, "is required for apply patch"))
-    if len(manager.encode()) > _MAX_FIELD_MANAGER_LENGTH:
-        message = f"may not be more than {_MAX_FIELD_MANAGER_LENGTH} bytes"
-        causes.append(Cause("fieldManager", TOO_LONG, message))
-    if not manager.isprintable():
-        causes.append(Cause("fieldManager", INVALID, "should only contain printable characters"))
-    if query.get("dryRun", "All") != "All":
-        causes.append(_INVALID_DRY_RUN_CAUSE)
-    validation = query.get("fieldValidation", "")
-    if validation not in ("", "Ignore", "Warn", "Strict"):
-        message = f"expected Ignore, Warn or Strict, found {validation[:40]!r}"
-        causes.append(Cause("fieldValidation", NOT_SUPPORTED, message))
-    if causes:
-        raise Refused(_OPTIONS_KIND_BY_METHOD[method], *causes)
+    manager, validation = query.get("fieldManager", ""), query.get("fieldValidation", "")
+    too_long = f"may not be more than {_MAX_FIELD_MANAGER_LENGTH} bytes"
+    unknown_mode = f"expected Ignore, Warn or Strict, found {validation[:40]!r}"
+    checks = {
+        Cause("force", FORBIDDEN, "may not be specified for non-apply patch"): (
+            method == "PATCH" and not applies and "force" in query
+        ),
+        Cause("fieldManager", REQUIRED, "is required for apply patch"): applies and not manager,
+        Cause("fieldManager", TOO_LONG, too_long): len(manager.encode())
+        > _MAX_FIELD_MANAGER_LENGTH,
+        Cause("fieldManager", INVALID, "should only contain printable characters"): (
+            not manager.isprintable()
+        ),
+        _INVALID_DRY_RUN_CAUSE: query.get("dryRun", "All") != "All",
+        Cause("fieldValidation", NOT_SUPPORTED, unknown_mode): (
+            validation not in ("", "Ignore", "Warn", "Strict")
+        ),
+    }
+    _raise_if_invalid(_OPTIONS_KIND_BY_METHOD[method], checks)
 
 
 _INVALID_DRY_RUN_CAUSE = Cause("dryRun", NOT_SUPPORTED, "expected All")
