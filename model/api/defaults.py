@@ -414,5 +414,4 @@ def _evolve_if_changed(value: T, **changes: Any) -> T:
     """Return the value with these fields changed, or the same object if they are already equal."""
     if all(getattr(value, name) == new for name, new in changes.items()):
         return value
-    changed: T = evolve(value, **changes)
-    return changed
+    return evolve(value, **changes)

@@ -45,6 +45,7 @@ from wavetank.model.api.event_validation import validate_legacy_event
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.kind import Kind as Kind
 from wavetank.model.api.kind import define_kind
+from wavetank.model.api.name_formats import ip_address_error
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -377,7 +378,7 @@ KIND_TABLE = (
         subresources="",
         validate=network_validation.validate_ip_address_object,
         validate_change=stored_kinds.validate_stored_kind_update,
-        validate_name=validation.ip_address_name_error,
+        validate_name=ip_address_error,
         namespaced=False,
     ),
     define_kind(

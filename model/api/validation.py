@@ -45,7 +45,6 @@ from wavetank.model.api.name_formats import (
     config_key_error,
     dns_label_error,
     dns_subdomain_error,
-    ip_address_error,
     label_value_error,
     qualified_name_error,
 )
@@ -176,11 +175,6 @@ def path_segment_name_error(text: str) -> str | None:
     if text in (".", "..") or "/" in text or "%" in text:
         return "must be a valid URL path segment: not '.' or '..', and without '/' or '%'"
     return None
-
-
-def ip_address_name_error(text: str) -> str | None:
-    """Check the name of an IPAddress, which must be the IP address itself."""
-    return ip_address_error(text)
 
 
 def cron_job_name_error(text: str) -> str | None:

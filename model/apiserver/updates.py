@@ -379,7 +379,10 @@ def with_server_managed_fields(
 
 
 def rest_with_status_of(source: UntypedFields, rest: UntypedFields) -> UntypedFields:
-    """Return a custom resource's untyped fields with the ``status`` entry of ``source``, if any."""
+    """Return a custom resource's untyped fields with the ``status`` entry of ``source``, if any.
+
+    An empty status is kept among the untyped fields, because it differs from an absent one.
+    """
     return rest.set("status", source["status"]) if "status" in source else rest.discard("status")
 
 

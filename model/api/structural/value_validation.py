@@ -170,16 +170,21 @@ def _check_schema_combinators(value: Any, node: SchemaNode, path: str) -> Causes
         yield Cause(path, INVALID, f"{path} in body must not validate the schema (not)")
 
 
+def _check_size(size: int, node: SchemaNode, path: str, parts: str) -> Causes:
+    """Apply the bounds on the number of ``parts``, which is ``items`` or ``properties``."""
+    maximum, minimum = node.get(f"max{parts.title()}"), node.get(f"min{parts.title()}")
+    if maximum is not None and size > maximum:
+        yield Cause(path, TOO_MANY, f"Too many: {size}: must have at most {maximum} items")
+    if minimum is not None and size < minimum:
+        yield Cause(path, INVALID, f"{path} in body should have at least {minimum} {parts}")
+
+
 # -- objects and lists --------------------------------------------------------------------------
 
 
 def _check_properties(value: dict[str, Any], node: SchemaNode, path: str, old: Any) -> Causes:
     old_fields = old if isinstance(old, dict) else {}
-    maximum, minimum = node.get("maxProperties"), node.get("minProperties")
-    if maximum is not None and len(value) > maximum:
-        yield Cause(path, TOO_MANY, f"Too many: {len(value)}: must have at most {maximum} items")
-    if minimum is not None and len(value) < minimum:
-        yield Cause(path, INVALID, f"{path} in body should have at least {minimum} properties")
+    yield from _check_size(len(value), node, path, "properties")
     for name in node.get("required") or ():
         if name not in value:
             yield Cause(join_field_path(path, name), REQUIRED, "Required value")
@@ -201,11 +206,7 @@ def _check_embedded_resource(value: dict[str, Any], path: str) -> Causes:
 
 
 def _check_items(value: list[Any], node: SchemaNode, path: str, old: Any) -> Causes:
-    maximum, minimum = node.get("maxItems"), node.get("minItems")
-    if maximum is not None and len(value) > maximum:
-        yield Cause(path, TOO_MANY, f"Too many: {len(value)}: must have at most {maximum} items")
-    if minimum is not None and len(value) < minimum:
-        yield Cause(path, INVALID, f"{path} in body should have at least {minimum} items")
+    yield from _check_size(len(value), node, path, "items")
     child_schema, list_type = items_schema(node), node.get("x-kubernetes-list-type")
     item_keys = [_list_item_key(item, node) for item in value]
     old_by_key: dict[str, Any] = {}

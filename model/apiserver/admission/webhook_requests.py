@@ -103,10 +103,10 @@ def should_call_webhook(
     )
 
 
-def selector_field_matches(hook: UntypedFields, field: str, labels: Mapping[str, str]) -> bool:
+def selector_field_matches(parent: UntypedFields, field: str, labels: Mapping[str, str]) -> bool:
     """Return whether the label selector in a field matches. A malformed one matches nothing."""
     try:
-        return matches(decode(LabelSelector, thaw(nested_object(hook, field))), labels)
+        return matches(decode(LabelSelector, thaw(nested_object(parent, field))), labels)
     except Undecodable:
         return False
 
