@@ -63,8 +63,7 @@ def _why_not_run_compaction(state: EtcdState, action: RunCompaction) -> str | No
 
 
 def _run_compaction_batch(state: EtcdState, action: RunCompaction) -> Transition[EtcdState]:
-    server = state.server(action.server)
-    assert server is not None
+    server = state.running_server(action.server)
     server = evolve(server, file=run_compaction_batch(server.store, server.file))
     return Transition(commit_backend(state.with_server(server.id, server), server.id))
 

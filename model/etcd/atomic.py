@@ -43,8 +43,7 @@ class AtomicEtcd:
 
     def client(self, name: str) -> EtcdClientState:
         """Return the client's current state, or an empty one if the name is unknown."""
-        found: EtcdClientState = self.clients.get(name, EMPTY_CLIENT)
-        return found
+        return self.clients.get(name, EMPTY_CLIENT)
 
     def call(
         self, name: str, call_id: str, request: Request, server: MemberId = DEFAULT_SERVER_ID

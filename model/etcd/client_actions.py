@@ -268,15 +268,13 @@ def send_action_request(state: EtcdState, action: Ask) -> EtcdTransition:
 
 
 def send_compact_request(state: EtcdState, action: Compact) -> EtcdTransition:
-    server = state.server(action.server)
-    assert server is not None
+    server = state.running_server(action.server)
     return send_next_call(state, action, requests.Compact(server.store.revision - action.behind))
 
 
 def send_predefined_request(state: EtcdState, action: AskFor) -> EtcdTransition:
     """Send a request from ``PREDEFINED_REQUESTS``, built for the first and last configured keys."""
-    server, keys = state.server(action.server), state.config.keys
-    assert server is not None
+    server, keys = state.running_server(action.server), state.config.keys
     params = RequestParams(keys[0], keys[-1], f"v{state.asked + 1}", server.store.revision)
     return send_next_call(state, action, PREDEFINED_REQUESTS[action.request_name](params))
 

@@ -123,6 +123,12 @@ class EtcdState:
         """Return the running server, or None while it is down."""
         return server_of_member(self.group.members[server_id])
 
+    def running_server(self, server_id: MemberId) -> Server:
+        """Return a server that is known to be running."""
+        server = self.server(server_id)
+        assert server is not None
+        return server
+
     def backend(self, server_id: MemberId) -> Backend:
         """Return the server's committed backend, which it loads on restart."""
         return committed_backend_of(self.group.members[server_id])
@@ -178,8 +184,7 @@ class EtcdState:
         The server must be up. ``filters`` are the event types to omit.
         """
         state = self.close_watch(name, watch_id)
-        running = state.server(server)
-        assert running is not None
+        running = state.running_server(server)
         watch = Watch(prefix, watch_start_revision(after, running.store.revision), filters=filters)
         state = state.with_watch(running, name, watch_id, watch)
         state = state._with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
@@ -204,9 +209,7 @@ class EtcdState:
 
     def receive(self, name: str, watch_id: str) -> EtcdTransition:
         """Deliver the next watch response to the client. A response must be available."""
-        found = self.watch_of(name, watch_id)
-        assert found is not None
-        server, watch = found
+        server, watch = self.active_watch(name, watch_id)
         response, rest = watch.stream[0], watch.stream[1:]
         state = self.with_watch(server, name, watch_id, evolve(watch, stream=rest))
         subscription = self.client(name).watches[watch_id]
@@ -242,6 +245,12 @@ class EtcdState:
             return None
         watch = server.watches.get((name, watch_id))
         return None if watch is None else (server, watch)
+
+    def active_watch(self, name: str, watch_id: str) -> tuple[Server, Watch]:
+        """Return :meth:`watch_of` for a watch that is known to be open."""
+        found = self.watch_of(name, watch_id)
+        assert found is not None
+        return found
 
     def with_watch(self, server: Server, name: str, watch_id: str, watch: Watch) -> EtcdState:
         """Return the state with one watch on ``server`` replaced."""
@@ -357,8 +366,7 @@ def why_not_commit_backend(state: EtcdState, server_id: MemberId) -> str | None:
 
 def commit_backend(state: EtcdState, server_id: MemberId) -> EtcdState:
     """Commit the server's backend, persisting the applied state with its consistent index."""
-    server, node = state.server(server_id), state.group.running(server_id)
-    assert server is not None
+    server, node = state.running_server(server_id), state.group.running(server_id)
     being_applied = server.applied + 1 if node.commit > server.applied else server.applied
     index = consistent_index_on_commit(server.applied, being_applied)
     return evolve(state, group=persist_server_state(state.group, server, index))

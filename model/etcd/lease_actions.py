@@ -118,8 +118,7 @@ def _why_not_run_lessor(state: EtcdState, action: RunLessor) -> str | None:
 
 
 def _run_lessor(state: EtcdState, action: RunLessor) -> EtcdTransition:
-    server = state.server(action.server)
-    assert server is not None
+    server = state.running_server(action.server)
     assert server.lessor is not None
     request = next_lessor_request(server.lessor, state.config.servers.checkpoint_interval)
     assert request is not None

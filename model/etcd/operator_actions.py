@@ -191,8 +191,7 @@ def _why_not_run_task(state: EtcdState, action: Operate) -> str | None:
 
 
 def _run_operator_task(state: EtcdState, action: Operate) -> Transition[EtcdState]:
-    server = state.server(action.server)
-    assert server is not None
+    server = state.running_server(action.server)
     request = enabled_operator_tasks(state)[action.task](server.store, action.target)
     group = state.group.use(OPERATOR_CLIENT_NAME)
     call = InFlightCall(

@@ -55,8 +55,7 @@ def _why_not_open_snapshot(state: EtcdState, action: OpenSnapshot) -> str | None
 
 
 def _open_snapshot(state: EtcdState, action: OpenSnapshot) -> Transition[EtcdState]:
-    server = state.server(action.server)
-    assert server is not None
+    server = state.running_server(action.server)
     return apply_raft_transition(
         state, Transition(with_server_state(state.group, apply_received_snapshots(server)))
     )

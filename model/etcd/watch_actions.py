@@ -90,8 +90,7 @@ def open_watch(state: EtcdState, action: OpenWatch) -> EtcdTransition:
     subscription = state.clients[action.client].watches.get(action.watch)
     after = 1 if subscription is None else subscription.seen
     if action.ahead:
-        server = state.server(action.server)
-        assert server is not None
+        server = state.running_server(action.server)
         after = max(after, server.store.revision + action.ahead)
     filters = (action.without,) if action.without else ()
     return state.open_watch(
@@ -113,9 +112,7 @@ def why_not_fill_stream(state: EtcdState, action: FillStream) -> str | None:
 
 
 def fill_watch_stream(state: EtcdState, action: FillStream) -> EtcdTransition:
-    found = state.watch_of(action.client, action.watch)
-    assert found is not None
-    server, watch = found
+    server, watch = state.active_watch(action.client, action.watch)
     free_slots = state.config.stream_capacity - len(watch.stream)
     filled = fill_stream(watch, server.store, free_slots)
     return Transition(state.with_watch(server, action.client, action.watch, filled))
@@ -138,9 +135,7 @@ def _why_not_request_progress(state: EtcdState, action: AskProgress) -> str | No
 
 
 def request_watch_progress(state: EtcdState, action: AskProgress) -> EtcdTransition:
-    found = state.watch_of(action.client, action.watch)
-    assert found is not None
-    server, watch = found
+    server, watch = state.active_watch(action.client, action.watch)
     notification = notify_progress(watch, server.store.revision)
     assert notification is not None
     watch = evolve(watch, stream=(*watch.stream, notification))
