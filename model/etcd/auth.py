@@ -16,7 +16,10 @@ from wavetank.model.etcd.auth_requests import (
     Authenticate,
     AuthReply,
     AuthRequest,
+    AuthRoleRequest,
     AuthStatus,
+    AuthUserRequest,
+    AuthUserRoleRequest,
     Permission,
     RoleAdd,
     RoleDelete,
@@ -105,21 +108,17 @@ class AuthStore:
                 return EMPTY_USER_NAME if not name else USER_EXISTS if name in self.users else ""
             case RoleAdd(name):
                 return EMPTY_ROLE_NAME if not name else ROLE_EXISTS if name in self.roles else ""
-            case UserDelete(name) | UserGet(name) | UserChangePassword(name):
-                return "" if name in self.users else USER_NOT_FOUND
-            case UserGrantRole(name, role):
-                if name not in self.users:
-                    return USER_NOT_FOUND
+            case AuthUserRequest(name) | AuthUserRoleRequest(name) if name not in self.users:
+                return USER_NOT_FOUND
+            case AuthRoleRequest(name) | RoleGrantPermission(name) | RoleRevokePermission(name) if (
+                name not in self.roles
+            ):
+                return ROLE_NOT_FOUND
+            case UserGrantRole(_, role):
                 return "" if role == ROOT_ROLE or role in self.roles else ROLE_NOT_FOUND
             case UserRevokeRole(name, role):
-                if name not in self.users:
-                    return USER_NOT_FOUND
                 return "" if role in self.users[name] else ROLE_NOT_GRANTED
-            case RoleDelete(name) | RoleGet(name) | RoleGrantPermission(name):
-                return "" if name in self.roles else ROLE_NOT_FOUND
             case RoleRevokePermission(name):
-                if name not in self.roles:
-                    return ROLE_NOT_FOUND
                 is_granted = any(_has_same_key_range(each, request) for each in self.roles[name])
                 return "" if is_granted else PERMISSION_NOT_GRANTED
         return ""

@@ -13,18 +13,15 @@ from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.lease_actions import PassSecond, RunLessor, UseLease, tracks_lease_expiry
 from wavetank.model.etcd.operator_actions import Operate, enabled_operator_tasks
 from wavetank.model.etcd.predefined_requests import PREDEFINED_REQUESTS
-from wavetank.model.etcd.quiescence import Replicate, is_quiescent
+from wavetank.model.etcd.quiescence import Replicate, replicate_until_quiescent
 from wavetank.model.etcd.snapshot_actions import OpenSnapshot
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.interface import Action, Schedule, Steps
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.background_work import (
-    MAX_QUIESCENCE_PASSES,
     is_action_enabled,
-    raft_background_actions,
 )
 from wavetank.model.raft.group.compound_actions import current_leader_id
-from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 _SubSchedule = Generator[Action, EtcdState, EtcdState]
@@ -45,18 +42,6 @@ def _run_and_replicate_each(state: EtcdState, *actions: Action) -> _SubSchedule:
     return _run_enabled_actions(
         state, *(step for action in actions for step in (action, Replicate()))
     )
-
-
-def _replicate_with_stalled_apply(state: EtcdState, server: MemberId) -> _SubSchedule:
-    """Replicate until quiescent, with ``server`` applying nothing."""
-    stalled_apply = raft.Apply(server)
-    for _ in range(MAX_QUIESCENCE_PASSES):
-        if is_quiescent(state, stalled_apply):
-            break
-        state = yield from _run_enabled_actions(
-            state, *(each for each in raft_background_actions(state.group) if each != stalled_apply)
-        )
-    return state
 
 
 @frozen
@@ -116,11 +101,11 @@ def _partition_watched_server(state: EtcdState, action: MissChanges) -> Steps[Et
             state, *[raft.ApplyEntry(leader)] * entries_to_apply
         )
     state = yield from _run_enabled_actions(state, raft.Compact(leader), raft.TimeOut(leader))
-    state = yield from _replicate_with_stalled_apply(state, leader)
+    state = yield from replicate_until_quiescent(state, raft.Apply(leader))
     network = state.group.network
     drops = [raft.Drop(*link) for link in network.cut for _ in network.waiting(*link)]
     state = yield from _run_enabled_actions(state, *drops, raft.Heal(), raft.Tick(leader))
-    state = yield from _replicate_with_stalled_apply(state, leader)
+    state = yield from replicate_until_quiescent(state, raft.Apply(leader))
     state = yield from _run_and_replicate_each(state, OpenSnapshot(server), disarm, put)
     yield from _run_enabled_actions(
         state, *(FillStream(client, watch), ReceiveWatch(client, watch)) * 2

@@ -6,8 +6,11 @@ apply. No clock ticks and no timer fires, so work that needs a new leader keeps 
 
 from __future__ import annotations
 
+from collections.abc import Generator
+from typing import Any
+
 from wavetank.model.etcd.cluster import EtcdState
-from wavetank.model.interface import Action, Schedule, Steps
+from wavetank.model.interface import Action, Schedule
 from wavetank.model.raft.group.background_work import (
     MAX_QUIESCENCE_PASSES,
     is_action_enabled,
@@ -49,8 +52,10 @@ def is_quiescent(state: EtcdState, but: Action | None = None) -> bool:
     )
 
 
-def replicate_until_quiescent(state: EtcdState, but: Action | None = None) -> Steps[EtcdState]:
-    """Deliver, sync and apply until quiescent, skipping the action ``but``.
+def replicate_until_quiescent(
+    state: EtcdState, but: Action | None = None
+) -> Generator[Action, EtcdState, Any]:
+    """Deliver, sync and apply until quiescent, skipping the action ``but``; return the state.
 
     Stop after ``MAX_QUIESCENCE_PASSES`` passes in any case.
     """
@@ -61,7 +66,8 @@ def replicate_until_quiescent(state: EtcdState, but: Action | None = None) -> St
                 state = yield action
                 progressed = True
         if not progressed:
-            return
+            break
+    return state
 
 
 REPLICATE_SCHEDULE: Schedule[EtcdState] = Schedule(

@@ -8,7 +8,7 @@ point; a value can be any hashable object.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Protocol
+from typing import Any
 
 from attrs import field
 
@@ -244,14 +244,7 @@ Request = Operation | Compact | LeaseRequest | AuthRequest | Alarm | MemberChang
 """Any request that a client can send to a server."""
 
 
-class _HasKeyRange(Protocol):
-    @property
-    def key(self) -> str: ...
-    @property
-    def range_end(self) -> str: ...
-
-
-def describe_key_range(request: _HasKeyRange) -> str:
+def describe_key_range(request: Range | DeleteRange | Compare) -> str:
     """Describe a key range: ``a``, ``all keys``, ``a...`` for a prefix, or ``a to c``."""
     if not request.range_end:
         return request.key

@@ -8,6 +8,9 @@ bookmarkable.
 
 from __future__ import annotations
 
+from itertools import groupby
+from operator import attrgetter
+
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.ranges import is_key_in_range
 from wavetank.model.evolve import evolve
@@ -121,12 +124,8 @@ def fill_stream(watch: Watch, store: Store, room: int) -> Watch:
         return evolve(watch, stream=(*watch.stream, CancelNotification(store.compact_revision)))
     if watch.sent >= store.revision:  # caught up, or waiting for a future revision
         return watch
-    batches: list[EventBatch] = []
-    for event in unsent_events(watch, store):
-        if batches and batches[-1][0].revision == event.revision:
-            batches[-1] = (*batches[-1], event)
-        else:
-            batches.append((event,))
+    by_revision = groupby(unsent_events(watch, store), attrgetter("revision"))
+    batches = [tuple(events) for _, events in by_revision]
     sent, unsent = tuple(batches[:room]), tuple(batches[room:])
     position = position_after_send(sent, unsent, store.revision)
     return evolve(watch, sent=position, stream=watch.stream + sent)

@@ -170,15 +170,17 @@ class WatchStream:
                 return self, WatchResponse(INVALID_WATCH_ID, revision=store.revision)
 
     def _create(self, request: WatchCreate, store: Store) -> tuple[WatchStream, WatchResponse]:
-        key, end = request.key or "\0", request.range_end
-        # A rejection is a response with both ``created`` and ``canceled`` set.
+        def refused(reason: str, watch_id: int = INVALID_WATCH_ID) -> WatchResponse:
+            return WatchResponse(
+                watch_id, created=True, canceled=True, revision=store.revision, cancel_reason=reason
+            )
+
+        key, end = request.key or "\x00", request.range_end
         if is_start_revision_rejected(request.start_revision):
-            reason = REVISION_COMPACTED
-            return self, WatchResponse(INVALID_WATCH_ID, (), True, True, store.revision, 0, reason)
+            return self, refused(REVISION_COMPACTED)
         denied = permission_error(store, self.user, watched_range(key, end))
         if denied:
-            watch_id, reason = denied_watch_id(request.watch_id), denied_cancel_reason(denied)
-            return self, WatchResponse(watch_id, (), True, True, store.revision, 0, reason)
+            return self, refused(denied_cancel_reason(denied), denied_watch_id(request.watch_id))
         error = EMPTY_WATCH_RANGE if end and end != FROM_KEY_RANGE_END and key >= end else ""
         watch_id, next_id = request.watch_id, self.next_id
         if not watch_id:
@@ -188,8 +190,7 @@ class WatchStream:
         elif watch_id in self.watches:
             error = error or DUPLICATE_WATCH_ID
         if error:
-            refused = WatchResponse(INVALID_WATCH_ID, (), True, True, store.revision, 0, error)
-            return self, refused
+            return self, refused(error)
         start = request.start_revision or store.revision + 1
         watch = Watch(key, start - 1, range_end=end, filters=request.filters)
         watches = self.watches.set(watch_id, StreamWatcher(watch, request))
