@@ -30,7 +30,7 @@ from wavetank.model.type_structure import (
     SequenceItems,
     TuplePositions,
     TypeHint,
-    newtype_base,
+    nearest_sort_in,
     structure_of,
 )
 from wavetank.model.values import frozen
@@ -69,9 +69,7 @@ def canonicalize(value: object, treatments: Mapping[TypeHint, Normalizer]) -> Ca
     tokens = flat.row
     positions_by_sort: dict[TypeHint, list[int]] = {}
     for leaf, positions in flat.places.items():
-        positions_by_sort.setdefault(_nearest_normalized_type(leaf.sort, treatments), []).extend(
-            positions
-        )
+        positions_by_sort.setdefault(nearest_sort_in(leaf.sort, treatments), []).extend(positions)
     positions_by_sort.pop(None, None)
     for sort, positions in positions_by_sort.items():
         positions.sort()
@@ -83,15 +81,6 @@ def canonicalize(value: object, treatments: Mapping[TypeHint, Normalizer]) -> Ca
     for position, start, end in flat.repeats:
         tokens[position : position + end - start] = tokens[start:end]
     return tuple(tokens)
-
-
-def _nearest_normalized_type(
-    sort: TypeHint, normalizers: Mapping[TypeHint, Normalizer]
-) -> TypeHint | None:
-    """Return the sort or its nearest base type that has a normalizer, or None."""
-    while sort is not None and sort not in normalizers:
-        sort = newtype_base(sort)
-    return sort
 
 
 def distinct_values_of_type(value: object, sort: TypeHint) -> tuple[Any, ...]:

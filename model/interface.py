@@ -268,6 +268,16 @@ Row: TypeAlias = Rule[W] | Schedule[W]
 """An entry in a model's table of action types."""
 
 
+def lift_row(
+    row: Row[W],
+    get: Callable[[V], W],
+    put: Callable[[V, Transition[W]], Transition[V]],
+    **options: Any,
+) -> Row[V]:
+    """Adapt a rule or a schedule to an enclosing state. Only a rule needs ``put``."""
+    return row.lift(get, **options) if isinstance(row, Schedule) else row.lift(get, put, **options)
+
+
 @frozen
 class Component(Generic[W]):
     """A subsystem: a part of a state with its own invariants, such as ``raft`` within ``etcd``.

@@ -22,7 +22,7 @@ from wavetank.model.type_structure import (
     SequenceItems,
     TuplePositions,
     TypeHint,
-    newtype_base,
+    nearest_sort_in,
     structure_of,
 )
 from wavetank.model.values import frozen
@@ -124,9 +124,7 @@ class Renamer:
             return lambda value: frozenset(map(element, value))
         match structure_of(kind, hint):
             case Leaf(sort):
-                while sort is not None and sort not in self._renaming:
-                    sort = newtype_base(sort)
-                return self._renaming.get(sort)
+                return self._renaming.get(nearest_sort_in(sort, self._renaming))
             case ObjectFields(of, derived):
                 return _memoize_by_identity(self._renamer_for_fields(kind, (*of, *derived)))
             case SequenceItems(item_hint, ascending):

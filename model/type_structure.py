@@ -134,6 +134,13 @@ def newtype_base(sort: TypeHint) -> TypeHint | None:
     return typing.get_args(sort)[0] if origin is typing.Annotated else None
 
 
+def nearest_sort_in(sort: TypeHint, table: Mapping[TypeHint, Any]) -> TypeHint | None:
+    """Return the sort or its nearest base type that is a key of the table, or None."""
+    while sort is not None and sort not in table:
+        sort = newtype_base(sort)
+    return sort
+
+
 def unwrap_newtype(hint: TypeHint) -> TypeHint:
     """Return the run-time type behind a ``NewType`` annotation, such as int for a member id."""
     while isinstance(hint, NewType):

@@ -17,7 +17,7 @@ from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, apply_raft_transi
 from wavetank.model.etcd.compound_actions import COMPOUND_ACTIONS
 from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
-from wavetank.model.interface import Action, Component, Model, Row, Schedule, Transition
+from wavetank.model.interface import Action, Component, Model, Row, lift_row
 from wavetank.model.raft.group.canonical_form import group_canonical_form
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import CONSENSUS_RULES
@@ -35,20 +35,6 @@ def _get_raft_group(state: EtcdState) -> RaftGroup:
     return state.group
 
 
-def _apply_group_transition(
-    state: EtcdState, transition: Transition[RaftGroup]
-) -> Transition[EtcdState]:
-    return apply_raft_transition(state, transition)
-
-
-def _lift_raft_rule(rule: Row[RaftGroup]) -> Row[EtcdState]:
-    return (
-        rule.lift(_get_raft_group)
-        if isinstance(rule, Schedule)
-        else rule.lift(_get_raft_group, _apply_group_transition)
-    )
-
-
 def lifted_raft_rules() -> tuple[Row[EtcdState], ...]:
     """Return the Raft group's own rules. In this model, its requests come from etcd clients.
 
@@ -56,8 +42,11 @@ def lifted_raft_rules() -> tuple[Row[EtcdState], ...]:
     key-value history.
     """
     return (
-        *map(_lift_raft_rule, (*CONSENSUS_RULES, *TRANSPORT_RULES)),
-        COMPACT_LOG_RULE.lift(_get_raft_group, _apply_group_transition, prefix="raft"),
+        *(
+            lift_row(rule, _get_raft_group, apply_raft_transition)
+            for rule in (*CONSENSUS_RULES, *TRANSPORT_RULES)
+        ),
+        COMPACT_LOG_RULE.lift(_get_raft_group, apply_raft_transition, prefix="raft"),
     )
 
 

@@ -19,6 +19,7 @@ from wavetank.model.assembled.full_form import full_canonical_form
 from wavetank.model.assembled.full_state import (
     FullConfig,
     FullState,
+    FullTransition,
     initial_full_state,
     lift_cluster_transition,
     lift_etcd_transition,
@@ -66,6 +67,7 @@ from wavetank.model.interface import (
     Schedule,
     Steps,
     Transition,
+    lift_row,
 )
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.clocks import ELECTION_TIMEOUT_RULE
@@ -76,8 +78,6 @@ from wavetank.model.raft.group.symmetry import member_symmetry
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT_RULE
 from wavetank.model.semantic_types import MemberId, Moment, ProcessName
 from wavetank.model.values import frozen
-
-FullTransition = Transition[FullState]
 
 MAX_CATCH_UP_WRITES = 24
 """The maximum number of writes in one :class:`WorkOff`."""
@@ -174,10 +174,7 @@ def etcd_rules() -> Iterator[Row[FullState]]:
     """Yield the rules of the Raft group, the etcd servers and their watches."""
     for rule in (*raft.CONSENSUS_RULES, COMPACT_LOG_RULE, REPORT_SNAPSHOT_RULE):
         weight = RAFT_ACTION_WEIGHTS.get(rule.action, 1)
-        if isinstance(rule, Schedule):
-            yield rule.lift(_get_raft_group, weight=weight, prefix="raft")
-        else:
-            yield rule.lift(_get_raft_group, lift_raft_transition, weight=weight, prefix="raft")
+        yield lift_row(rule, _get_raft_group, lift_raft_transition, weight=weight, prefix="raft")
     for server_rule in (*SERVER_RULES, FILL_STREAM_RULE, PROGRESS_RULE):
         yield server_rule.lift(_get_etcd_state, lift_etcd_transition)
     yield REPLICATE_SCHEDULE.lift(_get_etcd_state, weight=12)
@@ -194,14 +191,6 @@ def _apply_control_plane_step(
         return lift_cluster_transition(state, transition)
     return lift_cluster_transition(
         state, cancel_unawaited_calls(transition.state, transition.observed)
-    )
-
-
-def _lift_control_plane_rule(rule: Row[ControlPlane]) -> Row[FullState]:
-    return (
-        rule.lift(_get_control_plane)
-        if isinstance(rule, Schedule)
-        else rule.lift(_get_control_plane, _apply_control_plane_step)
     )
 
 
@@ -413,7 +402,7 @@ def full_model(
         start=start,
         rules=(
             *full_model_rules(catch_up),
-            *(_lift_control_plane_rule(rule) for rule in rules),
+            *(lift_row(rule, _get_control_plane, _apply_control_plane_step) for rule in rules),
             *etcd_rules(),
         ),
         components=(
