@@ -38,7 +38,7 @@ _KIND_INDEXED_BY_SELECTOR = "PodDisruptionBudget"
 _EXCLUDE_FROM_DIGEST: Any = {"digest": False}
 
 
-@frozen(eq=False)
+@frozen
 class InformerCache(Mapping[str, CachedObject]):
     """An informer's cached objects of one kind, by key. They may be stale.
 
@@ -53,11 +53,13 @@ class InformerCache(Mapping[str, CachedObject]):
     """
 
     objects: FrozenMap[ObjectKey, CachedObject] = FrozenMap()
-    owners: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
-    nodes: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
-    others: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
-    labels: Index | None = field(default=None, repr=False, metadata=_EXCLUDE_FROM_DIGEST)
-    selectors: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    owners: Index = field(default=FrozenMap(), eq=False, repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    nodes: Index = field(default=FrozenMap(), eq=False, repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    others: Index = field(default=FrozenMap(), eq=False, repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    labels: Index | None = field(default=None, eq=False, repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    selectors: Index = field(
+        default=FrozenMap(), eq=False, repr=False, metadata=_EXCLUDE_FROM_DIGEST
+    )
 
     @classmethod
     def of(cls, objects: FrozenMap[ObjectKey, CachedObject]) -> InformerCache:
@@ -208,14 +210,6 @@ class InformerCache(Mapping[str, CachedObject]):
 
     def __len__(self) -> int:
         return len(self.objects)
-
-    def __eq__(self, other: object) -> bool:
-        if isinstance(other, InformerCache):
-            return self.objects == other.objects
-        return NotImplemented
-
-    def __hash__(self) -> int:
-        return hash(self.objects)
 
 
 def _index_values(cached: CachedObject | None) -> tuple[str | None, str | None, tuple[str, ...]]:
