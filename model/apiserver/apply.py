@@ -25,7 +25,7 @@ from wavetank.model.apiserver.field_paths import (
     format_field_path,
     sorted_field_paths,
 )
-from wavetank.model.apiserver.json_patch import check_depth, without_nulls
+from wavetank.model.apiserver.json_patch import check_depth
 from wavetank.model.apiserver.last_applied import (
     KUBECTL_MANAGER,
     unchanged_last_applied_fields,
@@ -46,6 +46,7 @@ from wavetank.model.apiserver.managed_fields import (
     with_managed_fields,
     without_reset_fields,
 )
+from wavetank.model.apiserver.patch import without_nulls
 from wavetank.model.apiserver.patch_errors import internal_patch_error, malformed_patch_error
 from wavetank.model.apiserver.structured_merge import (
     list_key_errors,

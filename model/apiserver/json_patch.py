@@ -97,19 +97,6 @@ def deep_copy_json(value: Json) -> Json:
     return value
 
 
-def without_nulls(value: Json, is_dropped: Callable[[Json], bool] = lambda _: False) -> Json:
-    """Return a deep copy without null fields, or any part for which ``is_dropped`` holds."""
-    if isinstance(value, dict):
-        return {
-            key: without_nulls(item, is_dropped)
-            for key, item in value.items()
-            if item is not None and not is_dropped(item)
-        }
-    if isinstance(value, list):
-        return [without_nulls(item, is_dropped) for item in value if not is_dropped(item)]
-    return value
-
-
 def check_depth(value: Json) -> None:
     """Raise ``Unpatchable`` if the value is nested more deeply than ``MAX_NESTING_DEPTH``."""
     level = [value]

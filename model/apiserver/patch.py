@@ -11,12 +11,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.apiserver.json_patch import (
-    apply_json_patch,
-    check_depth,
-    deep_copy_json,
-    without_nulls,
-)
+from wavetank.model.apiserver.json_patch import apply_json_patch, check_depth, deep_copy_json
 from wavetank.model.apiserver.patch_errors import (
     Unpatchable,
     malformed_patch_error,
@@ -86,3 +81,12 @@ def _merge_in_place(into: dict[str, Any], patch: dict[str, Any]) -> None:
             _merge_in_place(existing, value)
         else:
             into[key] = deep_copy_json(value)
+
+
+def without_nulls(value: Any) -> Any:
+    """Return a deep copy without null fields."""
+    if isinstance(value, dict):
+        return {key: without_nulls(item) for key, item in value.items() if item is not None}
+    if isinstance(value, list):
+        return [without_nulls(item) for item in value]
+    return value

@@ -23,7 +23,7 @@ from typing import TypeAlias
 from wavetank.model.api.causes import describe_json_value
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields
-from wavetank.model.apiserver.json_patch import Json, deep_copy_json, without_nulls
+from wavetank.model.apiserver.json_patch import Json, deep_copy_json
 from wavetank.model.apiserver.patch_errors import internal_patch_error, malformed_patch_error
 
 JsonObject: TypeAlias = "dict[str, Json]"
@@ -122,7 +122,15 @@ def _strip_nulls_and_directives(value: Json) -> Json:
 
     Release 1.20 keeps the nulls, so a null label becomes a label with an empty value.
     """
-    return without_nulls(value, _has_directive)
+    if isinstance(value, dict):
+        return {
+            key: _strip_nulls_and_directives(item)
+            for key, item in value.items()
+            if item is not None and not _has_directive(item)
+        }
+    if isinstance(value, list):
+        return [_strip_nulls_and_directives(item) for item in value if not _has_directive(item)]
+    return value
 
 
 def _has_directive(value: Json) -> bool:

@@ -171,6 +171,7 @@ class WatchStream:
 
     def _create(self, request: WatchCreate, store: Store) -> tuple[WatchStream, WatchResponse]:
         def refused(reason: str, watch_id: int = INVALID_WATCH_ID) -> WatchResponse:
+            """Return a rejection: a response with both ``created`` and ``canceled`` set."""
             return WatchResponse(
                 watch_id, created=True, canceled=True, revision=store.revision, cancel_reason=reason
             )
