@@ -129,9 +129,7 @@ def _validate_gated_pod_update(old_spec: PodSpec, new_spec: PodSpec) -> Iterator
 
 def _without_mutable_fields(rest: UntypedFields) -> UntypedFields:
     """Return a pod spec's uninterpreted fields without the mutable ones."""
-    if _DEADLINE_FIELD in rest or _GATES_FIELD in rest:
-        return rest.discard(_DEADLINE_FIELD).discard(_GATES_FIELD)
-    return rest
+    return rest.discard(_DEADLINE_FIELD).discard(_GATES_FIELD)
 
 
 def _validate_deadline_update(old: int | None, new: int | None) -> Iterator[Cause]:

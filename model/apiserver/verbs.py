@@ -18,7 +18,12 @@ from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.rbac import User
 from wavetank.model.api.times import format_time
 from wavetank.model.api.untyped_fields import with_untyped_field
-from wavetank.model.apiserver.admission.attributes import CREATE, UPDATE, AdmissionAttributes
+from wavetank.model.apiserver.admission.attributes import (
+    CREATE,
+    UPDATE,
+    AdmissionAttributes,
+    get_from_cache_or_etcd,
+)
 from wavetank.model.apiserver.admission.chain import admission_warnings
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.body_decoding import (
@@ -34,7 +39,7 @@ from wavetank.model.apiserver.custom_resources import (
     unsupported_rule_warnings,
 )
 from wavetank.model.apiserver.deletion import LOST_VERSION_CONFLICT_MESSAGE, handle_delete
-from wavetank.model.apiserver.effects import GetFromCache, GetWatchCache, Subroutine, etcd_get
+from wavetank.model.apiserver.effects import GetWatchCache, Subroutine, etcd_get
 from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.http_update import (
     DesiredObject,
@@ -288,8 +293,7 @@ def check_namespace_exists(namespace: str) -> Subroutine:
     """Return a 404 response if the namespace does not exist, otherwise None."""
     if not namespace or namespace in SYSTEM_NAMESPACES:
         return None
-    cached = yield GetFromCache(Namespace.kind, namespace)
-    if cached is None and (yield from etcd_get(store_key(Namespace.kind, namespace))) is None:
+    if (yield from get_from_cache_or_etcd(Namespace.kind, namespace)) is None:
         details = {"name": namespace, "kind": "namespaces"}
         return failure_response(404, f'namespaces "{namespace}" not found', details=details)
     return None

@@ -13,7 +13,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from itertools import groupby
-from operator import attrgetter
+from operator import attrgetter, eq, gt, lt, ne
 from typing import Any
 
 from wavetank.model.etcd.alarms import alarm_reply, apply_alarm_request
@@ -288,15 +288,11 @@ def select_txn_error(refusals: tuple[str, ...], alone: bool) -> str:
     return refusals[0] if refusals else ""
 
 
+_RELATIONS = {"=": eq, "!=": ne, "<": lt, ">": gt}
+
+
 def _compare_holds(compare: Compare, actual: Any) -> bool:
-    match compare.relation:
-        case "=":
-            return bool(actual == compare.value)
-        case "!=":
-            return bool(actual != compare.value)
-        case "<":
-            return bool(actual < compare.value)
-    return bool(actual > compare.value)
+    return bool(_RELATIONS.get(compare.relation, gt)(actual, compare.value))
 
 
 class _WriteTxn:
