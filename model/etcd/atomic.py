@@ -10,14 +10,13 @@ from __future__ import annotations
 
 from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.client import (
-    EMPTY_CLIENT,
     EtcdClientState,
+    HasEtcdClients,
     WatchSubscription,
     deliver_reply,
-    pop_reply,
 )
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.requests import Refused, Reply, Request
+from wavetank.model.etcd.requests import Refused, Request
 from wavetank.model.etcd.validation import request_validation_error
 from wavetank.model.etcd.watch import CancelNotification, Watch, WatchMessage, fill_stream
 from wavetank.model.evolve import evolve
@@ -32,7 +31,7 @@ DEFAULT_SERVER_ID = MemberId(1)
 
 
 @frozen
-class AtomicEtcd:
+class AtomicEtcd(HasEtcdClients):
     """A single store and the state of its clients.
 
     ``store``: the keys and their history. ``clients``: the clients by name.
@@ -40,10 +39,6 @@ class AtomicEtcd:
 
     store: Store = Store()
     clients: FrozenMap[str, EtcdClientState] = FrozenMap()
-
-    def client(self, name: str) -> EtcdClientState:
-        """Return the client's current state, or an empty one if the name is unknown."""
-        return self.clients.get(name, EMPTY_CLIENT)
 
     def call(
         self, name: str, call_id: str, request: Request, server: MemberId = DEFAULT_SERVER_ID
@@ -56,20 +51,15 @@ class AtomicEtcd:
             client, calls=client.calls.set(call_id, InFlightCall(call_id, name, request))
         )
         return Transition(
-            evolve(self, store=store)._with_client(name, deliver_reply(client, call_id, reply))
+            evolve(self, store=store).with_client(name, deliver_reply(client, call_id, reply))
         )
 
     def give_up(self, name: str, call_id: str) -> Transition[AtomicEtcd]:
         """Discard the call's response, if there is one. Calls are never pending here."""
         client = self.client(name)
         return Transition(
-            self._with_client(name, evolve(client, answers=client.answers.discard(call_id)))
+            self.with_client(name, evolve(client, answers=client.answers.discard(call_id)))
         )
-
-    def take_answer(self, name: str, call_id: str) -> tuple[AtomicEtcd, Reply]:
-        """Remove and return a response that has arrived."""
-        client, reply = pop_reply(self.client(name), call_id)
-        return self._with_client(name, client), reply
 
     def open_watch(
         self,
@@ -80,14 +70,14 @@ class AtomicEtcd:
         server: MemberId = DEFAULT_SERVER_ID,
     ) -> Transition[AtomicEtcd]:
         """Open a watch on ``prefix`` for changes after the revision ``after``."""
-        client = self.client(name)
-        watches = client.watches.set(watch_id, WatchSubscription(prefix, server, after))
-        return Transition(self._with_client(name, evolve(client, watches=watches)))
+        return Transition(
+            self.with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
+        )
 
     def close_watch(self, name: str, watch_id: str) -> AtomicEtcd:
         """Close one of the client's watches."""
         client = self.client(name)
-        return self._with_client(name, evolve(client, watches=client.watches.discard(watch_id)))
+        return self.with_client(name, evolve(client, watches=client.watches.discard(watch_id)))
 
     def next_response(self, name: str, watch_id: str) -> WatchMessage | None:
         """Return the watch's events for the next undelivered revision, or None if caught up."""
@@ -101,16 +91,14 @@ class AtomicEtcd:
         """Deliver the next watch response to the client. A response must be available."""
         response = self.next_response(name, watch_id)
         assert isinstance(response, CancelNotification | tuple)
-        client = self.client(name)
-        watch = client.watches[watch_id]
+        watch = self.client(name).watches[watch_id]
         if isinstance(response, CancelNotification):
             watch = evolve(
                 watch, server=NO_MEMBER, seen=max(watch.seen, response.compact_revision - 1)
             )
         else:
             watch = evolve(watch, seen=response[0].revision)
-        client = evolve(client, watches=client.watches.set(watch_id, watch))
-        return Transition(self._with_client(name, client))
+        return Transition(self.with_subscription(name, watch_id, watch))
 
     def is_open(self, name: str, watch_id: str) -> bool:
         """Return whether the client has this watch and it has not been cancelled."""
@@ -120,6 +108,3 @@ class AtomicEtcd:
     def compacted(self, revision: int) -> AtomicEtcd:
         """Return this etcd with the history before ``revision`` compacted."""
         return evolve(self, store=self.store.compact(revision))
-
-    def _with_client(self, name: str, client: EtcdClientState) -> AtomicEtcd:
-        return evolve(self, clients=self.clients.set(name, client))

@@ -69,6 +69,32 @@ def pop_reply(client: EtcdClientState, call_id: str) -> tuple[EtcdClientState, R
     return evolve(client, answers=client.answers.discard(call_id)), client.answers[call_id]
 
 
+class HasEtcdClients:
+    """The bookkeeping of ``clients``, which both implementations of etcd have in common."""
+
+    __slots__ = ()
+    clients: FrozenMap[str, EtcdClientState]
+
+    def client(self, name: str) -> EtcdClientState:
+        """Return the client's current state, or an empty one if the name is unknown."""
+        return self.clients.get(name, EMPTY_CLIENT)
+
+    def with_client(self, name: str, client: EtcdClientState) -> Self:
+        """Return the state with one client replaced."""
+        return evolve(self, clients=self.clients.set(name, client))
+
+    def take_answer(self, name: str, call_id: str) -> tuple[Self, Reply]:
+        """Remove and return a response that has arrived."""
+        client, reply = pop_reply(self.client(name), call_id)
+        return self.with_client(name, client), reply
+
+    def with_subscription(self, name: str, watch_id: str, subscription: WatchSubscription) -> Self:
+        """Return the state with the client's side of one watch replaced."""
+        client = self.client(name)
+        watches = client.watches.set(watch_id, subscription)
+        return self.with_client(name, evolve(client, watches=watches))
+
+
 class EtcdInterface(Protocol):
     """The client interface of etcd. Methods that change state return the new state.
 

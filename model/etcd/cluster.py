@@ -14,11 +14,10 @@ from wavetank.model.etcd.auth import enabled_auth_store
 from wavetank.model.etcd.backend import Backend, consistent_index_on_commit
 from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.client import (
-    EMPTY_CLIENT,
     EtcdClientState,
+    HasEtcdClients,
     WatchSubscription,
     deliver_reply,
-    pop_reply,
 )
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.etcd.lease_requests import LeaseGrant
@@ -42,7 +41,7 @@ from wavetank.model.etcd.raft_adapter import (
     server_of_member,
     with_server_state,
 )
-from wavetank.model.etcd.requests import Reply, Request
+from wavetank.model.etcd.requests import Request
 from wavetank.model.etcd.server import EtcdRaftApplication, Server
 from wavetank.model.etcd.serving import serve_call
 from wavetank.model.etcd.watch import (
@@ -101,7 +100,7 @@ class EtcdConfig:
 
 
 @frozen(slots=False)
-class EtcdState:
+class EtcdState(HasEtcdClients):
     """The state of an etcd cluster and its clients.
 
     It implements :class:`wavetank.model.etcd.client.EtcdInterface`.
@@ -149,14 +148,6 @@ class EtcdState:
         """Return the state with one running server replaced."""
         return evolve(self, group=with_server_state(self.group, server))
 
-    def with_client(self, name: str, client: EtcdClientState) -> EtcdState:
-        """Return the state with one client replaced."""
-        return evolve(self, clients=self.clients.set(name, client))
-
-    def client(self, name: str) -> EtcdClientState:
-        """Return the client's current state, or an empty one if the name is unknown."""
-        return self.clients.get(name, EMPTY_CLIENT)
-
     def call(self, name: str, call_id: str, request: Request, server: MemberId) -> EtcdTransition:
         """Send a request from a client to a server."""
         return send_call_to_server(self, InFlightCall(call_id, name, request), server)
@@ -164,11 +155,6 @@ class EtcdState:
     def give_up(self, name: str, call_id: str) -> EtcdTransition:
         """Stop waiting for the response to a call."""
         return abandon_call(self, name, call_id)
-
-    def take_answer(self, name: str, call_id: str) -> tuple[EtcdState, Reply]:
-        """Remove and return a response that has arrived."""
-        client, reply = pop_reply(self.client(name), call_id)
-        return self.with_client(name, client), reply
 
     def open_watch(
         self,
@@ -187,7 +173,7 @@ class EtcdState:
         running = state.running_server(server)
         watch = Watch(prefix, watch_start_revision(after, running.store.revision), filters=filters)
         state = state.with_watch(running, name, watch_id, watch)
-        state = state._with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
+        state = state.with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
         opened = WatchOpened(name, server, prefix, after, watch_id, filters)
         return Transition(evolve(state, watched=state.watched + 1), (opened,))
 
@@ -231,7 +217,7 @@ class EtcdState:
                     subscription, seen=max(subscription.seen, response[0].revision)
                 )
                 observation = Watched(name, watch.key, response, watch_id)
-        return Transition(state._with_subscription(name, watch_id, subscription), (observation,))
+        return Transition(state.with_subscription(name, watch_id, subscription), (observation,))
 
     def is_open(self, name: str, watch_id: str) -> bool:
         """Return whether a server still has the watch."""
@@ -264,13 +250,6 @@ class EtcdState:
         server = found[0]
         watches = server.watches.discard((name, watch_id))
         return self.with_server(server.id, evolve(server, watches=watches))
-
-    def _with_subscription(
-        self, name: str, watch_id: str, subscription: WatchSubscription
-    ) -> EtcdState:
-        client = self.client(name)
-        watches = client.watches.set(watch_id, subscription)
-        return self.with_client(name, evolve(client, watches=watches))
 
 
 def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdState:
