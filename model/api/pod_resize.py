@@ -57,10 +57,9 @@ def _container_names(spec: PodSpec) -> tuple[tuple[str, ...], ...]:
 
 
 def _resize_container(container: Container, resized: Container) -> Container:
-    container = evolve(container, resources=resized.resources)
-    return with_untyped_field(
-        container, _RESIZE_POLICY_FIELD, resized.rest.get(_RESIZE_POLICY_FIELD)
-    )
+    policy = resized.rest.get(_RESIZE_POLICY_FIELD)
+    rest = with_untyped_field(container, _RESIZE_POLICY_FIELD, policy).rest
+    return evolve(container, resources=resized.resources, rest=rest)
 
 
 def validate_pod_resize(old: Pod, new: Pod) -> Causes:

@@ -230,8 +230,9 @@ def check_write_options(method: str, query: Mapping[str, str], *, applies: bool)
             method == "PATCH" and not applies and "force" in query
         ),
         Cause("fieldManager", REQUIRED, "is required for apply patch"): applies and not manager,
-        Cause("fieldManager", TOO_LONG, too_long): len(manager.encode())
-        > _MAX_FIELD_MANAGER_LENGTH,
+        Cause("fieldManager", TOO_LONG, too_long): (
+            len(manager.encode()) > _MAX_FIELD_MANAGER_LENGTH
+        ),
         Cause("fieldManager", INVALID, "should only contain printable characters"): (
             not manager.isprintable()
         ),
