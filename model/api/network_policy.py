@@ -6,47 +6,39 @@ enforces the policies.
 
 from __future__ import annotations
 
-from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import ClassVar
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import decode, with_explicit_defaults
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.label_validation import (
+    validate_format,
     validate_immutable,
     validate_label_selector,
     validate_one_of,
     validate_required,
 )
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct
-from wavetank.model.api.name_formats import dns_subdomain_error, port_name_error
+from wavetank.model.api.name_formats import dns_subdomain_error, parse_cidr, port_name_error
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.untyped_objects import UntypedObjectWithSpec
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
 @frozen
-class NetworkPolicy:
+class NetworkPolicy(UntypedObjectWithSpec):
     """A NetworkPolicy, the allowed traffic to and from some pods: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "NetworkPolicy"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class IngressClass:
+class IngressClass(UntypedObjectWithSpec):
     """An IngressClass, which names the controller for its Ingresses: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "IngressClass"
-
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 _DIRECTION_PEER_FIELDS = (("ingress", "from"), ("egress", "to"))
@@ -109,9 +101,8 @@ def _validate_policy_port(entry: UntypedFields, path: str) -> Causes:
     port, end_port = entry.get("port"), entry.get("endPort")
     if entry.get("protocol") not in (None, "TCP", "UDP", "SCTP"):
         yield Cause(f"{path}.protocol", NOT_SUPPORTED, "expected TCP, UDP or SCTP")
-    if isinstance(port, str) and (error := port_name_error(port)) is not None:
-        yield Cause(f"{path}.port", INVALID, f"{port!r}: {error}")
-    elif isinstance(port, int) and not 1 <= port <= 65535:
+    yield from validate_format(port, port_name_error, f"{path}.port")
+    if isinstance(port, int) and not 1 <= port <= 65535:
         yield Cause(f"{path}.port", INVALID, "must be between 1 and 65535, inclusive")
     if end_port is not None and not isinstance(port, int):
         yield Cause(f"{path}.endPort", INVALID, "may only be specified with a numeric `port`")
@@ -143,24 +134,17 @@ def _validate_ip_block(block: UntypedFields, path: str) -> Causes:
     if not text:
         yield Cause(f"{path}.cidr", REQUIRED, "the field is missing")
         return
-    network = _parse_cidr(text)
+    network = parse_cidr(text)
     if network is None:
         yield Cause(f"{path}.cidr", INVALID, f"{text!r}: expected a CIDR like 10.9.8.0/24")
         return
     for number, each in enumerate(block.get("except") or ()):
-        excepted = _parse_cidr(str(each))
+        excepted = parse_cidr(str(each))
         if excepted is None:
             message = f"{each!r}: expected a CIDR like 10.9.8.0/24"
             yield Cause(f"{path}.except[{number}]", INVALID, message)
         elif excepted.network_address not in network or excepted.prefixlen <= network.prefixlen:
             yield Cause(f"{path}.except[{number}]", INVALID, "must be a strict subset of `cidr`")
-
-
-def _parse_cidr(text: str) -> IPv4Network | IPv6Network | None:
-    try:
-        return ip_network(text, strict=False) if "/" in text else None
-    except ValueError:
-        return None
 
 
 def validate_ingress_class(obj: IngressClass) -> Causes:

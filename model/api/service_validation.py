@@ -24,7 +24,11 @@ from wavetank.model.api.label_validation import (
     validate_format,
     validate_label_key,
     validate_labels,
+    validate_one_of,
+    validate_required,
     validate_schema_enum,
+    validate_unique,
+    validate_unique_name,
 )
 from wavetank.model.api.name_formats import (
     cidr_error,
@@ -105,11 +109,9 @@ def _validate_service_ports(ports: tuple[ServicePort, ...]) -> Causes:
             yield Cause(
                 f"{port_path}.name", REQUIRED, "required when the Service has more than one port"
             )
-        if port.name and (error := dns_label_error(port.name)) is not None:
-            yield Cause(f"{port_path}.name", INVALID, f"{port.name!r}: {error}")
-        if port.name and port.name in names:
-            yield Cause(f"{port_path}.name", DUPLICATE, f"the name {port.name!r} is given twice")
-        names.add(port.name)
+        if port.name:
+            yield from validate_format(port.name, dns_label_error, f"{port_path}.name")
+            yield from validate_unique_name(port.name, names, port_path)
         yield from validate_port_number(port.port, f"{port_path}.port")
         yield from validate_schema_enum(
             port.protocol, "core/v1/ServicePort", "protocol", f"{port_path}.protocol"
@@ -130,12 +132,13 @@ def _validate_unique_ports(ports: tuple[ServicePort, ...], type: str) -> Causes:
             yield Cause(
                 f"{port_path}.nodePort", FORBIDDEN, "may not be used when `type` is 'ClusterIP'"
             )
-        if node_port and (port.protocol, node_port) in node_ports:
-            yield Cause(f"{port_path}.nodePort", DUPLICATE, f"{node_port} is given twice")
-        node_ports.add((port.protocol, node_port))
-        if (port.protocol, port.port) in used_ports:
-            yield Cause(port_path, DUPLICATE, f"{port.port}/{port.protocol} is given twice")
-        used_ports.add((port.protocol, port.port))
+        if node_port:
+            yield from validate_unique(
+                (port.protocol, node_port), node_ports, f"{port_path}.nodePort", str(node_port)
+            )
+        yield from validate_unique(
+            (port.protocol, port.port), used_ports, port_path, f"{port.port}/{port.protocol}"
+        )
 
 
 def _validate_external_name(spec: ServiceSpec) -> Causes:
@@ -145,10 +148,7 @@ def _validate_external_name(spec: ServiceSpec) -> Causes:
             yield Cause(f"spec.{key}", FORBIDDEN, "may not be set for ExternalName services")
     external_name = spec.rest.get("externalName")
     name = external_name.removesuffix(".") if isinstance(external_name, str) else ""
-    if not name:
-        yield Cause("spec.externalName", REQUIRED, "the field is missing")
-    elif (error := dns_subdomain_error(name)) is not None:
-        yield Cause("spec.externalName", INVALID, f"{name!r}: {error}")
+    yield from validate_required(name, "spec.externalName", dns_subdomain_error)
 
 
 def validate_cluster_ips(spec: ServiceSpec) -> Causes:
@@ -199,21 +199,18 @@ def _validate_type_specific_fields(spec: ServiceSpec) -> Causes:
     if spec.type != "LoadBalancer":
         if untyped.get("loadBalancerSourceRanges"):
             yield Cause("spec.LoadBalancerSourceRanges", FORBIDDEN, lb_only_message)
-        if untyped.get("allocateLoadBalancerNodePorts") is not None:
-            yield Cause("spec.allocateLoadBalancerNodePorts", FORBIDDEN, lb_only_message)
-        if untyped.get("loadBalancerClass") is not None:
-            yield Cause("spec.loadBalancerClass", FORBIDDEN, lb_only_message)
+        for key in ("allocateLoadBalancerNodePorts", "loadBalancerClass"):
+            if untyped.get(key) is not None:
+                yield Cause(f"spec.{key}", FORBIDDEN, lb_only_message)
     else:
         for number, network in enumerate(untyped.get("loadBalancerSourceRanges") or ()):
             path = f"spec.LoadBalancerSourceRanges[{number}]"
             yield from validate_format(str(network).strip(), cidr_error, path)
         name = untyped.get("loadBalancerClass")
-        if name is not None and (error := qualified_name_error(str(name))) is not None:
-            yield Cause("spec.loadBalancerClass", INVALID, f"{name!r}: {error}")
+        if name is not None:
+            yield from validate_format(str(name), qualified_name_error, "spec.loadBalancerClass")
     distribution = untyped.get("trafficDistribution")
-    if distribution is not None and distribution not in _TRAFFIC_DISTRIBUTIONS:
-        message = f"expected one of {', '.join(_TRAFFIC_DISTRIBUTIONS)}, found {distribution!r}"
-        yield Cause("spec.trafficDistribution", NOT_SUPPORTED, message)
+    yield from validate_one_of(distribution, _TRAFFIC_DISTRIBUTIONS, "spec.trafficDistribution")
     is_external = spec.type in ("NodePort", "LoadBalancer") or bool(untyped.get("externalIPs"))
     if untyped.get("externalTrafficPolicy") and not is_external:
         message = "may only be set for externally-accessible services"

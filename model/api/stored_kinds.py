@@ -8,7 +8,6 @@ Models their defaults, required fields and immutable fields (``pkg/apis/storage`
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from ipaddress import ip_network
 from typing import Any, ClassVar
 
 from wavetank.model.api.causes import INVALID, Cause
@@ -16,11 +15,17 @@ from wavetank.model.api.codec import with_explicit_defaults
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, UntypedFields
 from wavetank.model.api.label_validation import validate_immutable, validate_required
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.name_formats import parse_cidr
 from wavetank.model.api.untyped_fields import (
-    nested_object,
     string_field,
+    value_at_path,
     with_missing_defaults,
     with_struct_defaults,
+)
+from wavetank.model.api.untyped_objects import (
+    UntypedObject,
+    UntypedObjectWithSpec,
+    UntypedObjectWithStatus,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -28,24 +33,17 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class CSIDriver:
+class CSIDriver(UntypedObjectWithSpec):
     """The capabilities of a CSI driver: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "CSIDriver"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class CSIStorageCapacity:
+class CSIStorageCapacity(UntypedObject):
     """The capacity of a storage class in one topology segment: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "CSIStorageCapacity"
-
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -61,108 +59,68 @@ class VolumeAttachment:
 
 
 @frozen
-class VolumeAttributesClass:
+class VolumeAttributesClass(UntypedObject):
     """A set of mutable volume attributes: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "VolumeAttributesClass"
 
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ServiceCIDR:
+class ServiceCIDR(UntypedObjectWithStatus):
     """A range of Service addresses: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ServiceCIDR"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class CertificateSigningRequest:
+class CertificateSigningRequest(UntypedObjectWithStatus):
     """A request for a certificate: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "CertificateSigningRequest"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ValidatingAdmissionPolicy:
+class ValidatingAdmissionPolicy(UntypedObjectWithStatus):
     """Admission rules written in CEL: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ValidatingAdmissionPolicy"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class ValidatingAdmissionPolicyBinding:
+class ValidatingAdmissionPolicyBinding(UntypedObjectWithSpec):
     """The scope and parameters of a ValidatingAdmissionPolicy: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "ValidatingAdmissionPolicyBinding"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class APIService:
+class APIService(UntypedObjectWithStatus):
     """The registration of an aggregated API: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "APIService"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class StoredPodTemplate:
+class StoredPodTemplate(UntypedObject):
     """A PodTemplate object, as opposed to a workload's field: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "PodTemplate"
 
-    metadata: ObjectMeta
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class FlowSchema:
+class FlowSchema(UntypedObjectWithStatus):
     """A classification of requests for API Priority and Fairness: ``metadata``, ``spec``,
     ``status``.
     """
 
     kind: ClassVar[str] = "FlowSchema"
 
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class PriorityLevelConfiguration:
+class PriorityLevelConfiguration(UntypedObjectWithStatus):
     """A priority level of API Priority and Fairness: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PriorityLevelConfiguration"
-
-    metadata: ObjectMeta
-    spec: UntypedStruct = UntypedStruct()
-    status: UntypedStruct = UntypedStruct()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 NAMESPACED_STORED_KINDS = (CSIStorageCapacity.kind, StoredPodTemplate.kind)
@@ -213,10 +171,9 @@ _IMMUTABLE_FIELDS_BY_KIND: Mapping[str, tuple[str, ...]] = {
 
 
 def _value_at_path(obj: Any, path: str) -> FrozenJson:
-    *parents, last = path.split(".")
-    if parents[:1] == ["spec"]:
-        return nested_object(obj.spec.rest, *parents[1:]).get(last)
-    return nested_object(obj.rest, *parents).get(last)
+    return value_at_path(
+        obj.spec.rest if path.startswith("spec.") else obj.rest, path.removeprefix("spec.")
+    )
 
 
 def with_spec_defaults(obj: Any) -> Any:
@@ -242,20 +199,12 @@ def validate_stored_kind(obj: Any) -> Iterator[Cause]:
             yield Cause("metadata.name", INVALID, f'must be `spec.version+"."+spec.group`: {name}')
     if isinstance(obj, ServiceCIDR):
         for number, cidr in enumerate(obj.spec.rest.get("cidrs") or ()):
-            if not _is_cidr(str(cidr)):
+            if parse_cidr(str(cidr), strict=True) is None:
                 yield Cause(f"spec.cidrs[{number}]", INVALID, "expected a range like 10.9.8.0/24")
         ranges = obj.spec.rest.get("cidrs") or ()
         # Only IPv6 ranges contain a colon, so the set has one item for each IP family.
         if len({":" in each for each in ranges}) < len(ranges):
             yield Cause("spec.cidrs", INVALID, "expected at most one range for each IP family")
-
-
-def _is_cidr(text: str) -> bool:
-    try:
-        ip_network(text)
-    except ValueError:
-        return False
-    return "/" in text
 
 
 def validate_stored_kind_update(old: Any, new: Any) -> Iterator[Cause]:

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from base64 import b64decode
 from collections.abc import Callable, Mapping
+from operator import attrgetter
 from typing import Any
 
 from wavetank.model.api.causes import (
-    DUPLICATE,
     FORBIDDEN,
     INVALID,
     NOT_SUPPORTED,
@@ -37,6 +37,7 @@ from wavetank.model.api.label_validation import (
     validate_non_negative,
     validate_required,
     validate_schema_enum,
+    validate_unique,
 )
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference
 from wavetank.model.api.name_formats import (
@@ -44,7 +45,6 @@ from wavetank.model.api.name_formats import (
     config_key_error,
     dns_label_error,
     dns_subdomain_error,
-    ip_address_error,
     label_value_error,
     qualified_name_error,
 )
@@ -177,11 +177,6 @@ def path_segment_name_error(text: str) -> str | None:
     return None
 
 
-def ip_address_name_error(text: str) -> str | None:
-    """Check the name of an IPAddress, which must be the IP address itself."""
-    return ip_address_error(text)
-
-
 def cron_job_name_error(text: str) -> str | None:
     """Check a CronJob's name, which must be short enough for its Jobs' time suffix."""
     return dns_subdomain_error(text, most=52)
@@ -230,12 +225,15 @@ def validate_pod_create(obj: Pod) -> Causes:
 
 def validate_node(obj: Node) -> Causes:
     """Validate a Node."""
-    taints = obj.spec.taints
-    for number, taint in enumerate(taints):
+    earlier_taints: set[tuple[str, str]] = set()
+    for number, taint in enumerate(obj.spec.taints):
         yield from validate_label_key(taint.key, f"spec.taints[{number}].key")
-        if any((each.key, each.effect) == (taint.key, taint.effect) for each in taints[:number]):
-            message = f"{taint.key} with {taint.effect} is given twice"
-            yield Cause(f"spec.taints[{number}]", DUPLICATE, message)
+        yield from validate_unique(
+            (taint.key, taint.effect),
+            earlier_taints,
+            f"spec.taints[{number}]",
+            f"{taint.key} with {taint.effect}",
+        )
         yield from validate_format(taint.value, label_value_error, f"spec.taints[{number}].value")
         field_path = f"spec.taints[{number}].effect"
         yield from (
@@ -249,9 +247,7 @@ def validate_node(obj: Node) -> Causes:
     if len({":" in network for network in networks}) < len(networks):
         yield Cause("spec.podCIDRs", INVALID, "expected at most one CIDR for each IP family")
     for name, amount in obj.status.allocatable.items():
-        if amount < 0:
-            message = f"expected at least 0, found {amount}"
-            yield Cause(f"status.allocatable.{name}", INVALID, message)
+        yield from validate_non_negative(amount, f"status.allocatable.{name}")
 
 
 def validate_pdb(obj: PodDisruptionBudget) -> Causes:
@@ -359,10 +355,8 @@ def accept_any_object(obj: Any) -> Causes:
 def validate_immutable_fields(old: Any, new: Any, paths: tuple[str, ...]) -> Causes:
     """Validate that the attributes at these paths (``spec.node_name``) have not changed."""
     for path in paths:
-        before, after = old, new
-        for name in path.split("."):
-            before, after = getattr(before, name), getattr(after, name)
-        if before != after:
+        read = attrgetter(path)
+        if read(old) != read(new):
             field = ".".join(to_camel_case(name) for name in path.split("."))
             yield Cause(field, INVALID, "field is immutable")
 

@@ -14,11 +14,10 @@ from wavetank.model.etcd.auth import enabled_auth_store
 from wavetank.model.etcd.backend import Backend, consistent_index_on_commit
 from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.client import (
-    EMPTY_CLIENT,
     EtcdClientState,
+    HasEtcdClients,
     WatchSubscription,
     deliver_reply,
-    pop_reply,
 )
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.etcd.lease_requests import LeaseGrant
@@ -42,7 +41,7 @@ from wavetank.model.etcd.raft_adapter import (
     server_of_member,
     with_server_state,
 )
-from wavetank.model.etcd.requests import Reply, Request
+from wavetank.model.etcd.requests import Request
 from wavetank.model.etcd.server import EtcdRaftApplication, Server
 from wavetank.model.etcd.serving import serve_call
 from wavetank.model.etcd.watch import (
@@ -101,7 +100,7 @@ class EtcdConfig:
 
 
 @frozen(slots=False)
-class EtcdState:
+class EtcdState(HasEtcdClients):
     """The state of an etcd cluster and its clients.
 
     It implements :class:`wavetank.model.etcd.client.EtcdInterface`.
@@ -123,6 +122,12 @@ class EtcdState:
         """Return the running server, or None while it is down."""
         return server_of_member(self.group.members[server_id])
 
+    def running_server(self, server_id: MemberId) -> Server:
+        """Return a server that is known to be running."""
+        server = self.server(server_id)
+        assert server is not None
+        return server
+
     def backend(self, server_id: MemberId) -> Backend:
         """Return the server's committed backend, which it loads on restart."""
         return committed_backend_of(self.group.members[server_id])
@@ -143,14 +148,6 @@ class EtcdState:
         """Return the state with one running server replaced."""
         return evolve(self, group=with_server_state(self.group, server))
 
-    def with_client(self, name: str, client: EtcdClientState) -> EtcdState:
-        """Return the state with one client replaced."""
-        return evolve(self, clients=self.clients.set(name, client))
-
-    def client(self, name: str) -> EtcdClientState:
-        """Return the client's current state, or an empty one if the name is unknown."""
-        return self.clients.get(name, EMPTY_CLIENT)
-
     def call(self, name: str, call_id: str, request: Request, server: MemberId) -> EtcdTransition:
         """Send a request from a client to a server."""
         return send_call_to_server(self, InFlightCall(call_id, name, request), server)
@@ -158,11 +155,6 @@ class EtcdState:
     def give_up(self, name: str, call_id: str) -> EtcdTransition:
         """Stop waiting for the response to a call."""
         return abandon_call(self, name, call_id)
-
-    def take_answer(self, name: str, call_id: str) -> tuple[EtcdState, Reply]:
-        """Remove and return a response that has arrived."""
-        client, reply = pop_reply(self.client(name), call_id)
-        return self.with_client(name, client), reply
 
     def open_watch(
         self,
@@ -178,11 +170,10 @@ class EtcdState:
         The server must be up. ``filters`` are the event types to omit.
         """
         state = self.close_watch(name, watch_id)
-        running = state.server(server)
-        assert running is not None
+        running = state.running_server(server)
         watch = Watch(prefix, watch_start_revision(after, running.store.revision), filters=filters)
         state = state.with_watch(running, name, watch_id, watch)
-        state = state._with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
+        state = state.with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
         opened = WatchOpened(name, server, prefix, after, watch_id, filters)
         return Transition(evolve(state, watched=state.watched + 1), (opened,))
 
@@ -204,9 +195,7 @@ class EtcdState:
 
     def receive(self, name: str, watch_id: str) -> EtcdTransition:
         """Deliver the next watch response to the client. A response must be available."""
-        found = self.watch_of(name, watch_id)
-        assert found is not None
-        server, watch = found
+        server, watch = self.active_watch(name, watch_id)
         response, rest = watch.stream[0], watch.stream[1:]
         state = self.with_watch(server, name, watch_id, evolve(watch, stream=rest))
         subscription = self.client(name).watches[watch_id]
@@ -228,7 +217,7 @@ class EtcdState:
                     subscription, seen=max(subscription.seen, response[0].revision)
                 )
                 observation = Watched(name, watch.key, response, watch_id)
-        return Transition(state._with_subscription(name, watch_id, subscription), (observation,))
+        return Transition(state.with_subscription(name, watch_id, subscription), (observation,))
 
     def is_open(self, name: str, watch_id: str) -> bool:
         """Return whether a server still has the watch."""
@@ -243,6 +232,12 @@ class EtcdState:
         watch = server.watches.get((name, watch_id))
         return None if watch is None else (server, watch)
 
+    def active_watch(self, name: str, watch_id: str) -> tuple[Server, Watch]:
+        """Return :meth:`watch_of` for a watch that is known to be open."""
+        found = self.watch_of(name, watch_id)
+        assert found is not None
+        return found
+
     def with_watch(self, server: Server, name: str, watch_id: str, watch: Watch) -> EtcdState:
         """Return the state with one watch on ``server`` replaced."""
         watches = server.watches.set((name, watch_id), watch)
@@ -255,13 +250,6 @@ class EtcdState:
         server = found[0]
         watches = server.watches.discard((name, watch_id))
         return self.with_server(server.id, evolve(server, watches=watches))
-
-    def _with_subscription(
-        self, name: str, watch_id: str, subscription: WatchSubscription
-    ) -> EtcdState:
-        client = self.client(name)
-        watches = client.watches.set(watch_id, subscription)
-        return self.with_client(name, evolve(client, watches=watches))
 
 
 def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdState:
@@ -357,8 +345,7 @@ def why_not_commit_backend(state: EtcdState, server_id: MemberId) -> str | None:
 
 def commit_backend(state: EtcdState, server_id: MemberId) -> EtcdState:
     """Commit the server's backend, persisting the applied state with its consistent index."""
-    server, node = state.server(server_id), state.group.running(server_id)
-    assert server is not None
+    server, node = state.running_server(server_id), state.group.running(server_id)
     being_applied = server.applied + 1 if node.commit > server.applied else server.applied
     index = consistent_index_on_commit(server.applied, being_applied)
     return evolve(state, group=persist_server_state(state.group, server, index))
