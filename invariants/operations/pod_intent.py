@@ -18,6 +18,7 @@ from wavetank.invariants.statements import (
     FailureReason,
     attach_facts,
 )
+from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
@@ -95,15 +96,17 @@ def containers_stop_gracefully(name: str, machine: Machine) -> Iterator[str]:
 
 
 @transition(
-    "operations", source="Kubernetes documentation: Pod Priority and Preemption", sees=(ApiEvent,)
+    "operations",
+    source="Kubernetes documentation: Pod Priority and Preemption",
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(verbs=("updated", "deleted"), writers=("scheduler",)),
 )
 def long_running_pods_are_not_preempted(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """The scheduler preempts no long-running pod. One of negative priority is meant to give way."""
     for event in observed:
-        if event.kind != Pod.kind or not event.by.startswith("scheduler") or event.before is None:
-            continue
         pod = event.before
         is_removed = is_active(pod) and (event.verb == "deleted" or not is_active(event.obj))
         if is_removed and pod.spec.restart_policy == "Always" and pod.spec.priority >= 0:

@@ -29,6 +29,7 @@ from wavetank.invariants.statements import (
     FailureReason,
     attach_facts,
 )
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
@@ -66,14 +67,18 @@ def upgrade_changes_are_accepted_by_apiserver(
             )
 
 
-@transition("operations", source="Kubernetes documentation: Service", sees=(ApiEvent,))
+@transition(
+    "operations",
+    source="Kubernetes documentation: Service",
+    sees=(ApiEvent,),
+    of=(Service.kind,),
+    only=Only(verbs=("updated",)),
+)
 def upgrade_keeps_service_port_backed_by_ready_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A port of a Service that had a ready pod still has one after the Service is changed."""
     for event in observed:
-        if event.kind != Service.kind or event.before is None or event.verb == "deleted":
-            continue
         old, new = event.before, event.obj
         old_pods, new_pods = _ready_pods(after, old), _ready_pods(after, new)
         if old_pods and new.spec.selector and not new_pods:

@@ -61,8 +61,6 @@ def concurrent_quota_writes(
         if not writes or observation.response.code == 409:
             return writes
         return FrozenMap({key: n for key, n in writes.items() if is_request_pending(after, *key)})
-    if observation.kind != ResourceQuota.kind:
-        return writes
     handled = handled_request_ids(before)
     return writes.update({key: writes.get(key, 0) + 1 for key in handled})
 

@@ -19,7 +19,6 @@ from wavetank.invariants.kube.oracle.state import (
     updated_objects,
 )
 from wavetank.invariants.topics import Only
-from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -96,14 +95,13 @@ def finalizers_block_object_removal(
     source="Kubernetes documentation: Pod termination",
     sees=(ApiEvent,),
     of=("Pod",),
+    only=Only(verbs=("deleted",)),
 )
 def pod_removed_only_if_terminal_or_zero_grace(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """A bound pod is removed only when it is terminal or its grace period is zero."""
     for event in observed:
-        if event.verb != "deleted" or not isinstance(event.obj, Pod):
-            continue
         pod, request = event.obj, event.request
         requested_grace = getattr(request, "grace_period_seconds", None)
         if pod.metadata.deletion_grace_period_seconds == 0:

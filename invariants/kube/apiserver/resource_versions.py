@@ -18,7 +18,7 @@ from wavetank.model.cluster.observed import ApiEvent, Corrupted
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action, Observation
+from wavetank.model.interface import Action
 
 API_CONVENTIONS_DOCS = "Kubernetes API conventions"
 
@@ -89,11 +89,9 @@ def write_response_matches_stored_object(
     sees=(ApiEvent, Corrupted),
 )
 def update_with_stale_resource_version_fails(
-    versions: FrozenMap[str, int], seen: Observation
+    versions: FrozenMap[str, int], seen: ApiEvent | Corrupted
 ) -> Generator[str, None, FrozenMap[str, int]]:
     """An update with a resourceVersion succeeds only if that is the object's current version."""
-    if not isinstance(seen, (ApiEvent, Corrupted)):
-        return versions
     key = f"{seen.kind} {seen.key}"
     if isinstance(seen, Corrupted):
         return versions.set(key, seen.resource_version)

@@ -44,8 +44,6 @@ def containers_may_outlive_pod_object(
         return event.by != f"{KUBELET_PREFIX}{event.obj.spec.node_name}" and (event.key,)
     if isinstance(event, PodStarted):  # the list at a kubelet's start notifies no handler
         return _is_cached_after_removal(after, event) and (event.pod,)
-    if not event.process.startswith(KUBELET_PREFIX):
-        return False
     return [each.key for each in event.events if _revives_deleted_pod(after, each)]
 
 

@@ -184,13 +184,11 @@ def scheduled_time_of(seen: ApiEvent) -> int | None:
     )
 
 
-@trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
+@trigger("kube", sees=(ApiEvent,), of=(Job.kind,), only=Only(verbs=("created",)))
 def job_was_created_by_a_fast_clock(
     before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Job is created by a user, or while the clock of a CronJob controller is ahead."""
-    if event.kind != Job.kind or event.verb != "created":
-        return False
     controllers = (name for name in after.names if name.startswith(CRON_JOB_CONTROLLER))
     skews = (process_clock(after, name) - after.clock for name in controllers)
     return (not event.by.startswith(CRON_JOB_CONTROLLER) or any(skews)) and (event.uid,)

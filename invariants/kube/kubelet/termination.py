@@ -9,24 +9,24 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
-from wavetank.model.api.pod import Pod
+from wavetank.invariants.topics import Only
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.interface import Action
 
 
-@transition("kube", source="status_manager.go: canBeDeleted", sees=(ApiEvent,), of=("Pod",))
+@transition(
+    "kube",
+    source="status_manager.go: canBeDeleted",
+    sees=(ApiEvent,),
+    of=("Pod",),
+    only=Only(verbs=("deleted",), writers=(KUBELET_PREFIX,)),
+)
 def kubelet_removes_pod_only_after_containers_stop(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A kubelet removes a Pod object only after the pod's containers have stopped."""
     for seen in observed:
-        if (
-            seen.verb != "deleted"
-            or seen.kind != Pod.kind
-            or not seen.by.startswith(KUBELET_PREFIX)
-        ):
-            continue
         machine = after.machines[
             seen.by.removeprefix(KUBELET_PREFIX).removesuffix(ABANDONED_WRITER_SUFFIX)
         ]

@@ -175,7 +175,13 @@ def pods_unlabelled_before_binding_seen(
     return uids if is_cached_as_bound else uids | {seen.uid}
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(Node.kind, Pod.kind))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ApiEvent,),
+    of=(Node.kind, Pod.kind),
+    only=Only(verbs=("updated",)),
+)
 def changed_by_users(
     changes: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
@@ -184,8 +190,6 @@ def changed_by_users(
     Bound pods are not moved after such a change. Removing all labels of a pod counts as
     ``no labels`` instead.
     """
-    if seen.verb != "updated" or seen.kind not in (Node.kind, Pod.kind):
-        return changes
     old, new, new_changes = seen.before, seen.obj, set()
     if new.metadata.labels != old.metadata.labels:
         new_changes.add(f"{seen.kind.lower()} labels" if new.metadata.labels else "no labels")

@@ -102,8 +102,6 @@ def rwo_volume_attached_to_at_most_one_node(
     plane: ControlPlane, shared: frozenset[str] = frozenset()
 ) -> Iterator[str]:
     """A single-node volume is in the volumesAttached status of at most one node."""
-    if not has_volume_binder(plane):
-        return
     nodes_by_volume: dict[str, list[str]] = {}
     for node in plane.objects(Node.kind):
         for each in node.status.rest.get("volumesAttached") or ():

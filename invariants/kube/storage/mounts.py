@@ -23,6 +23,7 @@ from wavetank.invariants.kube.storage.attachments import (
     volumes_in_use,
     volumes_unlisted_while_mounted,
 )
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import trigger, with_subject
 from wavetank.model.api.node import Node
 from wavetank.model.cluster.cluster import ControlPlane
@@ -42,7 +43,7 @@ def mounted_volumes(machine: Machine) -> dict[str, str]:
     }
 
 
-@trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
+@trigger("kube", sees=(ApiEvent,), of=(Node.kind,), only=Only(verbs=("updated", "deleted")))
 def safe_detach_was_bypassed(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Iterator[str]:
@@ -51,8 +52,6 @@ def safe_detach_was_bypassed(
     The Node was deleted, another client edited its status, or the volume was force-detached. Or a
     kubelet's report of an unmount arrived after the next pod had claimed the volume.
     """
-    if seen.kind != Node.kind or seen.verb == "created":
-        return
     old, new = seen.before or seen.obj, seen.obj
     detached = attached_volumes(old) - attached_volumes(new)
     unlisted = volumes_in_use(old) - volumes_in_use(new)

@@ -13,7 +13,6 @@ from wavetank.invariants.reference.oracle.state import informers
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.process_actions import Receive
-from wavetank.model.interface import Action
 
 
 @transition(
@@ -23,11 +22,9 @@ from wavetank.model.interface import Action
     actions=(Receive,),
 )
 def watch_delivers_each_change_once_in_order(
-    before: ControlPlane, action: Action, after: ControlPlane
+    before: ControlPlane, action: Receive, after: ControlPlane
 ) -> Iterator[str]:
     """An open watch delivers every change to its resource, exactly once and in order."""
-    if not isinstance(action, Receive):
-        return
     process, stream = split_informer_name(action.informer)
     previous = before.informers[stream][process].position
     current = after.informers[stream][process].position

@@ -385,8 +385,6 @@ def daemon_sets_with_new_pods(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the owners of the pods that reached the cache since the last sync began."""
-    if not seen.process.startswith(DAEMON_SET_CONTROLLER):
-        return uids
     if isinstance(seen, ReconcileBegan):
         return frozenset() if uids else uids
     pods = (each.obj for each in seen.events if each.kind == Pod.kind and each.old is None)

@@ -132,8 +132,6 @@ def replicaset_deletes_only_surplus_pods(
     The controller cannot know that count after a crash, a failed request or five minutes of
     waiting.
     """
-    if not seen.process.startswith(REPLICA_SET_CONTROLLER):
-        return gone
     if isinstance(seen, Answered):
         return gone if seen.response.ok else DeletedPods()
     rs = seen.view.get(ReplicaSet, str(seen.key))
@@ -245,8 +243,6 @@ def unrequested_creations(
 ) -> PendingCreations:
     """The creations that the last sync expects but has not requested, by controller process."""
     name = seen.process
-    if not name.startswith(REPLICA_SET_CONTROLLER):
-        return left
     if isinstance(seen, ReconcileBegan):
         return left.discard(name)
     if not isinstance(seen.request, Create) or not isinstance(seen.request.obj, Pod):

@@ -122,6 +122,7 @@ def _event_affects_replica_set(event: WatchEvent, key: str, rs: Any) -> bool:
     source="replica_set.go: addPod, updatePod, deletePod",
     sees=(Notified,),
     by=(REPLICA_SET_CONTROLLER,),
+    only=Only(streams=(Pod.kind,)),
 )
 def replicaset_enqueued_on_pod_event(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
@@ -132,8 +133,6 @@ def replicaset_enqueued_on_pod_event(
     The pod's previous ReplicaSet may also be enqueued.
     """
     for notification in observed:
-        if notification.stream != Pod.kind:
-            continue
         old_queue, new_queue = (
             plane.processes[notification.process].queue for plane in (before, after)
         )

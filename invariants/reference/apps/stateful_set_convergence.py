@@ -51,8 +51,6 @@ def lost_claims(
             if seen.process.startswith(STATEFUL_SET_CONTROLLER)
             else keys
         )
-    if seen.kind != PersistentVolumeClaim.kind:
-        return keys
     if seen.by.startswith(KUBECTL) and seen.verb != "created":
         return keys | {seen.key}
     if seen.verb == "deleted" and _has_owner_of_kind(seen.before, StatefulSet.kind):

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
     is_watching_stream,
     last_delivered,
 )
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of
@@ -51,13 +52,11 @@ def started_jobs(
     return started if run is None else started.set(run, started.get(run, 0) + 1)
 
 
-@trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
+@trigger("kube", sees=(ApiEvent,), of=(Job.kind,), only=Only(verbs=("deleted",)))
 def job_was_deleted_unrecorded(
     before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A scheduled Job is deleted while a controller may not know that it has recorded that run."""
-    if event.kind != Job.kind or event.verb != "deleted":
-        return False
     due = event.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)
     if not any(is_watching_stream(after, name, CronJob.kind) for name in after.names):
         return False

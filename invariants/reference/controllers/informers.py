@@ -36,19 +36,18 @@ from wavetank.model.semantic_types import ProcessName
     actions=(Relist,),
 )
 def informer_relist_is_never_older_than_cache(
-    before: ControlPlane, action: Action, after: ControlPlane
+    before: ControlPlane, action: Relist, after: ControlPlane
 ) -> Iterator[str]:
     """While a process runs, a relist is never older than the state that its informer has seen."""
-    if isinstance(action, Relist):
-        process, stream = split_informer_name(action.informer)
-        old_version = before.informers[stream][process].position
-        new_version = after.informers[stream][process].position
-        if new_version < old_version:
-            yield (
-                f"the {stream} informer of {process} relisted "
-                f"at resourceVersion {new_version}, although "
-                f"it had already seen resourceVersion {old_version}"
-            )
+    process, stream = split_informer_name(action.informer)
+    old_version = before.informers[stream][process].position
+    new_version = after.informers[stream][process].position
+    if new_version < old_version:
+        yield (
+            f"the {stream} informer of {process} relisted "
+            f"at resourceVersion {new_version}, although "
+            f"it had already seen resourceVersion {old_version}"
+        )
 
 
 @transition(

@@ -77,8 +77,6 @@ def leader_is_unique_unless_responses_are_slow(plane: ControlPlane) -> Iterator[
     A leader that an injected fault made miss its renew deadline is also exempt: it makes no further
     attempt before that deadline.
     """
-    if plane.config.controller_replicas == 1:
-        return
     for rivals in _concurrent_leaders(plane):
         if not _is_leader_overlap_explained(plane, rivals):
             yield (

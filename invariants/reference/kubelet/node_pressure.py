@@ -112,8 +112,6 @@ def last_pressure_times(
     A kubelet checks for pressure when it renews its Lease, after it has cleaned up deleted pods.
     """
     # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
-    if not after.config.behaviours or event.process[:8] != KUBELET_PREFIX:
-        return log
     node = event.process[8:]
     if isinstance(event, ReconcileBegan):
         for name in () if event.memory.has_begun else PRESSURE_CONDITIONS:
@@ -149,8 +147,6 @@ def node_pressure_condition_matches_pressure(
     """A pressure condition is True while the node is under that pressure and for five minutes
     after.
     """
-    if not after.config.behaviours:
-        return
     has_failed = any(isinstance(each, Answered) and not each.response.ok for each in observed)
     for event in observed:
         if event.process[:8] != KUBELET_PREFIX or isinstance(event, Answered):
@@ -252,8 +248,6 @@ def kubelet_evicts_under_node_pressure(
     This is checked when the Lease is renewed. A pod that starts during the following node status
     update is not considered.
     """
-    if not after.config.behaviours:
-        return
     for event in observed:
         if not isinstance(getattr(event.request, "obj", None), Lease) or event.response.code == 404:
             continue

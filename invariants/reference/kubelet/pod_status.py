@@ -150,13 +150,12 @@ def pod_status_matches_containers(
 ) -> Iterator[str]:
     """A kubelet reports a pod's phase, readiness and container statuses as they are on the node."""
     for event in observed:
-        # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
-        if event.process[:8] != KUBELET_PREFIX or not isinstance(event.request, UpdateStatus):
+        if not isinstance(event.request, UpdateStatus):
             continue
         pod = event.request.obj
         if not isinstance(pod, Pod):
             continue
-        sandbox = sandbox_of(after.machines[event.process[8:]], pod)
+        sandbox = sandbox_of(after.machines[event.process.removeprefix(KUBELET_PREFIX)], pod)
         if sandbox is None or sandbox.state == "stopped":
             if not is_terminal(pod):
                 yield (
@@ -181,7 +180,7 @@ def failed_status_updates(
     uids: frozenset[str], before: ControlPlane, event: Answered, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the objects whose last status update by a kubelet returned an error."""
-    if event.process[:8] != KUBELET_PREFIX or not isinstance(event.request, UpdateStatus):
+    if not isinstance(event.request, UpdateStatus):
         return uids
     uid = event.request.obj.metadata.uid
     # A failure adds the UID, and a success removes it.
@@ -207,7 +206,7 @@ def kubelet_skips_unchanged_status_write(
     A sync in which a write has failed is exempt, because the kubelet cannot know the stored status.
     """
     for event in observed:
-        if event.process[:8] != KUBELET_PREFIX or not isinstance(event.request, UpdateStatus):
+        if not isinstance(event.request, UpdateStatus):
             continue
         if not event.first and event.request.obj.metadata.uid in in_doubt:
             continue

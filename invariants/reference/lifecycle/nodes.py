@@ -352,8 +352,6 @@ def unreachable_node_is_tainted_and_evicted_on_time(
     unhealthy. A node that reports Ready again loses its taints.
     """
     name = seen.process
-    if not name.startswith(NODE_LIFECYCLE_CONTROLLER):
-        return books
     if isinstance(seen, ReconcileBegan):
         # a controller that knows no node has restarted, or all nodes were deleted
         previous = (seen.memory.heard and books.get(name)) or _health_from_memory(seen.memory)

@@ -52,9 +52,6 @@ def last_kubelet_sync(
             if event.process == sync_start[0] and event.stream[:3] == "Pod"
             else sync_start
         )
-    # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
-    if event.process[:8] != KUBELET_PREFIX:
-        return sync_start
     return event.process, str(event.key), event.view.now
 
 

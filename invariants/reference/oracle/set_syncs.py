@@ -99,8 +99,6 @@ def running_syncs(
 ) -> SetSyncs:
     """The running sync of each StatefulSet and DaemonSet controller, except those of 1.20."""
     name = event.process
-    if not name.startswith(SET_CONTROLLERS):
-        return syncs
     sync = syncs.get(name)
     if isinstance(event, Answered):
         if sync is None:

@@ -21,6 +21,7 @@ from wavetank.invariants.kube.policy.disruption_budgets import (
 from wavetank.invariants.kube.policy.evictions import paid_for
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -213,8 +214,6 @@ def evicted_pod_is_not_cached(
     before: ControlPlane, event: ReconcileBegan, after: ControlPlane
 ) -> TriggerResult:
     """A sync starts whose cache lacks the pod of a disruptedPods entry among the budget's pods."""
-    if not event.process.startswith(DISRUPTION_CONTROLLER):
-        return False
     budget = event.view.get(PodDisruptionBudget, str(event.key))
     if budget is None or not budget.status.disrupted_pods:
         return False
@@ -234,6 +233,7 @@ def evicted_pod_is_not_cached(
     unless=evicted_pod_is_not_cached,
     sees=(ApiEvent,),
     of=(PodDisruptionBudget.kind,),
+    only=Only(verbs=("updated",)),
     ghosts=(paid_for,),
 )
 def pdb_keeps_evicted_pod_in_disrupted_pods(
@@ -249,8 +249,6 @@ def pdb_keeps_evicted_pod_in_disrupted_pods(
     exempt if that cache lacks the pod, or shows earlier labels or a terminating predecessor.
     """
     for event in observed:
-        if event.kind != PodDisruptionBudget.kind or event.verb != "updated":
-            continue
         kept, writer = event.obj.status.disrupted_pods, after.processes.get(ProcessName(event.by))
         now = event.at + (0 if writer is None else writer.skew)
         for name, evicted_at in event.before.status.disrupted_pods.items():
