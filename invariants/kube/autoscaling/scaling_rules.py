@@ -15,7 +15,7 @@ from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS, SCALABLE_KINDS
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
-from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.operations.workload_lifecycle import apply_does_not_undo_hpa_scale_up
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
@@ -154,6 +154,7 @@ def downscale_window_is_short(
     "kube",
     source=f"{HPA_DOCS}",
     within=rounds_to_converge,
+    needs=runs_controllers(HPA_CONTROLLER),
     # Anomaly L4: without a scale-down window, an autoscaler flaps.
     anomaly="L4",
     unless=downscale_window_is_short,
@@ -168,8 +169,6 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
     With a short scale-down window the real autoscaler can flap: new pods take load before their CPU
     usage counts (``groupPods`` in replica_calculator.go), so it removes them again.
     """
-    if not has_process(plane, HPA_CONTROLLER):
-        return
     pods = plane.objects(Pod.kind)
     for scaler in plane.objects(HorizontalPodAutoscaler.kind):
         reference = scaler.spec.scale_target_ref

@@ -21,9 +21,9 @@ from wavetank.invariants.kube.oracle.jobs import find_true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.public_facts import (
-    has_process,
     process_clock,
 )
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import CronJob, Job
@@ -62,6 +62,7 @@ def _may_reject_jobs(plane: ControlPlane, cron: CronJob) -> bool:
     "kube",
     source=f"{CRON_JOB_DOCS}; kubernetes/kubernetes issue 42649",
     within=rounds_to_converge,
+    needs=runs_controllers(CRON_JOB_CONTROLLER),
 )
 def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]:
     """A CronJob with a fixed interval resumes creating Jobs, however many times it has missed.
@@ -70,8 +71,6 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
     interval from the deadline (``mostRecentScheduleTime`` in ``utils.go``), so it starts no Job if
     the deadline is the shorter of the two.
     """
-    if not has_process(plane, CRON_JOB_CONTROLLER):
-        return
     for cron in plane.objects(CronJob.kind):
         spec, interval = cron.spec, fixed_interval(cron.spec.schedule)
         is_blocked = spec.concurrency_policy == "Forbid" and cron.status.active
@@ -106,6 +105,7 @@ def job_was_read_without_namespace(
     "kube",
     source=f"{CRON_JOB_DOCS}",
     within=rounds_to_converge,
+    needs=runs_controllers(CRON_JOB_CONTROLLER),
     ghosts=(job_was_read_without_namespace,),
 )
 def cronjob_runs_on_time_and_prunes_old_jobs(
@@ -115,8 +115,6 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
 
     A time whose ``startingDeadlineSeconds`` have passed is skipped.
     """
-    if not has_process(plane, CRON_JOB_CONTROLLER):
-        return
     now = process_clock(plane, CRON_JOB_CONTROLLER)
     for cron in plane.objects(CronJob.kind):
         spec, status = cron.spec, cron.status

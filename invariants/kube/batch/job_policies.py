@@ -19,8 +19,8 @@ from wavetank.invariants.kube.oracle.jobs import (
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pod_health import can_create_containers, stays_healthy
-from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -54,6 +54,7 @@ def _can_pod_start(plane: ControlPlane, pod: Pod) -> bool:
     "kube",
     source=f"{JOB_DOCS}, backoff limit, deadline",
     within=_rounds_to_fail,
+    needs=runs_controllers(JOB_CONTROLLER),
     unless=expected_pod_was_never_observed,
 )
 def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]:
@@ -62,8 +63,6 @@ def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]
     A Job whose pod failure policy ignores some failures may retry forever. The Jobs of a CronJob
     are exempt, because it may always have one that has only just started.
     """
-    if not has_process(plane, JOB_CONTROLLER):
-        return
     pods = plane.objects(Pod.kind)
     for job in plane.objects(Job.kind):
         spec, policy = job.spec, job.spec.pod_failure_policy

@@ -48,6 +48,7 @@ from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
     source="job_controller.go: syncOrphanPod; Suspending a Job",
     ghosts=(jobs_replaced_during_relist,),
     within=rounds_to_converge,
+    needs=runs_controllers(JOB_CONTROLLER),
     unless=expected_pod_was_never_observed,
 )
 def job_leaves_no_finalizers_or_expired_jobs(
@@ -57,8 +58,6 @@ def job_leaves_no_finalizers_or_expired_jobs(
 
     A Job's Suspended condition matches its spec, and a suspended Job has no active pods.
     """
-    if not has_process(plane, JOB_CONTROLLER):
-        return
     jobs = {job.metadata.uid: job for job in plane.objects(Job.kind)}
     for pod in plane.objects(Pod.kind):
         owner = controller_of(pod)
@@ -105,6 +104,7 @@ def _rounds_to_complete(plane: ControlPlane) -> int:
     "kube",
     source=f"{JOB_DOCS}",
     within=_rounds_to_complete,
+    needs=runs_controllers(JOB_CONTROLLER),
     ghosts=(missed_wakeups,),
     # Anomaly B16: a new pod that is deleted while the controller's watch is broken is not replaced.
     # Runs with that cause are not reported.
@@ -120,8 +120,6 @@ def job_finishes_when_containers_succeed(
     A CronJob may always have a Job that has only just started, so those need not finish. Nor need
     a Job whose pod cannot get a node or its volumes.
     """
-    if not has_process(plane, JOB_CONTROLLER):
-        return
     pods = plane.objects(Pod.kind)
     for job in (each for each in plane.objects(Job.kind) if not is_managed_externally(each)):
         owned = [pod for pod in pods if is_controlled_by(pod, job)]

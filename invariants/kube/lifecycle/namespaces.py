@@ -18,7 +18,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
     is_in_flight,
     watch_cache_contents,
 )
-from wavetank.invariants.kube.oracle.state import all_objects
+from wavetank.invariants.kube.oracle.state import all_objects, runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
@@ -40,6 +40,7 @@ BOOKKEEPING_KINDS = ("RangeAllocation", "IPAddress")
     "kube",
     source="Kubernetes documentation: Namespaces",
     within=rounds_to_converge,
+    needs=runs_controllers(NAMESPACE_CONTROLLER),
     unless=pod_has_long_grace_period,
 )
 def namespace_deletion_completes(plane: ControlPlane) -> Iterator[str]:
@@ -47,8 +48,6 @@ def namespace_deletion_completes(plane: ControlPlane) -> Iterator[str]:
 
     This applies if the namespace controller runs.
     """
-    if not has_process(plane, NAMESPACE_CONTROLLER):
-        return
     for namespace in plane.objects(Namespace.kind):
         if not is_deleting(namespace) or namespace.metadata.finalizers:
             continue
@@ -199,14 +198,14 @@ def namespace_deletion_removes_pods_first(
     "kube",
     source="Kubernetes documentation: Service Accounts",
     within=rounds_to_converge,
+    needs=runs_controllers(SERVICE_ACCOUNT_CONTROLLER),
     ghosts=(missed_wakeups,),
 )
 def namespace_has_default_service_account(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """Every namespace eventually has a ``default`` ServiceAccount, even after that is deleted."""
-    if has_process(plane, SERVICE_ACCOUNT_CONTROLLER):
-        for namespace in plane.objects(Namespace.kind):
-            name = namespace.metadata.name
-            if is_deleting(namespace) or (SERVICE_ACCOUNT_CONTROLLER, name) in asleep:
-                continue
-            if plane.object("ServiceAccount", f"{name}/default") is None:
-                yield f"namespace {name} has no default ServiceAccount"
+    for namespace in plane.objects(Namespace.kind):
+        name = namespace.metadata.name
+        if is_deleting(namespace) or (SERVICE_ACCOUNT_CONTROLLER, name) in asleep:
+            continue
+        if plane.object("ServiceAccount", f"{name}/default") is None:
+            yield f"namespace {name} has no default ServiceAccount"

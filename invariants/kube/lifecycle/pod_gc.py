@@ -11,7 +11,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import POD_GC
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
@@ -21,13 +21,16 @@ from wavetank.model.cluster.cluster import ControlPlane
 GC_THRESHOLD_FLAG = "terminated-pod-gc-threshold"
 
 
-@eventually("kube", source="podgc/gc_controller.go", within=rounds_to_converge)
+@eventually(
+    "kube",
+    source="podgc/gc_controller.go",
+    within=rounds_to_converge,
+    needs=runs_controllers(POD_GC),
+)
 def podgc_eventually_deletes_collectable_pods(plane: ControlPlane) -> Iterator[str]:
     """Eventually no pod is bound to a deleted node, and terminated pods are within the
     threshold.
     """
-    if not has_process(plane, POD_GC):
-        return
     pods = [pod for pod in plane.objects(Pod.kind) if not pod.metadata.finalizers]
     for pod in pods:
         if pod.spec.node_name and plane.object(Node.kind, pod.spec.node_name) is None:

@@ -16,8 +16,8 @@ from wavetank.invariants.kube.oracle.field_changes import (
     NEVER_REPLACED,
     forbidden_changes,
 )
-from wavetank.invariants.kube.oracle.public_facts import has_process, requests_in_flight
-from wavetank.invariants.kube.oracle.state import updated_objects
+from wavetank.invariants.kube.oracle.public_facts import requests_in_flight
+from wavetank.invariants.kube.oracle.state import runs_controllers, updated_objects
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.service import Service
@@ -143,13 +143,12 @@ REPAIR_CONTROLLER = ProcessName("address-repair")
     source="ipallocator/controller/repair.go, numRepairsBeforeLeakCleanup",
     # Enough rounds for several runs of the repair loop, which frees a leak only after repeats.
     within=90,
+    needs=runs_controllers(REPAIR_CONTROLLER),
 )
 def service_cluster_ips_do_not_leak(plane: ControlPlane) -> Iterator[str]:
     """If the repair loops run, the number of allocated cluster IPs eventually equals the number
     used.
     """
-    if not has_process(plane, REPAIR_CONTROLLER):
-        return
     addresses = [service.spec.cluster_ip for service in plane.objects(Service.kind)]
     used_ipv4 = {address for address in addresses if "." in address}
     for allocation in plane.objects("RangeAllocation"):

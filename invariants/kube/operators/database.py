@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, sometimes
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.public_facts import has_process, is_process_up
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -29,7 +30,10 @@ def has_operator(plane: ControlPlane) -> bool:
 
 
 @eventually(
-    "kube", source="Sieve, OSDI 2022: unobserved and intermediate states", within=rounds_to_converge
+    "kube",
+    source="Sieve, OSDI 2022: unobserved and intermediate states",
+    within=rounds_to_converge,
+    needs=runs_controllers(DATABASE_OPERATOR),
 )
 def database_operator_pvcs_converge(plane: ControlPlane) -> Iterator[str]:
     """A Database eventually has one PVC per member, of at least the requested size, and no
@@ -37,8 +41,6 @@ def database_operator_pvcs_converge(plane: ControlPlane) -> Iterator[str]:
 
     Volumes grow but never shrink.
     """
-    if not has_process(plane, DATABASE_OPERATOR):
-        return
     # Bytes, by (Database UID, claim name). What is left after the loop has no claim.
     expected_sizes = {
         (database.metadata.uid, f"{database.metadata.name}-{ordinal}"): database.spec["gigabytes"]

@@ -24,7 +24,6 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
-from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored_keys
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -64,15 +63,15 @@ def _all_owned_by_replica_sets(plane: ControlPlane, pods: Iterable[Pod]) -> bool
     "kube",
     source="Kubernetes documentation: Disruptions",
     within=rounds_to_converge,
+    needs=runs_controllers(DISRUPTION_CONTROLLER),
     ghosts=(missed_wakeups,),
 )
 def pdb_status_converges(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
     """Every PodDisruptionBudget's status eventually matches its pods and its latest spec."""
-    if has_process(plane, DISRUPTION_CONTROLLER):
-        keys = map(key_of, plane.objects(PodDisruptionBudget.kind))
-        yield from _find_stale_budget_statuses(
-            plane, {e for e in keys if (DISRUPTION_CONTROLLER, e) not in asleep}
-        )
+    keys = map(key_of, plane.objects(PodDisruptionBudget.kind))
+    yield from _find_stale_budget_statuses(
+        plane, {e for e in keys if (DISRUPTION_CONTROLLER, e) not in asleep}
+    )
 
 
 @eventually(

@@ -149,13 +149,12 @@ def detached_while_mounted(
     anomaly="H13",
     unless=detached_while_mounted,
     ghosts=(formerly_shared_volumes,),
+    needs=has_volume_binder,
 )
 def rwo_volume_used_on_at_most_one_node(
     plane: ControlPlane, shared: frozenset[str] = frozenset()
 ) -> Iterator[str]:
     """Containers on two nodes never use the same single-node volume at the same time."""
-    if not has_volume_binder(plane):
-        return
     users_by_volume: dict[str, list[tuple[str, str]]] = {}
     for node, machine in plane.machines.items():
         for sandbox in machine.pods.values():

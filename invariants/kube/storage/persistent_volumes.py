@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.claims import (
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
@@ -215,6 +216,7 @@ def _is_due_for_provisioning(storage: StorageObjects, claim: Any, node: Node | N
     "kube",
     source=f"{PERSISTENT_VOLUME_DOCS}, lifecycle",
     within=rounds_to_converge,
+    needs=runs_controllers(BINDER),
     ghosts=(lost_volumes,),
 )
 def volumes_eventually_bind_attach_and_reclaim(
@@ -226,8 +228,6 @@ def volumes_eventually_bind_attach_and_reclaim(
     This covers PVCs that can get a volume. A WaitForFirstConsumer PVC is bound once a pod that
     uses it has a node.
     """
-    if not has_process(plane, BINDER):
-        return
     pods = tuple(plane.objects(Pod.kind))
     storage = StorageObjects.of(plane)
     claims = storage.claims.values()

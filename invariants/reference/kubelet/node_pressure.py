@@ -177,6 +177,7 @@ def node_pressure_condition_matches_pressure(
     source="Kubernetes documentation: Node-pressure Eviction",
     when=machines,
     ghosts=(last_kubelet_sync,),
+    needs=has_scripted_containers,
 )
 def kubelet_evicts_by_pressure_ranking(
     before: ControlPlane, action: Action, after: ControlPlane, look: SyncStart
@@ -185,8 +186,6 @@ def kubelet_evicts_by_pressure_ranking(
 
     Pods are ranked by whether usage exceeds requests, then by priority, then by the excess.
     """
-    if not after.config.behaviours:
-        return
     for node, old, sandbox in changed_sandboxes(before, after):
         if not sandbox.evicted or old is None or old.evicted:
             continue

@@ -27,6 +27,7 @@ from wavetank.invariants.reference.oracle.kubelet_syncs import (
     synced_pod_of,
     view_for_pod_sync,
 )
+from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -39,12 +40,18 @@ from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import ProcessName
 
 
+@depends_on("config")
+def _may_script_containers(plane: ControlPlane) -> bool:
+    return plane.config.scripts_containers
+
+
 @transition(
     "kube",
     source="pkg/kubelet/prober",
     sees=(ReconcileRan,),
     ghosts=(last_kubelet_sync,),
     by=(KUBELET_PREFIX,),
+    needs=_may_script_containers,
 )
 def container_state_follows_probe_thresholds(
     before: ControlPlane,
@@ -54,8 +61,6 @@ def container_state_follows_probe_thresholds(
     look: SyncStart,
 ) -> Iterator[str]:
     """A container is started, ready or killed exactly when its probes reach their thresholds."""
-    if not after.config.scripts_containers:
-        return
     for sync in completed_pod_syncs(after, observed, look):
         # Each probed container comes with its expected probe results. ``up`` is when it counts as
         # started, and ``killed`` is the (time, probe name) of the failure that restarts it.
@@ -93,6 +98,7 @@ def container_state_follows_probe_thresholds(
     sees=(ReconcileRan,),
     ghosts=(last_kubelet_sync,),
     by=(KUBELET_PREFIX,),
+    needs=_may_script_containers,
 )
 def kubelet_syncs_by_next_probe_result(
     before: ControlPlane,
@@ -102,8 +108,6 @@ def kubelet_syncs_by_next_probe_result(
     look: SyncStart,
 ) -> Iterator[str]:
     """A kubelet syncs a pod again no later than the next change of a probe result."""
-    if not after.config.scripts_containers:
-        return
     for sync in completed_pod_syncs(after, observed, look):
         for run, timeline in sync.lives:
             next_change = timeline.next_turn(sync.now)
@@ -200,13 +204,16 @@ def container_started_unless_startup_probe_or_hook(
             )
 
 
-@transition("kube", source="Liveness, Readiness, and Startup Probes", when=machines)
+@transition(
+    "kube",
+    source="Liveness, Readiness, and Startup Probes",
+    when=machines,
+    needs=_may_script_containers,
+)
 def probe_kills_only_at_failure_threshold(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:
     """A container is stopped for a probe only once that probe has reached its failureThreshold."""
-    if not after.config.scripts_containers:
-        return
     for node, old, sandbox in changed_sandboxes(before, after):
         for old_run, run in zip(old.containers if old else (), sandbox.containers, strict=False):
             if old_run.stopped_for or not run.stopped_for or old_run.state != "running":

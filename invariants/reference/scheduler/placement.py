@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.filters import (
 )
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.state import has_leader_election
 from wavetank.invariants.kube.oracle.volumes import (
     CLAIM,
     claim_keys,
@@ -106,6 +107,7 @@ def scheduler_respects_volume_topology_and_limits(
     "kube",
     source="kubernetes/kubernetes issue 65257",
     sees=(Bound,),
+    needs=has_leader_election,
     # Anomaly G1: the old and the new leader bind two conflicting pods to one node.
     anomaly="G1",
     unless=bound_from_a_stale_snapshot,
@@ -114,8 +116,6 @@ def anti_affinity_holds_across_scheduler_failover(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
 ) -> Iterator[str]:
     """Required anti-affinity holds even when a deposed scheduler binds alongside the new leader."""
-    if after.config.controller_replicas == 1:
-        return
     schedulers = [each for each in leaders(after) if each.component == "scheduler"]
     if len(schedulers) > 1:
         old, *_, new = sorted(schedulers, key=lambda each: each.record.lease_transitions)
