@@ -43,6 +43,10 @@ from wavetank.invariants.kube.oracle.state import (
     is_not_a_replica_set_pod_write,
     was_fault_injected,
 )
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    cached_object_deleted,
+)
 from wavetank.invariants.reference.oracle.ownership import created_dependent
 from wavetank.invariants.reference.oracle.set_syncs import SetSyncs, has_update_hash, running_syncs
 from wavetank.invariants.reference.oracle.status_updates import (
@@ -143,17 +147,14 @@ def daemonset_creates_no_duplicate_pod_on_node(
     sees=(Asked,),
     by=("daemonset-controller",),
 )
+@applied_to(created_dependent)
 def daemonset_pod_has_node_affinity_and_tolerations(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+    owner: DaemonSet, pod: Pod, seen: Asked
+) -> Iterator[str]:
     """A new DaemonSet pod targets exactly one node, and tolerates not-ready and unreachable taints.
 
     That node has no other active pod of the same revision.
     """
-    created = created_dependent(seen)
-    if created is None or not isinstance(created[0], DaemonSet):
-        return
-    owner, pod = created
     terms = None if pod.spec.affinity is None else pod.spec.affinity.node
     targets = {field.values for term in terms or () for field in term.match_fields}
     if len(targets) != 1 or len(next(iter(targets))) != 1:
@@ -293,18 +294,17 @@ def daemonset_update_respects_max_surge(
     sees=(Asked,),
     by=(DAEMON_SET_CONTROLLER,),
 )
-def daemonset_keeps_up_to_date_pod(nothing: None, seen: Asked) -> Iterator[str]:
+@applied_to(cached_object_deleted(Pod))
+def daemonset_keeps_up_to_date_pod(pod: Pod, seen: Asked) -> Iterator[str]:
     """A node's only daemon pod is not deleted while it is up to date, even under a NoSchedule
     taint.
 
     Only the first request of a sync is checked. Until then the sync has adopted no orphan and
     created no revision that its cache lacks.
     """
-    request, view = seen.request, seen.view
-    if not seen.first or not isinstance(request, Delete) or request.kind != Pod.kind:
-        return
-    owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
-    if owner is None or pod is None or pod.status.phase in TERMINAL_PHASES:
+    view = seen.view
+    owner = view.get(DaemonSet, str(seen.key))
+    if not seen.first or owner is None or pod.status.phase in TERMINAL_PHASES:
         return
     uid, node = owner.metadata.uid, view.get(Node, target_node(pod))
     if node is None or not daemon_pod_count_range(owner, node)[1]:

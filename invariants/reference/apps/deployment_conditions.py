@@ -8,7 +8,7 @@ Sources: Kubernetes documentation (Deployments: Deployment status) and ``progres
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.apps.deployment_conditions import (
@@ -33,6 +33,10 @@ from wavetank.invariants.kube.oracle.rollouts import (
     rollout_bounds,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    object_sent,
+)
 from wavetank.invariants.reference.oracle.status_updates import (
     cached_status,
     find_status_mismatches,
@@ -97,17 +101,13 @@ def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[
     sees=(Asked,),
     by=(DEPLOYMENT_CONTROLLER,),
 )
-def deployment_progressing_condition_is_accurate(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(object_sent(Deployment, UpdateStatus))
+def deployment_progressing_condition_is_accurate(updated: Deployment, seen: Asked) -> Iterator[str]:
     """The Progressing condition shows whether a rollout is complete, paused or past its deadline.
 
     The deadline restarts whenever the rollout makes progress, and only then.
     """
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Deployment):
-        return
-    updated, cached = request.obj, seen.view.get(Deployment, str(seen.key))
+    cached = seen.view.get(Deployment, str(seen.key))
     condition = progressing_condition(updated.status)
     if condition is None or cached is None or is_deleting(cached):
         return  # the condition is not maintained without API clients, or during deletion

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER
 from wavetank.invariants.kube.oracle.rollouts import (
     has_progressed,
@@ -20,7 +19,7 @@ from wavetank.invariants.reference.oracle.deployment_syncs import (
     finished_deployment_sync,
 )
 from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
-from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import sync_invariant
 from wavetank.invariants.reference.oracle.workload_syncs import final_status
 from wavetank.model.api.meta import Condition, condition, is_deleting
 from wavetank.model.api.times import parse_time
@@ -67,22 +66,17 @@ def _describe_condition(found: Condition | None) -> str:
     return "unset" if found is None else f"{found.status} ({found.reason})".removesuffix(" ()")
 
 
-@history(
-    "kube",
-    source="API reference: DeploymentStatus; sync.go: calculateStatus",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_deployment_sync,
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="API reference: DeploymentStatus; sync.go: calculateStatus",
 )
-def deployment_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def deployment_sync_updates_status(sync: DeploymentSync, seen: ReconcileRan) -> Iterator[str]:
     """After a sync, the counts and the Available and ReplicaFailure conditions are up to date.
 
     A condition keeps its lastTransitionTime until its status changes.
     """
-    sync = finished_deployment_sync(syncs, seen)
-    if sync is None or not _has_computed_status(sync):
+    if not _has_computed_status(sync):
         return
     owner, prefix = sync.owner, seen.sentence()
     status, counts = final_status(owner, sync.answers), _expected_status_counts(owner, sync.sets)
@@ -149,22 +143,19 @@ def _expected_progress_reason(sync: DeploymentSync, status: DeploymentStatus) ->
     return TIMED_OUT if sync.view.now > _progress_deadline_time(owner, previous) else reason
 
 
-@history(
-    "kube",
-    source="Deployment documentation: progressing, complete and failed Deployment",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_deployment_sync,
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="Deployment documentation: progressing, complete and failed Deployment",
 )
 def deployment_sync_updates_progressing_reason(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: DeploymentSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """After a sync, the Progressing condition has the reason for the state of the rollout.
 
     A rollout that has not moved is synced again when its progress deadline passes.
     """
-    sync = finished_deployment_sync(syncs, seen)
-    if sync is None or not sync.view.flag(FULL_STATUS_FLAG) or not sync.manages_replica_sets:
+    if not sync.view.flag(FULL_STATUS_FLAG) or not sync.manages_replica_sets:
         return
     if sync.has_failed and not sync.creates:
         return

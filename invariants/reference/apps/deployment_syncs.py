@@ -12,7 +12,6 @@ from collections.abc import Iterator, Mapping
 from fractions import Fraction
 from typing import Any
 
-from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER, LAST_APPLIED_ANNOTATION
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_terminal
@@ -35,7 +34,7 @@ from wavetank.invariants.reference.oracle.deployment_syncs import (
     finished_deployment_sync,
     revision_number,
 )
-from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import sync_invariant
 from wavetank.invariants.reference.oracle.workload_syncs import (
     final_status,
     responses_to_request_type,
@@ -168,24 +167,19 @@ def _format_sizes(sizes: Mapping[str, int]) -> str:
     return ", ".join(f"{name}={size}" for name, size in sizes.items())
 
 
-@history(
-    "kube",
-    source="Deployment documentation: rolling update, Recreate, proportional scaling",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_deployment_sync,
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="Deployment documentation: rolling update, Recreate, proportional scaling",
 )
 def deployment_scales_replicasets_per_strategy(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: DeploymentSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """A sync creates and scales ReplicaSets exactly as far as the Deployment's strategy allows.
 
     A paused or resized Deployment only scales, proportionally if several ReplicaSets have pods. A
     terminating Deployment only updates its status.
     """
-    sync = finished_deployment_sync(syncs, seen)
-    if sync is None:
-        return
     if is_deleting(sync.owner):
         for each in sync.answers:
             if not isinstance(each.request, UpdateStatus):
@@ -222,23 +216,20 @@ def deployment_scales_replicasets_per_strategy(
             )
 
 
-@history(
-    "kube",
-    source="sync.go: getNewReplicaSet; deployment_util.go: SetNewReplicaSetAnnotations",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_deployment_sync,
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="sync.go: getNewReplicaSet; deployment_util.go: SetNewReplicaSetAnnotations",
 )
 def deployment_new_replicaset_has_latest_revision(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: DeploymentSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """The new ReplicaSet has the highest revision, and its Deployment's annotations and template.
 
     It also has the Deployment's minReadySeconds, and selects only pods with its pod-template-hash.
     Old ReplicaSets keep their revisions and annotations.
     """
-    sync = finished_deployment_sync(syncs, seen)
-    if sync is None or not sync.manages_replica_sets:
+    if not sync.manages_replica_sets:
         return
     owner, prefix = sync.owner, f"{seen.sentence()}, but ReplicaSet"
     for rs in sync.old:
@@ -293,20 +284,15 @@ def _check_revision_history(before: ReplicaSet, after: ReplicaSet) -> Iterator[s
         yield f"has the revision history {found!r}; expected {expected!r}"
 
 
-@history(
-    "kube",
-    source="API reference: DeploymentStatus.collisionCount; sync.go: getNewReplicaSet",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_deployment_sync,
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="API reference: DeploymentStatus.collisionCount; sync.go: getNewReplicaSet",
 )
 def deployment_collision_count_tracks_hash_collisions(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: DeploymentSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """collisionCount grows exactly when another owner or template has the new ReplicaSet's name."""
-    sync = finished_deployment_sync(syncs, seen)
-    if sync is None:
-        return
     owner, reads = sync.owner, responses_to_request_type(sync.answers, Get, ReplicaSet.kind)
     holders = [each.response.obj for each in reads if each.response.ok]
     collides = any(
@@ -320,22 +306,19 @@ def deployment_collision_count_tracks_hash_collisions(
         yield f"{seen.sentence()}, with collisionCount={count}; expected {expected + collides}"
 
 
-@history(
-    "kube",
-    source="Deployment documentation: clean up policy; sync.go: cleanupDeployment",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_deployment_sync,
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="Deployment documentation: clean up policy; sync.go: cleanupDeployment",
 )
 def deployment_prunes_to_revision_history_limit(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: DeploymentSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """A complete or paused Deployment deletes its oldest revisions beyond revisionHistoryLimit.
 
     It keeps one that has pods, or whose controller has not observed its latest spec.
     """
-    sync = finished_deployment_sync(syncs, seen)
-    if sync is None or not sync.manages_replica_sets:
+    if not sync.manages_replica_sets:
         return
     owner, deletions = sync.owner, responses_to_request_type(sync.answers, Delete, ReplicaSet.kind)
     old = sorted((rs for rs in sync.old if not is_deleting(rs)), key=revision_number)
@@ -378,23 +361,18 @@ def _performs_rollback(sync: DeploymentSync, update: Deployment) -> bool:
     )
 
 
-@history(
-    "kube",
-    source="deployment/rollback.go; deployment_util.go: SetDeploymentRevision",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_deployment_sync,
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="deployment/rollback.go; deployment_util.go: SetDeploymentRevision",
 )
 def deployment_updated_only_for_revision_or_rollback(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: DeploymentSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """The controller updates a Deployment only to record its revision, or to roll it back.
 
     A rollback restores that revision's template and annotations, and waits while it is paused.
     """
-    sync = finished_deployment_sync(syncs, seen)
-    if sync is None:
-        return
     owner, updates = sync.owner, responses_to_request_type(sync.answers, Update, Deployment.kind)
     if sync.rolls_back and not updates:
         yield f"{seen.sentence()}, but ignores the annotation that requests a rollback"

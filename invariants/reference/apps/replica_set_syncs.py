@@ -24,9 +24,15 @@ from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.apps.replica_set_expectations import BURST_REPLICAS
 from wavetank.invariants.reference.controllers.work_queues import MAX_RETRY_DELAY
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.ownership import created_dependent
 from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
-from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import (
+    ControllerSync,
+    finished_sync,
+    is_requeued_within,
+    sync_invariant,
+)
 from wavetank.invariants.reference.oracle.workload_syncs import (
     DependentClaiming,
     completed_claiming,
@@ -69,23 +75,20 @@ def _without_owner_reference(obj: Any, owner: Any) -> Any:
     return evolve(obj, metadata=evolve(obj.metadata, owner_references=others))
 
 
-@history(
-    "kube",
-    source="controller_ref_manager.go: ClaimPods, ClaimReplicaSets",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_sync,
     by=(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER),
-    ghosts=(syncs_in_progress,),
+    source="controller_ref_manager.go: ClaimPods, ClaimReplicaSets",
 )
 def workload_sync_adopts_and_releases_first(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """A ReplicaSet or Deployment sync adopts and releases all that it should, or else stops.
 
     Adoption and release change only the reference to that owner.
     """
-    sync = syncs.get(seen.process)
-    claim = None if sync is None else dependent_claiming_of(sync)
-    if sync is None or claim is None:
+    claim = dependent_claiming_of(sync)
+    if claim is None:
         return
     due, kind = _due_adoptions_and_releases(sync.view, claim), claim.kind.kind
     for key, update in claim.updates.items():
@@ -112,22 +115,19 @@ def workload_sync_adopts_and_releases_first(
         )
 
 
-@history(
-    "kube",
-    source="replica_set.go: processNextWorkItem; deployment_controller.go: handleErr",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_sync,
     by=(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER),
-    ghosts=(syncs_in_progress,),
+    source="replica_set.go: processNextWorkItem; deployment_controller.go: handleErr",
 )
 def workload_sync_retries_forbidden_create(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """A sync is retried soon if admission control rejected its pod or ReplicaSet.
 
     The controller receives no event when a quota has room again.
     """
-    sync = syncs.get(seen.process)
-    if sync is None or (seen.requeue_after is not None and seen.requeue_after <= MAX_RETRY_DELAY):
+    if is_requeued_within(seen, MAX_RETRY_DELAY):
         return
     for each in sync.answers:
         if each.response.code == 403:
@@ -150,25 +150,19 @@ def workload_updates_carry_resource_version(nothing: None, seen: Asked) -> Itera
         yield f"{seen.sentence()} without a resourceVersion"
 
 
-@history(
-    "kube",
-    source="replica_set.go: syncReplicaSet, manageReplicas",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    completed_claiming,
     by=(REPLICA_SET_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="replica_set.go: syncReplicaSet, manageReplicas",
 )
 def replicaset_sync_creates_or_deletes_exact_diff(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, claim: DependentClaiming, seen: ReconcileRan
 ) -> Iterator[str]:
     """A sync creates all missing pods or deletes all surplus ones, and no others.
 
     It does neither for a terminating ReplicaSet, or while it still expects earlier changes. Only a
     failed creation ends it early.
     """
-    found = completed_claiming(syncs, seen)
-    if found is None:
-        return
-    sync, claim = found
     rs, expectations = claim.owner, sync.memory.get(claim.owner.metadata.uid)
     creations = responses_to_request_type(claim.rest, Create, Pod.kind)
     deleted = {each.request.key for each in responses_to_request_type(claim.rest, Delete, Pod.kind)}
@@ -200,12 +194,10 @@ def replicaset_sync_creates_or_deletes_exact_diff(
     sees=(Asked,),
     by=(REPLICA_SET_CONTROLLER,),
 )
-def replicaset_pod_matches_template(nothing: None, seen: Asked) -> Iterator[str]:
+@applied_to(created_dependent)
+def replicaset_pod_matches_template(rs: ReplicaSet, pod: Pod, seen: Asked) -> Iterator[str]:
     """A new pod has the labels, annotations, finalizers and spec of its ReplicaSet's template."""
-    found = created_dependent(seen)
-    if found is None:
-        return
-    pod, template = found[1], found[0].spec.template
+    template = rs.spec.template
     for field in ("labels", "annotations", "finalizers"):
         if getattr(pod.metadata, field) != getattr(template.metadata, field):
             yield f"{seen.sentence()}, but its {field} differ from those of the template"
@@ -224,24 +216,18 @@ def _expected_status_counts(rs: ReplicaSet, pods: tuple[Pod, ...], now: int) -> 
     }
 
 
-@history(
-    "kube",
-    source="API reference: ReplicaSetStatus; replica_set_utils.go: calculateStatus",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    completed_claiming,
     by=(REPLICA_SET_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="API reference: ReplicaSetStatus; replica_set_utils.go: calculateStatus",
 )
 def replicaset_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, claim: DependentClaiming, seen: ReconcileRan
 ) -> Iterator[str]:
     """After a sync, a ReplicaSet's status counts its pods and reports a failure to manage them.
 
     The next sync is due no later than when a ready pod becomes available.
     """
-    found = completed_claiming(syncs, seen)
-    if found is None:
-        return
-    sync, claim = found
     rs, now = claim.owner, sync.view.now
     status, counts = final_status(rs, claim.rest), _expected_status_counts(rs, claim.owned, now)
     if sync.view.flag(FULL_STATUS_FLAG):

@@ -28,6 +28,10 @@ from wavetank.invariants.kube.oracle.pods import (
     is_ready,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    object_sent,
+)
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
@@ -49,16 +53,14 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(REPLICA_SET_CONTROLLER,),
 )
-def replicaset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(object_sent(ReplicaSet, UpdateStatus))
+def replicaset_status_matches_cache(rs: ReplicaSet, seen: Asked) -> Iterator[str]:
     """A ReplicaSet's status counts the active, ready and available pods in the controller's cache.
 
     A pod that no longer matches the selector is released and not counted.
     """
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not seen.process.startswith(REPLICA_SET_CONTROLLER):
-        return
-    rs, view = request.obj, seen.view
-    if not isinstance(rs, ReplicaSet) or selects_cached_orphan(view, rs, Pod):
+    view = seen.view
+    if selects_cached_orphan(view, rs, Pod):
         return
     pods = [pod for pod in controlled_pods(view, rs) if is_active_for(rs, pod)]
     ready = [pod for pod in pods if is_ready(pod)]

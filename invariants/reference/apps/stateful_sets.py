@@ -6,7 +6,7 @@ A pod is *available* if it is running, not terminating, and has been ready for m
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Iterator, Mapping
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import (
@@ -26,6 +26,10 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     expected_status_counts,
     max_unavailable,
     parse_ordinal,
+)
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    object_sent,
 )
 from wavetank.invariants.reference.oracle.ownership import created_dependent
 from wavetank.invariants.reference.oracle.set_syncs import may_own
@@ -72,14 +76,11 @@ def owns_revision(view: View, owner: StatefulSet, version: str) -> bool:
     sees=(Asked,),
     by=("statefulset-controller",),
 )
+@applied_to(created_dependent)
 def statefulset_pod_identity_matches_ordinal(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+    owner: StatefulSet, pod: Pod, seen: Asked
+) -> Iterator[str]:
     """A StatefulSet pod's name, hostname and PVCs are derived from its ordinal."""
-    found = created_dependent(seen)
-    if found is None or not isinstance(found[0], StatefulSet):
-        return
-    owner, pod = found
     name, spec, prefix = pod.metadata.name, owner.spec, seen.sentence()
     valid_names = [f"{owner.metadata.name}-{spec.start + nth}" for nth in range(spec.replicas)]
     if name not in valid_names:
@@ -259,18 +260,16 @@ def statefulset_status_matches_cache(nothing: None, seen: Asked) -> Generator[st
     sees=(Asked,),
     by=("statefulset-controller",),
 )
+@applied_to(object_sent(PersistentVolumeClaim, Update))
 def statefulset_pvc_owners_follow_retention_policy(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+    claim: PersistentVolumeClaim, seen: Asked
+) -> Iterator[str]:
     """A PVC's owner references follow the StatefulSet's persistentVolumeClaimRetentionPolicy.
 
     With ``whenScaled: Delete``, a scaled-down pod owns its PVC. Otherwise, with
     ``whenDeleted: Delete``, the StatefulSet does.
     """
-    request = seen.request
-    if not isinstance(request, Update) or not isinstance(request.obj, PersistentVolumeClaim):
-        return
-    owner, claim = seen.view.get(StatefulSet, str(seen.key)), request.obj
+    owner = seen.view.get(StatefulSet, str(seen.key))
     if owner is None:
         return
     policy, spec = owner.spec.persistent_volume_claim_retention_policy, owner.spec

@@ -7,13 +7,18 @@ status conditions) and ``horizontal.go``. The replica count is checked in ``repl
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any
 
-from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.autoscaling.scaling_limits import SCALABLE_KINDS
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
-from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import (
+    ControllerSync,
+    finished_sync_of,
+    sync_invariant,
+)
 from wavetank.invariants.reference.oracle.workload_syncs import final_status
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import condition
@@ -37,24 +42,18 @@ def _check_rescale(read: Answered, write: Answered) -> Iterator[str]:
         yield f"{write.sentence()}, which is not conditional on the version that it read"
 
 
-@history(
-    "kube",
-    source="API reference: HorizontalPodAutoscalerStatus; horizontal.go: reconcileAutoscaler",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    partial(finished_sync_of, HorizontalPodAutoscaler),
     by=(HPA_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="API reference: HorizontalPodAutoscalerStatus; horizontal.go: reconcileAutoscaler",
 )
 def hpa_status_reports_scaling_outcome(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, scaler: HorizontalPodAutoscaler, seen: ReconcileRan
 ) -> Iterator[str]:
     """A sync changes only its target's replica count, and reports the outcome in its status.
 
     The next sync is due within the sync period, whatever the outcome.
     """
-    sync = syncs.get(seen.process)
-    scaler = None if sync is None else sync.view.get(HorizontalPodAutoscaler, sync.key)
-    if sync is None or scaler is None:
-        return
     prefix, old_status = seen.sentence(), scaler.status
     if seen.requeue_after is None or seen.requeue_after > SYNC_PERIOD:
         yield f"{prefix}, but is not requeued within the sync period of {SYNC_PERIOD} s"

@@ -6,7 +6,7 @@ controller saw.
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -22,6 +22,7 @@ from wavetank.invariants.kube.autoscaling.scaling_rules import (
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.topics import Only
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.kinds import store_key
@@ -44,15 +45,14 @@ def _scale_request(event: Asked) -> tuple[HorizontalPodAutoscaler, Any] | None:
 
 
 @history("kube", source=f"{HPA_DOCS}", sees=(Asked,), by=(HPA_CONTROLLER,))
-def hpa_respects_min_and_max_replicas(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(_scale_request)
+def hpa_respects_min_and_max_replicas(
+    scaler: HorizontalPodAutoscaler, target: Any, seen: Asked
+) -> Iterator[str]:
     """An autoscaler scales only to a value between minReplicas and maxReplicas.
 
     Without a metric, it scales only to bring the target back to one of these bounds.
     """
-    found = _scale_request(seen)
-    if found is None:
-        return
-    scaler, target = found
     minimum, maximum, wanted = (
         scaler.spec.min_replicas,
         scaler.spec.max_replicas,
@@ -119,15 +119,14 @@ def scaled_on_other_pods(
     sees=(Asked,),
     by=(HPA_CONTROLLER,),
 )
-def hpa_never_scales_up_below_target(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(_scale_request)
+def hpa_never_scales_up_below_target(
+    scaler: HorizontalPodAutoscaler, target: Any, seen: Asked
+) -> Iterator[str]:
     """An autoscaler does not scale up while CPU utilization is below its target.
 
     Kubernetes multiplies the usage ratio by the number of pods, including surge pods.
     """
-    found = _scale_request(seen)
-    if found is None:
-        return
-    scaler, target = found
     current, wanted = scaler.status.current_replicas, target.spec.replicas
     pods = pods_of_scale_target(target, seen.view.list(Pod, scaler.metadata.namespace))
     used, goal = cpu_utilization(target, pods), target_utilization_of(scaler)

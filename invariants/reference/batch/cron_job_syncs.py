@@ -7,8 +7,8 @@ judged by the cache that it read, and by the responses to its reads.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
-from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.batch.cron_jobs import CRON_JOB_DOCS, SCHEDULED_TIME_ANNOTATION
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
@@ -21,10 +21,10 @@ from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.reference.oracle.syncs import (
     ControllerSync,
-    ControllerSyncs,
     describe_requeue,
+    finished_sync_of,
     is_requeued_within,
-    syncs_in_progress,
+    sync_invariant,
 )
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import is_deleting, key_of
@@ -34,16 +34,6 @@ from wavetank.model.apiserver.requests import Create, Delete, Get, Response, Upd
 from wavetank.model.client.observed import ReconcileRan
 
 LOOKBACK_SECONDS = 60 * LOOKBACK_MINUTES
-
-
-def _finished_sync_and_cron_job(
-    syncs: ControllerSyncs, event: ReconcileRan
-) -> Iterator[tuple[ControllerSync, CronJob]]:
-    """Yield the sync that has just ended with its CronJob, if the cache has that."""
-    sync = syncs.get(event.process)
-    cron = None if sync is None else sync.view.get(CronJob, sync.key)
-    if sync is not None and cron is not None:
-        yield sync, cron
 
 
 def _is_fatal_error(response: Response) -> bool:
@@ -126,109 +116,101 @@ def _next_schedule_time(cron: CronJob, now: int) -> int | None:
     return next(scheduled_times(spec.schedule, spec.time_zone, now, now + LOOKBACK_SECONDS), None)
 
 
-@history(
-    "kube",
-    source=f"{CRON_JOB_DOCS}, Job creation, concurrency policy, schedule suspension",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    partial(finished_sync_of, CronJob),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{CRON_JOB_DOCS}, Job creation, concurrency policy, schedule suspension",
 )
 def cronjob_creates_due_job_and_requeues(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, cron: CronJob, seen: ReconcileRan
 ) -> Iterator[str]:
     """A CronJob creates the Job that is due, and is requeued for its next scheduled time.
 
     With concurrencyPolicy Forbid it waits for its active Jobs instead, and with Replace it first
     deletes them. After a failed request it tries again.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
-        name, now, policy = f"CronJob {sync.key}", sync.view.now, cron.spec.concurrency_policy
-        active, creates = _still_active_jobs(sync, cron), sync.calls_of(Create)
-        deleted = {r.key for r, answer in sync.calls_of(Delete) if answer.ok or answer.code == 404}
-        for each in active if creates and policy != "Allow" else ():
-            if policy == "Forbid" or f"{each.namespace}/{each.name}" not in deleted:
-                yield f"{name} with concurrencyPolicy {policy} starts a Job beside {each.name}"
-        if _was_interrupted(sync, cron):
-            # Each call is a (request, response) pair.
-            is_gone = sync.calls[-1][1].code == 404
-            if not is_gone and not is_requeued_within(seen, 0):
-                yield f"a request in the sync of {name} failed, but {describe_requeue(seen)}"
-            continue
-        if cron.spec.suspend or is_deleting(cron):
-            continue
-        due = _due_schedule_time(cron, now)
-        # A Job's name ends in its scheduled time, in minutes.
-        is_started = creates or any(each.name.endswith(f"-{(due or 0) // 60}") for each in active)
-        if due is not None and not is_started and not (active and policy == "Forbid"):
-            yield f"{name} does not start the Job for the scheduled time {format_time(due)}"
-        upcoming = _next_schedule_time(cron, now)
-        if upcoming is not None and not is_requeued_within(seen, upcoming - now):
-            yield f"{name} is next due in {upcoming - now} s, but {describe_requeue(seen)}"
+    name, now, policy = f"CronJob {sync.key}", sync.view.now, cron.spec.concurrency_policy
+    active, creates = _still_active_jobs(sync, cron), sync.calls_of(Create)
+    deleted = {r.key for r, answer in sync.calls_of(Delete) if answer.ok or answer.code == 404}
+    for each in active if creates and policy != "Allow" else ():
+        if policy == "Forbid" or f"{each.namespace}/{each.name}" not in deleted:
+            yield f"{name} with concurrencyPolicy {policy} starts a Job beside {each.name}"
+    if _was_interrupted(sync, cron):
+        # Each call is a (request, response) pair.
+        is_gone = sync.calls[-1][1].code == 404
+        if not is_gone and not is_requeued_within(seen, 0):
+            yield f"a request in the sync of {name} failed, but {describe_requeue(seen)}"
+        return
+    if cron.spec.suspend or is_deleting(cron):
+        return
+    due = _due_schedule_time(cron, now)
+    # A Job's name ends in its scheduled time, in minutes.
+    is_started = creates or any(each.name.endswith(f"-{(due or 0) // 60}") for each in active)
+    if due is not None and not is_started and not (active and policy == "Forbid"):
+        yield f"{name} does not start the Job for the scheduled time {format_time(due)}"
+    upcoming = _next_schedule_time(cron, now)
+    if upcoming is not None and not is_requeued_within(seen, upcoming - now):
+        yield f"{name} is next due in {upcoming - now} s, but {describe_requeue(seen)}"
 
 
-@history(
-    "kube",
-    source="CronJobStatus: active, lastScheduleTime, lastSuccessfulTime",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    partial(finished_sync_of, CronJob),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="CronJobStatus: active, lastScheduleTime, lastSuccessfulTime",
 )
 def cronjob_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, cron: CronJob, seen: ReconcileRan
 ) -> Iterator[str]:
     """After a sync, a CronJob's status has exactly its running Jobs, last run and last success.
 
     An existing Job with the name of the due one counts as that run only if the CronJob owns it.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
-        writes = [request.obj.status for request, _ in sync.calls_of(UpdateStatus)]
-        if not writes and not sync.calls_of(Create) and _was_interrupted(sync, cron):
-            continue
-        status, name = writes[-1] if writes else cron.status, f"CronJob {sync.key}"
-        jobs = sync.view.managed_by(Job, cron.metadata.uid)
-        active, last_run = _still_active_jobs(sync, cron), cron.status.last_schedule_time
-        reads = {request.key for request, _ in sync.calls_of(Get)}
-        for each in active:
-            is_cached = any(job.metadata.uid == each.uid for job in jobs)
-            if not is_cached and f"{each.namespace}/{each.name}" not in reads:
-                yield f"{name} does not check whether its active Job {each.name} still exists"
-        expected = [(each.name, each.uid) for each in active]
-        for request, _ in sync.calls_of(Create):
-            if cron.spec.concurrency_policy == "Replace":
-                expected = []
-            # Check the last response before the status updates. In anomaly T22, the controller
-            # never records a Job whose create response was lost.
-            if _was_interrupted(sync, cron) and _is_fatal_error(sync.calls[-1 - len(writes)][1]):
-                continue  # the Job was not created, or the existing one not found (anomaly T22)
-            answers = (response.obj for _, response in reversed(sync.calls) if response.ok)
-            job = next((each for each in answers if isinstance(each, Job)), None)
-            if job is None or key_of(job) != key_of(request.obj):
-                yield f"{name} does not read the existing Job {key_of(request.obj)}"
-            elif is_controlled_by(job, cron):
-                annotations = request.obj.metadata.annotations
-                last_run = parse_time(annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
-                if terminal_condition(job.status) is None:
-                    expected.append((job.metadata.name, job.metadata.uid))
-        listed = sorted((each.name, each.uid) for each in status.active)
-        if listed != sorted(expected):
-            yield f"the sync of {name} leaves status.active={listed}; expected {sorted(expected)}"
-        completion_times = [
-            job.status.completion_time
-            for job in jobs
-            if find_true_condition(job.status, "Complete")
-        ]
-        last_success = max(
-            filter(None, (cron.status.last_successful_time, *completion_times)), default=None
-        )
-        for field, reported, time in (
-            ("lastScheduleTime", status.last_schedule_time, last_run),
-            ("lastSuccessfulTime", status.last_successful_time, last_success),
-        ):
-            if (reported or 0) != (time or 0):
-                yield (
-                    f"the sync of {name} leaves {field}={format_time(reported or 0)}; expected "
-                    f"{format_time(time or 0)}"
-                )
+    writes = [request.obj.status for request, _ in sync.calls_of(UpdateStatus)]
+    if not writes and not sync.calls_of(Create) and _was_interrupted(sync, cron):
+        return
+    status, name = writes[-1] if writes else cron.status, f"CronJob {sync.key}"
+    jobs = sync.view.managed_by(Job, cron.metadata.uid)
+    active, last_run = _still_active_jobs(sync, cron), cron.status.last_schedule_time
+    reads = {request.key for request, _ in sync.calls_of(Get)}
+    for each in active:
+        is_cached = any(job.metadata.uid == each.uid for job in jobs)
+        if not is_cached and f"{each.namespace}/{each.name}" not in reads:
+            yield f"{name} does not check whether its active Job {each.name} still exists"
+    expected = [(each.name, each.uid) for each in active]
+    for request, _ in sync.calls_of(Create):
+        if cron.spec.concurrency_policy == "Replace":
+            expected = []
+        # Check the last response before the status updates. In anomaly T22, the controller
+        # never records a Job whose create response was lost.
+        if _was_interrupted(sync, cron) and _is_fatal_error(sync.calls[-1 - len(writes)][1]):
+            continue  # the Job was not created, or the existing one not found (anomaly T22)
+        answers = (response.obj for _, response in reversed(sync.calls) if response.ok)
+        job = next((each for each in answers if isinstance(each, Job)), None)
+        if job is None or key_of(job) != key_of(request.obj):
+            yield f"{name} does not read the existing Job {key_of(request.obj)}"
+        elif is_controlled_by(job, cron):
+            annotations = request.obj.metadata.annotations
+            last_run = parse_time(annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
+            if terminal_condition(job.status) is None:
+                expected.append((job.metadata.name, job.metadata.uid))
+    listed = sorted((each.name, each.uid) for each in status.active)
+    if listed != sorted(expected):
+        yield f"the sync of {name} leaves status.active={listed}; expected {sorted(expected)}"
+    completion_times = [
+        job.status.completion_time for job in jobs if find_true_condition(job.status, "Complete")
+    ]
+    last_success = max(
+        filter(None, (cron.status.last_successful_time, *completion_times)), default=None
+    )
+    for field, reported, time in (
+        ("lastScheduleTime", status.last_schedule_time, last_run),
+        ("lastSuccessfulTime", status.last_successful_time, last_success),
+    ):
+        if (reported or 0) != (time or 0):
+            yield (
+                f"the sync of {name} leaves {field}={format_time(reported or 0)}; expected "
+                f"{format_time(time or 0)}"
+            )
 
 
 def _jobs_over_history_limit(sync: ControllerSync, cron: CronJob) -> set[str]:
@@ -247,58 +229,48 @@ def _jobs_over_history_limit(sync: ControllerSync, cron: CronJob) -> set[str]:
     return set(map(key_of, prunable))
 
 
-@history(
-    "kube",
-    source=f"{CRON_JOB_DOCS}, jobs history limits; cronjob/injection.go: DeleteJob",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    partial(finished_sync_of, CronJob),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{CRON_JOB_DOCS}, jobs history limits; cronjob/injection.go: DeleteJob",
 )
 def cronjob_prunes_jobs_to_history_limits(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, cron: CronJob, seen: ReconcileRan
 ) -> Iterator[str]:
     """Every sync deletes the Jobs beyond the history limits, even of a suspended CronJob.
 
     It deletes another Job only to replace it with a new one, and never orphans a Job's pods.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
-        prunable, name = _jobs_over_history_limit(sync, cron), f"CronJob {sync.key}"
-        deletions = {request.key: request for request, _ in sync.calls_of(Delete)}
-        for key in sorted(prunable - deletions.keys()):
-            yield f"{name} keeps Job {key}, which is beyond its history limit"
-        for key, request in deletions.items():
-            if request.propagation not in ("Background", "Foreground"):
-                yield f"{name} deletes Job {key} without its pods"
-            if (
-                key not in prunable
-                and not sync.calls_of(Create)
-                and not _was_interrupted(sync, cron)
-            ):
-                yield f"{name} deletes Job {key}, but starts none to replace it"
+    prunable, name = _jobs_over_history_limit(sync, cron), f"CronJob {sync.key}"
+    deletions = {request.key: request for request, _ in sync.calls_of(Delete)}
+    for key in sorted(prunable - deletions.keys()):
+        yield f"{name} keeps Job {key}, which is beyond its history limit"
+    for key, request in deletions.items():
+        if request.propagation not in ("Background", "Foreground"):
+            yield f"{name} deletes Job {key} without its pods"
+        if key not in prunable and not sync.calls_of(Create) and not _was_interrupted(sync, cron):
+            yield f"{name} deletes Job {key}, but starts none to replace it"
 
 
-@history(
-    "kube",
-    source=f"{CRON_JOB_DOCS}, Job template",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    partial(finished_sync_of, CronJob),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{CRON_JOB_DOCS}, Job template",
 )
 def cronjob_job_name_encodes_scheduled_time(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, cron: CronJob, seen: ReconcileRan
 ) -> Iterator[str]:
     """A Job's name ends in its scheduled minute, so that no second Job can exist for that time.
 
     The Job also has the annotations of its template.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
-        for request, _ in sync.calls_of(Create):
-            metadata, prefix = request.obj.metadata, f"CronJob {sync.key} creates a Job"
-            due = parse_time(metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, "")) or 0
-            if metadata.name != f"{cron.metadata.name}-{due // 60}":
-                yield f"{prefix} for {format_time(due)}, but names it {metadata.name!r}"
-            if any(each.name == metadata.name for each in _still_active_jobs(sync, cron)):
-                yield f"{prefix} named {metadata.name}, which is already one of its active Jobs"
-            for key in cron.spec.job_template.metadata.annotations:
-                if key not in metadata.annotations:
-                    yield f"{prefix} without the annotation {key} of its template"
+    for request, _ in sync.calls_of(Create):
+        metadata, prefix = request.obj.metadata, f"CronJob {sync.key} creates a Job"
+        due = parse_time(metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, "")) or 0
+        if metadata.name != f"{cron.metadata.name}-{due // 60}":
+            yield f"{prefix} for {format_time(due)}, but names it {metadata.name!r}"
+        if any(each.name == metadata.name for each in _still_active_jobs(sync, cron)):
+            yield f"{prefix} named {metadata.name}, which is already one of its active Jobs"
+        for key in cron.spec.job_template.metadata.annotations:
+            if key not in metadata.annotations:
+                yield f"{prefix} without the annotation {key} of its template"

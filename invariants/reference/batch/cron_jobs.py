@@ -21,6 +21,11 @@ from wavetank.invariants.kube.oracle.cron import (
 from wavetank.invariants.kube.oracle.jobs import find_true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    cached_object_deleted,
+    object_sent,
+)
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
@@ -40,19 +45,15 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(CRON_JOB_CONTROLLER,),
 )
-def cronjob_starts_only_latest_run_within_deadline(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(object_sent(Job, Create))
+def cronjob_starts_only_latest_run_within_deadline(job: Job, seen: Asked) -> Iterator[str]:
     """A CronJob creates a Job only for its most recent scheduled time, within the starting
     deadline.
 
     It creates none while it is suspended or being deleted.
     """
-    request = seen.request
-    if not isinstance(request, Create) or not isinstance(request.obj, Job):
-        return
     cron, now, prefix = seen.view.get(CronJob, str(seen.key)), seen.view.now, seen.sentence()
-    due = parse_time(request.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
+    due = parse_time(job.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
     if cron is None or due is None:
         yield f"{prefix}, but the Job has no cronjob-scheduled-timestamp annotation or no CronJob"
         return
@@ -163,17 +164,13 @@ def cronjob_replace_deletes_running_jobs_first(
 
 
 @history("kube", source=f"{CRON_JOB_DOCS}, status", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
-def cronjob_status_active_lists_running_jobs(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(object_sent(CronJob, UpdateStatus))
+def cronjob_status_active_lists_running_jobs(cron: CronJob, seen: Asked) -> Iterator[str]:
     """A CronJob's status.active keeps its running Jobs and drops finished ones.
 
     lastSuccessfulTime covers the latest success.
     """
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, CronJob):
-        return
-    cron, cached = request.obj, seen.view.get(CronJob, str(seen.key))
+    cached = seen.view.get(CronJob, str(seen.key))
     if cached is None:
         return
     jobs = {job.metadata.uid: job for job in seen.view.managed_by(Job, cron.metadata.uid)}
@@ -204,19 +201,15 @@ def cronjob_status_active_lists_running_jobs(
 @history(
     "kube", source=f"{CRON_JOB_DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
 )
-def cronjob_prunes_only_oldest_finished_jobs(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(cached_object_deleted(Job))
+def cronjob_prunes_only_oldest_finished_jobs(job: Job, seen: Asked) -> Iterator[str]:
     """A CronJob deletes only finished Jobs beyond its history limits, oldest first.
 
     It deletes a running Job only under concurrencyPolicy Replace. That policy deletes by the names
     in status.active, whichever Jobs have those names now (``syncCronJob``).
     """
-    request = seen.request
-    if not isinstance(request, Delete) or request.kind != Job.kind:
-        return
-    cron, job = seen.view.get(CronJob, str(seen.key)), seen.view.get(Job, request.key)
-    if cron is None or job is None:
+    cron = seen.view.get(CronJob, str(seen.key))
+    if cron is None:
         return
     owner = controller_of(job)
     if cron.spec.concurrency_policy == "Replace" and any(

@@ -37,8 +37,13 @@ from wavetank.invariants.reference.oracle.job_syncs import (
     is_ok_or_not_found,
 )
 from wavetank.invariants.reference.oracle.late_events import pod_may_be_uncached_and_unexpected
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.ownership import created_dependent
-from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import (
+    ControllerSyncs,
+    sync_invariant,
+    syncs_in_progress,
+)
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -51,23 +56,18 @@ from wavetank.model.frozen_map import FrozenMap
 INDEX_ENV_VARIABLE = "JOB_COMPLETION_INDEX"
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, controlling parallelism, pod replacement policy",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_job_sync,
     by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{JOB_DOCS}, controlling parallelism, pod replacement policy",
 )
-def job_respects_parallelism_and_completions(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_respects_parallelism_and_completions(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """A Job creates no pod beyond its parallelism or its remaining completions.
 
     It creates none for an index that has finished or has a pod, and none once its outcome is
     decided. With podReplacementPolicy Failed, a terminating pod still holds its place.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None or not sync.created:
+    if not sync.created:
         return
     # The vacancies are the indexes that need a pod. A pod without an index has -1.
     for index in Counter(map(completion_index, sync.created)) - Counter(sync.vacancies):
@@ -101,23 +101,18 @@ def _check_deleted_pods(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
                 yield f"{sync.name} deletes pod {key_of(victim)}, which is ahead of {key_of(pod)}"
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, suspending a Job, termination and cleanup, elastic Indexed Jobs",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_job_sync,
     by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{JOB_DOCS}, suspending a Job, termination and cleanup, elastic Indexed Jobs",
 )
-def job_deletes_exactly_surplus_pods(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_deletes_exactly_surplus_pods(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """A Job deletes exactly the active pods that it has no use for, the least advanced first.
 
     Once its outcome is decided, it deletes all of them. Otherwise it first removes the tracking
     finalizer, so that a pod deleted by suspension or scaling does not count as failed.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None or not (sync.active or sync.deleted):
+    if not (sync.active or sync.deleted):
         return
     for key in sorted(sync.deleted.keys() - map(key_of, sync.active)):
         yield f"{sync.name} deletes pod {key}, which is not one of its active pods"
@@ -143,24 +138,15 @@ def job_deletes_exactly_surplus_pods(
                 yield f"{sync.name} stops tracking active pod {key}, but does not delete it"
 
 
-@history(
-    "kube",
-    source="JobStatus: active, ready, terminating",
-    sees=(ReconcileRan,),
-    by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+@sync_invariant(
+    finished_job_sync, by=(JOB_CONTROLLER,), source="JobStatus: active, ready, terminating"
 )
-def job_sync_updates_pod_counts(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_sync_updates_pod_counts(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """Every sync leaves current counts of the active, ready and terminating pods in the status.
 
     After a failed request, the counts may be those from before the sync, but never assume that the
     request took effect. The key is then requeued.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None:
-        return
     if sync.errors and seen.requeue_after is None:
         yield f"a request in the sync of {sync.name} failed, but it is not requeued"
     created = sum(response.ok for request, response in sync.calls if isinstance(request, Create))
@@ -205,24 +191,17 @@ def _missing_indexed_pod_fields(sync: JobSync, pod: Pod) -> Iterator[str]:
         yield f"annotations for {expected[0]} counted and {expected[1]} ignored failures"
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, completion mode, backoff limit per index",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_job_sync,
     by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{JOB_DOCS}, completion mode, backoff limit per index",
 )
-def job_pod_metadata_matches_template(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_pod_metadata_matches_template(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """A new Job pod has the annotations and finalizers of its template.
 
     In an Indexed Job, it also has its index in a label, its hostname and an environment variable,
     and the failure counts of its index in annotations.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None:
-        return
     for pod in sync.created:
         template, metadata = sync.job.spec.template.metadata, pod.metadata
         lacking = [
@@ -339,18 +318,13 @@ def job_creates_no_surplus_despite_cache_lag(
     sees=(Asked,),
     by=("job-controller",),
 )
-def job_pod_has_tracking_finalizer_and_free_index(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(created_dependent)
+def job_pod_has_tracking_finalizer_and_free_index(job: Job, pod: Pod, seen: Asked) -> Iterator[str]:
     """A new Job pod has the tracking finalizer and, if indexed, an index that is not done or in
     use.
 
     No pod is created for a Job that is suspended or being deleted.
     """
-    found = created_dependent(seen)
-    if found is None or not isinstance(found[0], Job):
-        return
-    job, pod = found
     prefix, spec = seen.sentence(), job.spec
     if JOB_TRACKING_FINALIZER not in pod.metadata.finalizers:
         yield (

@@ -33,6 +33,7 @@ from wavetank.invariants.reference.oracle.syncs import (
     ControllerSyncs,
     describe_requeue,
     is_requeued_within,
+    sync_invariant,
     syncs_in_progress,
 )
 from wavetank.model.api.batch import Job
@@ -59,24 +60,17 @@ def _applicable_outcomes(sync: JobSync) -> dict[tuple[str, str], str]:
     return {}
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, termination and cleanup, pod failure policy, success policy",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_job_sync,
     by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{JOB_DOCS}, termination and cleanup, pod failure policy, success policy",
 )
-def job_ends_exactly_when_policy_requires(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_ends_exactly_when_policy_requires(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """A Job ends exactly when one of its policies requires it, and reports a reason that applies.
 
     The controller defers this to the next sync if it could not delete a pod or has unfulfilled
     expectations (``syncJob``). It requeues the Job in time for its deadline.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None:
-        return
     outcomes = _applicable_outcomes(sync)
     reported = [
         c for type in TERMINAL_CONDITION_TYPES if (c := find_true_condition(sync.status, type))
@@ -95,22 +89,15 @@ def job_ends_exactly_when_policy_requires(
         yield f"{sync.name} reaches its deadline in {time_left} s, but {describe_requeue(seen)}"
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, terminal Job conditions",
-    sees=(ReconcileRan,),
-    by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+@sync_invariant(
+    finished_job_sync, by=(JOB_CONTROLLER,), source=f"{JOB_DOCS}, terminal Job conditions"
 )
-def job_finishes_once_all_pods_terminated(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_finishes_once_all_pods_terminated(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """A Job becomes Complete or Failed exactly when all its pods have terminated and are counted.
 
     That condition has the reason of the SuccessCriteriaMet or FailureTarget condition before it.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None or len(sync.tracked) > MAX_PODS_PER_SYNC:
+    if len(sync.tracked) > MAX_PODS_PER_SYNC:
         return
     status, uncounted = sync.status, uncounted_pods(sync.status)
     interim, terminal = interim_condition(status), terminal_condition(status)
@@ -129,23 +116,18 @@ def job_finishes_once_all_pods_terminated(
         yield f"{sync.name} finishes at t={sync.now} s, but its status gives another time"
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, suspending a Job; JobStatus: startTime",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_job_sync,
     by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{JOB_DOCS}, suspending a Job; JobStatus: startTime",
 )
 def job_suspension_updates_condition_and_start_time(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: JobSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """The Suspended condition follows the spec, and startTime is the last start or resumption.
 
     The condition changes only in a sync that also deletes or creates the pods.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None:
-        return
     job, status = sync.job, sync.status
     was_suspended, is_suspended = (
         find_true_condition(s, "Suspended") is not None for s in (job.status, status)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import pairwise
 
-from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
     completion_index,
@@ -36,7 +36,7 @@ from wavetank.invariants.reference.oracle.job_syncs import (
     finished_job_sync,
     is_ok_or_not_found,
 )
-from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import ControllerSync, finished_sync, sync_invariant
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import Job, JobStatus
@@ -89,22 +89,13 @@ def _must_remove_finalizer(sync: JobSync, pod: Pod) -> bool | None:
     return None if index in map(completion_index, others) else False
 
 
-@history(
-    "kube",
-    source=TRACKING_DOCS,
-    sees=(ReconcileRan,),
-    by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
-)
-def job_removes_pod_finalizer_once_recorded(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+@sync_invariant(finished_job_sync, by=(JOB_CONTROLLER,), source=TRACKING_DOCS)
+def job_removes_pod_finalizer_once_recorded(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """A pod loses its tracking finalizer as soon as it has finished and the status records it.
 
     It keeps the finalizer until then, unless the Job deletes it as surplus.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None or not sync.tracked:
+    if not sync.tracked:
         return
     pods, stored = {key_of(pod): pod for pod in sync.tracked}, sync.job.status
     for request, response in sync.calls:
@@ -127,24 +118,15 @@ def job_removes_pod_finalizer_once_recorded(
             yield f"the sync of {sync.name} leaves the tracking finalizer on finished pod {key}"
 
 
-@history(
-    "kube",
-    source=TRACKING_DOCS,
-    sees=(ReconcileRan,),
-    by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
-)
+@sync_invariant(finished_job_sync, by=(JOB_CONTROLLER,), source=TRACKING_DOCS)
 def job_counters_match_uncounted_terminated_pods(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: JobSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """A pod enters uncountedTerminatedPods under its real outcome, and leaves it for that counter.
 
     It leaves exactly when its tracking finalizer is gone. The index lists of an Indexed Job name
     exactly the completed and the failed indexes.
     """
-    sync = finished_job_sync(syncs, seen)
-    if sync is None:
-        return
     pods = {pod.metadata.uid: pod for pod in sync.tracked}
     still_tracked = {
         uid for uid, pod in pods.items() if not is_ok_or_not_found(sync.untracked.get(key_of(pod)))
@@ -251,22 +233,19 @@ def job_counts_pod_only_after_finalizer_removal(
                 )
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, delegation to an external controller; job_controller.go: syncOrphanPod",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_sync,
     by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{JOB_DOCS}, delegation to an external controller; job_controller.go: syncOrphanPod",
 )
 def job_sync_skips_unmanaged_jobs_and_foreign_pods(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    sync: ControllerSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """The Job controller leaves alone a finished or externally managed Job, and other Jobs' pods.
 
     It may remove the tracking finalizer from a pod whose Job is finished or gone.
     """
-    sync = syncs.get(seen.process)
-    if sync is None or not sync.calls:
+    if not sync.calls:
         return
     view, job = sync.view, sync.view.get(Job, sync.key)
     must_skip = job is None or is_managed_externally(job) or terminal_condition(job.status)
@@ -288,21 +267,16 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
             )
 
 
-@history(
-    "kube",
-    source=f"{JOB_DOCS}, specifying your own pod selector; job_controller.go: getPodsForJob",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_job_sync,
     by=(JOB_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source=f"{JOB_DOCS}, specifying your own pod selector; job_controller.go: getPodsForJob",
 )
-def job_adopts_and_releases_pods_by_selector(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_adopts_and_releases_pods_by_selector(sync: JobSync, seen: ReconcileRan) -> Iterator[str]:
     """A Job adopts the orphans that it selects, tracks them, and releases other pods."""
-    sync = finished_job_sync(syncs, seen)
-    if sync is None or is_deleting(sync.job):
+    if is_deleting(sync.job):
         return
-    job, view = sync.job, syncs[seen.process].view
+    job, view = sync.job, sync.view
     updates = [request.obj for request, _ in sync.calls if isinstance(request, Update)]
     adopted = {key_of(p) for p in updates if is_controlled_by(p, job) and has_tracking_finalizer(p)}
     released = {key_of(pod) for pod in updates if not is_controlled_by(pod, job)}

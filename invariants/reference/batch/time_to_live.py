@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.jobs import (
     expiry_time,
     is_ttl_expired,
@@ -16,10 +16,11 @@ from wavetank.invariants.kube.oracle.names import (
     TTL_CONTROLLER,
 )
 from wavetank.invariants.reference.oracle.syncs import (
-    ControllerSyncs,
+    ControllerSync,
     describe_requeue,
+    finished_sync,
     is_requeued_within,
-    syncs_in_progress,
+    sync_invariant,
 )
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting
@@ -29,24 +30,17 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 
 
-@history(
-    "kube",
-    source="Automatic Cleanup for Finished Jobs; ttlafterfinished_controller.go: processJob",
-    sees=(ReconcileRan,),
+@sync_invariant(
+    finished_sync,
     by=(TTL_CONTROLLER,),
-    ghosts=(syncs_in_progress,),
+    source="Automatic Cleanup for Finished Jobs; ttlafterfinished_controller.go: processJob",
 )
-def job_deleted_when_ttl_expires(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
-) -> Iterator[str]:
+def job_deleted_when_ttl_expires(sync: ControllerSync, seen: ReconcileRan) -> Iterator[str]:
     """A Job is deleted with its pods once its time to live expires, and is requeued until then.
 
     The deletion names the UID of the Job that was last read, and is not repeated while that Job is
     terminating.
     """
-    sync = syncs.get(seen.process)
-    if sync is None:
-        return
     job, deletions = sync.view.get(Job, sync.key), sync.calls_of(Delete)
     # The last live read overrides the cached Job.
     for _, response in sync.calls_of(Get):

@@ -13,6 +13,7 @@ from typing import Any
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.controllers.dependents import selects_object
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.ownership import created_dependent
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
@@ -41,17 +42,12 @@ def _without_completion_index(container: Any) -> Any:
     sees=(Asked,),
     by=tuple(WORKLOAD_KINDS),
 )
-def workload_dependent_has_owner_and_template(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(created_dependent)
+def workload_dependent_has_owner_and_template(owner: Any, obj: Any, seen: Asked) -> Iterator[str]:
     """An object that a workload controller creates is controlled by its owner and has its template.
 
     It is also in the owner's namespace, matches the owner's selector, and sets blockOwnerDeletion.
     """
-    found = created_dependent(seen)
-    if found is None:
-        return
-    owner, obj = found
     metadata, prefix = obj.metadata, seen.sentence()
     references = [(each.uid, each.controller) for each in metadata.owner_references]
     if references != [(owner.metadata.uid, True)]:

@@ -54,7 +54,7 @@ class JobSync:
     """
 
     def __init__(self, sync: ControllerSync, job: Job) -> None:
-        self.job, self.now, self.calls = job, sync.view.now, sync.calls
+        self.job, self.view, self.now, self.calls = job, sync.view, sync.view.now, sync.calls
         self.name = f"Job {sync.key}"
         self.pods = selected_dependents(sync.view, job, Pod)
         self.created: list[Pod] = []

@@ -2,16 +2,18 @@
 
 A monitor that sees ``ReconcileRan`` and lists :data:`syncs_in_progress` receives the sync that has
 just ended: what its cache showed, and every request with its response. It can therefore also check
-what the sync did not do.
+what the sync did not do. :func:`sync_invariant` declares such a monitor.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from attrs import field
 
 from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import (
     CRON_JOB_CONTROLLER,
     DEPLOYMENT_CONTROLLER,
@@ -20,6 +22,7 @@ from wavetank.invariants.kube.oracle.names import (
     REPLICA_SET_CONTROLLER,
     TTL_CONTROLLER,
 )
+from wavetank.invariants.reference.oracle.monitors import Check, applied_to
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
@@ -100,6 +103,33 @@ def syncs_in_progress(
     return syncs.set(
         name, ControllerSync(sync.controller, sync.key, sync.view, sync.memory, answers)
     )
+
+
+def finished_sync(syncs: ControllerSyncs, seen: ReconcileRan) -> ControllerSync | None:
+    """Return the sync that has just ended, or None if it was not recorded."""
+    return syncs.get(seen.process)
+
+
+def finished_sync_of(
+    kind: type[Any], syncs: ControllerSyncs, seen: ReconcileRan
+) -> tuple[ControllerSync, Any] | None:
+    """Return the sync that has just ended with its object of this kind, if that is cached."""
+    sync = syncs.get(seen.process)
+    obj = None if sync is None else sync.view.get(kind, sync.key)
+    return None if sync is None or obj is None else (sync, obj)
+
+
+def sync_invariant(
+    finished: Callable[[ControllerSyncs, ReconcileRan], object],
+    *,
+    by: tuple[str, ...],
+    source: str,
+) -> Callable[[Check], Check]:
+    """Declare ``check(sync, seen)``, applied to what ``finished`` returns at the end of a sync."""
+    declare = history(
+        "kube", source=source, sees=(ReconcileRan,), by=by, ghosts=(syncs_in_progress,)
+    )
+    return lambda check: declare(applied_to(finished)(check))
 
 
 def describe_requeue(seen: ReconcileRan) -> str:

@@ -23,6 +23,9 @@ from wavetank.invariants.kube.oracle.volumes import (
     violates_volume_affinity,
 )
 from wavetank.invariants.kube.scheduler.placement import find_bindings_violating_filter
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+)
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import cached_scheduling_attempt
 from wavetank.invariants.reference.oracle.stale_snapshots import bound_from_a_stale_snapshot
@@ -43,18 +46,16 @@ from wavetank.model.interface import Action
     sees=(Asked, Reserves),
     by=(SCHEDULER_PROCESS,),
 )
+@applied_to(scheduling_decision)
 def scheduler_binds_only_to_nodes_passing_filters(
-    nothing: None, seen: Asked | Reserves
-) -> Generator[str, None, None]:
+    key: str, name: str, seen: Asked | Reserves
+) -> Iterator[str]:
     """The scheduler binds a pod only to a node that passes every filter in its own snapshot.
 
     The snapshot consists of its cache and the pods that it has assumed. Pods that are nominated
     for the node count too, unless their priority is lower.
     """
-    choice = scheduling_decision(seen)
-    if choice is None:
-        return
-    view, (key, name) = seen.view, choice
+    view = seen.view
     node, pod = view.get(Node, name), view.get(Pod, key)
     if node is None or pod is None:
         yield (

@@ -6,7 +6,7 @@ controller runs only in configurations that have StorageClasses.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -18,6 +18,10 @@ from wavetank.invariants.kube.storage.attachments import (
     attached_volumes,
     is_single_node_volume,
     needed_volumes,
+)
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    object_sent,
 )
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -41,15 +45,13 @@ UnneededSince = FrozenMap[tuple[str, str], int]
     sees=(Asked,),
     by=(ATTACH_DETACH_CONTROLLER,),
 )
-def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(object_sent(Node, UpdateStatus))
+def volume_attached_only_where_needed(node: Node, seen: Asked) -> Iterator[str]:
     """A volume is attached only to nodes whose pods need it, and a single-node volume to one only.
 
     It is not detached while a pod needs it, or while a ready node reports it in use.
     """
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Node):
-        return
-    node, view, prefix = request.obj, seen.view, seen.sentence()
+    view, prefix = seen.view, seen.sentence()
     cached = view.get(Node, node.metadata.name)
     if cached is None:
         return

@@ -5,7 +5,7 @@ Sources: Kubernetes documentation (Persistent Volumes; Storage Classes).
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.feasibility.volumes import access_modes, capacity_of
@@ -27,12 +27,17 @@ from wavetank.invariants.kube.storage.persistent_volumes import (
     lost_volumes,
     selected_node_of,
 )
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    cached_object_deleted,
+    object_sent,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from wavetank.model.apiserver.requests import Create, Delete, Update
+from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
@@ -47,26 +52,24 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(BINDER,),
 )
-def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(object_sent(PersistentVolume, Create, Update))
+def pvc_binds_smallest_matching_pv(volume: PersistentVolume, seen: Asked) -> Iterator[str]:
     """A PVC is bound to the smallest volume that has its class, access modes and capacity.
 
     A volume is provisioned only if no existing one fits, and gets the reclaim policy of its class.
     """
-    request = seen.request
-    if not isinstance(request, Create | Update) or not isinstance(request.obj, PersistentVolume):
-        return
-    volume, view, prefix = request.obj, seen.view, seen.sentence()
+    view, prefix = seen.view, seen.sentence()
     claim = view.get(PersistentVolumeClaim, str(seen.key))
     if claim is None or claim_uid_of(volume) != claim.metadata.uid:
         yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {seen.key}"
         return
     storage = StorageObjects.of(view)
     cached = storage.volumes.get(volume.metadata.name)
-    if isinstance(request, Update) and cached is not None and cached.spec.rest.get("claimRef"):
+    if isinstance(seen.request, Update) and cached is not None and cached.spec.rest.get("claimRef"):
         if cached not in storage.reserved_for(claim):
             yield f"{prefix}, but the volume is reserved for another claim, or is unsuitable"
         return
-    is_new, requested_name = isinstance(request, Create), claim.spec.rest.get("volumeName")
+    is_new, requested_name = isinstance(seen.request, Create), claim.spec.rest.get("volumeName")
     claim_fields = claim.spec.rest.discard("selector") if is_new else claim.spec.rest
     if not storage.satisfies(volume, evolve(claim, spec=evolve(claim.spec, rest=claim_fields))):
         yield (
@@ -138,16 +141,11 @@ def _volume_match_rank(volume: PersistentVolume) -> tuple[int, int]:
 
 
 @history("kube", source=f"{PERSISTENT_VOLUME_DOCS}, reclaiming", sees=(Asked,), by=(BINDER,))
+@applied_to(cached_object_deleted(PersistentVolume))
 def pv_deleted_only_if_unclaimed_with_delete_policy(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+    volume: PersistentVolume, seen: Asked
+) -> Iterator[str]:
     """A volume is deleted only if its PVC is gone and its reclaim policy is Delete."""
-    request = seen.request
-    if not isinstance(request, Delete) or request.kind != PersistentVolume.kind:
-        return
-    volume = seen.view.get(PersistentVolume, request.key)
-    if volume is None:
-        return
     if has_claim(volume, seen.view.list(PersistentVolumeClaim)):
         yield f"{seen.sentence()}, although its PersistentVolumeClaim still exists"
     if volume.spec.rest.get("persistentVolumeReclaimPolicy") != "Delete":
