@@ -362,7 +362,7 @@ def deleted_failed_daemons(
     failures: FailedPodDeletions | None, before: ControlPlane, seen: Asked, after: ControlPlane
 ) -> FailedPodDeletions | None:
     """The failed daemon pods deleted so far; None if a warm-up may have hidden some."""
-    if failures is None or not seen.process.startswith(DAEMON_SET_CONTROLLER):
+    if failures is None:
         return failures
     pod = seen.view.get(Pod, pod_deleted_by(seen) or "")
     owner = seen.view.get(DaemonSet, str(seen.key))

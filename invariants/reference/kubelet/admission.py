@@ -114,8 +114,6 @@ def unfit_at_startup(
     The kubelet then admits all pods at once, oldest first (``HandlePodAdditions``), so capacity
     freed later does not help. Terminal pods and pods that it rejects take no capacity.
     """
-    if not event.process.startswith(KUBELET_PREFIX) or event.memory.has_begun:
-        return uids
     machine = before.machines[event.process.removeprefix(KUBELET_PREFIX)]
     pods, admitted = _startup_admission_decisions(event, machine, after)
     node = _node_known_to_kubelet(event.view, machine)
@@ -147,8 +145,6 @@ def pods_rejected_until_restart(
     """
     if isinstance(event, PodRejected):
         return barred.set(event.node, barred.get(event.node, frozenset()) | {event.uid})
-    if not event.process.startswith(KUBELET_PREFIX) or event.memory.has_begun:
-        return barred
     machine = before.machines[event.process.removeprefix(KUBELET_PREFIX)]
     pods, admitted = _startup_admission_decisions(event, machine, after)
     uids = set()
