@@ -13,7 +13,9 @@ from typing import Any
 
 from wavetank.invariants.ghosts import empty_map, ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import is_first_deletion
+from wavetank.invariants.kube.oracle.stateful_sets import claim_keys_for, desired_ordinals
 from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS, is_paused
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE
 from wavetank.invariants.served.final_state import (
@@ -219,14 +221,7 @@ def _is_self_or_owners_deleted(plane: ControlPlane, obj: Any) -> bool:
 def _live_claim_consumer(plane: ControlPlane, key: str) -> str:
     """Return the name of a workload or pod that needs the claim and is not on its way out."""
     for workload in plane.stored_objects("StatefulSet"):
-        meta, spec = workload.metadata, workload.spec
-        templates = [each["metadata"]["name"] for each in spec.volume_claim_templates]
-        ordinals = range(spec.start, spec.start + spec.replicas)
-        keys = (
-            f"{meta.namespace}/{template}-{meta.name}-{n}"
-            for template in templates
-            for n in ordinals
-        )
+        keys = (each for n in desired_ordinals(workload) for each in claim_keys_for(workload, n))
         if key in keys and not _is_self_or_owners_deleted(plane, workload):
             return object_name(workload)
     for workload in plane.stored_objects("Deployment"):
@@ -237,11 +232,10 @@ def _live_claim_consumer(plane: ControlPlane, key: str) -> str:
         if spec.replicas and key in keys and not _is_self_or_owners_deleted(plane, workload):
             return object_name(workload)
     for pod in plane.stored_objects("Pod"):
-        is_active = not is_deleting(pod) and pod.status.phase not in ("Succeeded", "Failed")
         is_replica = any(
             o.kind in ("StatefulSet", "ReplicaSet") for o in pod.metadata.owner_references
         )
-        if is_active and not is_replica and key in pod_claim_keys(pod):
+        if is_active(pod) and not is_replica and key in pod_claim_keys(pod):
             return object_name(pod)
     return ""
 

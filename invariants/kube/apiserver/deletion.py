@@ -13,6 +13,7 @@ from wavetank.invariants.kube.oracle.field_changes import (
     NEVER_INCREASES,
     forbidden_changes,
 )
+from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
     is_terminating_write,
@@ -107,8 +108,7 @@ def pod_removed_only_if_terminal_or_zero_grace(
         if pod.metadata.deletion_grace_period_seconds == 0:
             continue  # the grace period was already zero, and something else delayed the removal
         spec_grace = pod.spec.termination_grace_period_seconds
-        is_finished = pod.status.phase in ("Succeeded", "Failed")
-        if pod.spec.node_name and not is_finished and requested_grace != 0 and spec_grace != 0:
+        if pod.spec.node_name and not is_terminal(pod) and requested_grace != 0 and spec_grace != 0:
             yield (
                 f"{event.sentence()} without its termination grace period, while it was "
                 f"{pod.status.phase} on node {pod.spec.node_name}"

@@ -28,7 +28,10 @@ from wavetank.invariants.kube.oracle.missed_events import (
 )
 from wavetank.invariants.kube.oracle.names import DAEMON_SET_CONTROLLER, REVISION_HASH_LABEL
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_active, is_ready
+from wavetank.invariants.kube.oracle.pods import (
+    is_active,
+    is_available,
+)
 from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.revisions import revision_matches_template
 from wavetank.invariants.kube.oracle.stale_reads import (
@@ -185,17 +188,13 @@ def daemon_set_sync_age(
     return age + after.clock - before.clock if is_syncing(before, DAEMON_SET_CONTROLLER) else 0
 
 
-def _is_available(pod: Pod, owner: DaemonSet, now: int) -> bool:
-    return is_ready(pod) and has_been_ready_for(pod, owner.spec.min_ready_seconds, now)
-
-
 def _nodes_over_max_unavailable(
     write: ControllerWrite, owner: DaemonSet, sync_age: int
 ) -> list[str]:
     """Return the nodes without an available pod, if the deletion makes them too many."""
     event, node_name = write.seen, target_node(write.seen.obj)
     victim, sync_start = write.versions(Pod.kind, event.key), write.plane.clock - sync_age
-    if not victim.certainly(lambda pod: is_active(pod) and _is_available(pod, owner, sync_start)):
+    if not victim.certainly(lambda pod: is_active(pod) and is_available(pod, owner, sync_start)):
         return []
     nodes, pods = write.others(Node.kind), _possible_sibling_pods(write, owner)
     now = process_clock(write.plane, event.by)
@@ -204,7 +203,7 @@ def _nodes_over_max_unavailable(
         for e in nodes
         if e.certainly(lambda n: daemon_pod_count_range(owner, n)[0])
     }
-    unavailable = eligible - {target_node(pod) for pod in pods if _is_available(pod, owner, now)}
+    unavailable = eligible - {target_node(pod) for pod in pods if is_available(pod, owner, now)}
     # An unavailable pod beside it may be the one of two duplicates that is kept.
     if node_name not in unavailable or node_name in map(target_node, pods):
         return []

@@ -227,10 +227,8 @@ def _lacks_storage_class(plane: ControlPlane, owner: StatefulSet) -> bool:
         return False
     if not any(machine.attaches for machine in plane.machines.values()):
         return False  # here pods start even if their claims are unbound
-    spec, name, namespace = owner.spec, owner.metadata.name, owner.metadata.namespace
-    for template in spec.volume_claim_templates:
-        for ordinal in range(spec.start, spec.start + spec.replicas):
-            key = f"{namespace}/{template['metadata']['name']}-{name}-{ordinal}"
+    for ordinal in desired_ordinals(owner):
+        for key in claim_keys_for(owner, ordinal):
             claim = plane.object(PersistentVolumeClaim.kind, key)
             if claim is None or claim.status.phase == "Bound":
                 continue

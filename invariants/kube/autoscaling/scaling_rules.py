@@ -12,7 +12,13 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS, SCALABLE_KINDS
+from wavetank.invariants.kube.autoscaling.scaling_limits import (
+    HPA_DOCS,
+    LOAD_PREFIX,
+    SCALABLE_KINDS,
+    USAGE_PREFIX,
+    scale_target_of,
+)
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.state import runs_controllers
@@ -29,8 +35,6 @@ from wavetank.model.apiserver.requests import Delete, Patch, Update
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-
-LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"
 
 FIRST_SAMPLE_SECONDS = 60
 """Seconds from a pod's readiness until a sync has seen its first 30 s of CPU usage."""
@@ -103,11 +107,7 @@ def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
 
 def shares_scale_target(scalers: Iterable[Any], scaler: Any) -> bool:
     """Return whether another of these autoscalers has the same target."""
-    first, *others = (
-        (e.metadata.namespace, e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name)
-        for e in (scaler, *scalers)
-    )
-    return others.count(first) > 1
+    return list(map(scale_target_of, scalers)).count(scale_target_of(scaler)) > 1
 
 
 def target_utilization_of(scaler: HorizontalPodAutoscaler) -> int | None:
@@ -171,11 +171,10 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
     """
     pods = plane.objects(Pod.kind)
     for scaler in plane.objects(HorizontalPodAutoscaler.kind):
-        reference = scaler.spec.scale_target_ref
-        if reference.kind not in ("Deployment", "ReplicaSet"):
+        kind, key = scale_target_of(scaler)
+        if kind not in ("Deployment", "ReplicaSet"):
             continue
-        key = f"{scaler.metadata.namespace}/{reference.name}"
-        target, goal = plane.object(reference.kind, key), target_utilization_of(scaler)
+        target, goal = plane.object(kind, key), target_utilization_of(scaler)
         if target is None or goal is None or not target.spec.replicas:
             continue
         selected = pods_of_scale_target(target, pods)
@@ -197,7 +196,7 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
         fewer_would_do = (utilization + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)
         if too_few or (fewer_would_do and replicas > spec.min_replicas and spec.behavior is None):
             description = (
-                f"{reference.kind} {key} stays at {format_count(replicas, 'replica')} with "
+                f"{kind} {key} stays at {format_count(replicas, 'replica')} with "
                 f"{utilization}% CPU utilization"
             )
             key = key_of(scaler)

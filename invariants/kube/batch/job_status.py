@@ -12,8 +12,9 @@ from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
     find_true_condition,
     parse_indexes,
+    uncounted_pods,
 )
-from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
+from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
@@ -28,7 +29,7 @@ def updated_jobs(observed: tuple[ApiEvent, ...]) -> Iterator[tuple[str, Job, Job
 
 def reported_counts(status: JobStatus) -> tuple[int, int]:
     """Return the (succeeded, failed) counts, including uncountedTerminatedPods."""
-    uncounted = status.uncounted_terminated_pods or UncountedTerminatedPods()
+    uncounted = uncounted_pods(status)
     return status.succeeded + len(uncounted.succeeded), status.failed + len(uncounted.failed)
 
 

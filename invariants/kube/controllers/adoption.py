@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
 from wavetank.invariants.kube.oracle.stale_reads import awaited_writes, is_syncing
+from wavetank.invariants.kube.oracle.state import is_first_deletion
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting
@@ -21,17 +22,15 @@ from wavetank.model.interface import Action
 _CONTROLLER_BY_OWNER_KIND = {owner.kind: name for name, (owner, _) in WORKLOAD_KINDS.items()}
 
 
-def _begins_deletion(event: ApiEvent) -> bool:
-    is_deleted = event.verb == "deleted" or is_deleting(event.obj)
-    return is_deleted and not is_deleting(event.before or event.obj)
-
-
 def _is_adoption(event: ApiEvent) -> bool:
     return controller_of(event.before) is None and controller_of(event.obj) is not None
 
 
 @trigger(
-    "kube", sees=(ApiEvent,), of=tuple(_CONTROLLER_BY_OWNER_KIND), only=Only(where=_begins_deletion)
+    "kube",
+    sees=(ApiEvent,),
+    of=tuple(_CONTROLLER_BY_OWNER_KIND),
+    only=Only(where=is_first_deletion),
 )
 def owner_was_deleted_during_a_sync(
     before: ControlPlane, event: ApiEvent, after: ControlPlane

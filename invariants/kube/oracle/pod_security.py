@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from wavetank.invariants.kube.oracle.api_objects import value_at_path
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
@@ -33,12 +34,6 @@ _ALLOWED_SYSCTLS = {
     32: "tcp_rmem tcp_wmem",
 }
 """The safe sysctls without their prefixes, by the minor version that first allows them."""
-
-
-def _value_at_path(data: Any, *path: str) -> Any:
-    for key in path:
-        data = data.get(key) if data else None
-    return data
 
 
 def failed_controls(
@@ -87,18 +82,17 @@ def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, objec
     for container in containers if version >= 34 else ():
         probes = [p.rest for p in (container.liveness_probe, container.readiness_probe) if p]
         probes += [
-            _value_at_path(container.rest, "lifecycle", each) for each in ("postStart", "preStop")
+            value_at_path(container.rest, f"lifecycle.{each}") for each in ("postStart", "preStop")
         ]
         for probe in (*probes, container.rest.get("startupProbe")):
             yield (
                 "Host Probes",
-                _value_at_path(probe, "httpGet", "host")
-                or _value_at_path(probe, "tcpSocket", "host"),
+                value_at_path(probe, "httpGet.host") or value_at_path(probe, "tcpSocket.host"),
             )
     safe_sysctls = " ".join(
         names for since, names in _ALLOWED_SYSCTLS.items() if since <= version
     ).split()
-    for sysctl in _value_at_path(pod_context, "sysctls") or ():
+    for sysctl in value_at_path(pod_context, "sysctls") or ():
         yield (
             "Sysctls",
             sysctl["name"].removeprefix("net.ipv4.").removeprefix("kernel.") not in safe_sysctls,
@@ -107,27 +101,26 @@ def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, objec
     selinux_types += ["container_engine_t"] * (version >= 31)
     has_user_namespace = version >= 35 and spec.rest.get("hostUsers") is False
     for each in (pod_context, *container_contexts):
-        yield "HostProcess", _value_at_path(each, "windowsOptions", "hostProcess")
-        yield "Privileged Containers", _value_at_path(each, "privileged")
+        yield "HostProcess", value_at_path(each, "windowsOptions.hostProcess")
+        yield "Privileged Containers", value_at_path(each, "privileged")
         yield (
             "Capabilities",
-            {*(_value_at_path(each, "capabilities", "add") or ())}
-            - {*_ALLOWED_CAPABILITIES.split()},
+            {*(value_at_path(each, "capabilities.add") or ())} - {*_ALLOWED_CAPABILITIES.split()},
         )
-        yield "AppArmor", _value_at_path(each, "appArmorProfile", "type") == "Unconfined"
-        yield "SELinux", _value_at_path(each, "seLinuxOptions", "type") not in selinux_types
+        yield "AppArmor", value_at_path(each, "appArmorProfile.type") == "Unconfined"
+        yield "SELinux", value_at_path(each, "seLinuxOptions.type") not in selinux_types
         yield (
             "SELinux",
-            _value_at_path(each, "seLinuxOptions", "user")
-            or _value_at_path(each, "seLinuxOptions", "role"),
+            value_at_path(each, "seLinuxOptions.user")
+            or value_at_path(each, "seLinuxOptions.role"),
         )
         yield (
             "/proc Mount Type",
-            _value_at_path(each, "procMount") == "Unmasked" and not has_user_namespace,
+            value_at_path(each, "procMount") == "Unmasked" and not has_user_namespace,
         )
         yield (
             "Seccomp",
-            version >= 19 and _value_at_path(each, "seccompProfile", "type") == "Unconfined",
+            version >= 19 and value_at_path(each, "seccompProfile.type") == "Unconfined",
         )
 
 
@@ -144,29 +137,31 @@ def _annotation_controls(
 
 def _restricted_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
     pod_context, container_contexts = _security_contexts(spec)
-    is_linux = version < 25 or _value_at_path(spec.rest, "os", "name") != "windows"
+    is_linux = version < 25 or value_at_path(spec.rest, "os.name") != "windows"
     uses_host_users = version < 35 or spec.rest.get("hostUsers") is not False
     yield (
         "Volume Types",
         any({*v} - {*_ALLOWED_VOLUME_FIELDS.split()} for v in spec.rest.get("volumes") or ()),
     )
     for each in container_contexts:
-        yield "/proc Mount Type", _value_at_path(each, "procMount") == "Unmasked"
+        yield "/proc Mount Type", value_at_path(each, "procMount") == "Unmasked"
         if uses_host_users:
             non_root = (
-                _value_at_path(pod_context, "runAsNonRoot"),
-                _value_at_path(each, "runAsNonRoot"),
+                value_at_path(pod_context, "runAsNonRoot"),
+                value_at_path(each, "runAsNonRoot"),
             )
             yield "Running as Non-root", False in non_root or True not in non_root
-            users = (_value_at_path(pod_context, "runAsUser"), _value_at_path(each, "runAsUser"))
+            users = (value_at_path(pod_context, "runAsUser"), value_at_path(each, "runAsUser"))
             yield "Running as Non-root user", version >= 23 and 0 in users
         if is_linux:
-            escalates = _value_at_path(each, "allowPrivilegeEscalation") is not False
+            escalates = value_at_path(each, "allowPrivilegeEscalation") is not False
             yield "Privilege Escalation", version >= 8 and escalates
-            has_profile = _value_at_path(pod_context, "seccompProfile") or _value_at_path(
+            has_profile = value_at_path(pod_context, "seccompProfile") or value_at_path(
                 each, "seccompProfile"
             )
             yield "Seccomp", version >= 19 and not has_profile
-            drop, add = (_value_at_path(each, "capabilities", key) or () for key in ("drop", "add"))
+            drop, add = (
+                value_at_path(each, f"capabilities.{key}") or () for key in ("drop", "add")
+            )
             keeps_capabilities = "ALL" not in drop or {*add} - {"NET_BIND_SERVICE"}
             yield "Capabilities", version >= 22 and keeps_capabilities

@@ -69,8 +69,7 @@ def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[
         return
     sets = retained_replica_sets(seen.view, owner)
     new = [rs for rs in sets if has_current_template(rs, owner)]
-    creation_reasons = ("NewReplicaSetCreated", "ReplicaSetCreateError")
-    if not new and any(each.reason in creation_reasons for each in owner.status.conditions):
+    if not new and any(each.reason in (CREATED, CREATE_FAILED) for each in owner.status.conditions):
         return  # these conditions are written immediately, without updating the counts
     available = sum(rs.status.available_replicas for rs in sets)
     recreates = owner.spec.strategy.type == "Recreate"

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from wavetank.invariants.kube.apps.deployment_conditions import CREATE_FAILED, CREATED
 from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER
 from wavetank.invariants.kube.oracle.rollouts import (
     has_progressed,
@@ -33,7 +34,6 @@ NO_PROGRESS_DEADLINE = 2**31 - 1
 
 COMPLETE, TIMED_OUT = "NewReplicaSetAvailable", "ProgressDeadlineExceeded"
 PAUSED, RESUMED, UPDATED = "DeploymentPaused", "DeploymentResumed", "ReplicaSetUpdated"
-CREATED, CREATE_FAILED = "NewReplicaSetCreated", "ReplicaSetCreateError"
 
 _STATUS_BY_REASON = {
     TIMED_OUT: "False",

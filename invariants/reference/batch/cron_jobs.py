@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.cron import (
 )
 from wavetank.invariants.kube.oracle.jobs import find_true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.ownership import has_controller_uid, is_controlled_by
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
     cached_object_deleted,
@@ -211,14 +211,13 @@ def cronjob_prunes_only_oldest_finished_jobs(job: Job, seen: Asked) -> Iterator[
     cron = seen.view.get(CronJob, str(seen.key))
     if cron is None:
         return
-    owner = controller_of(job)
     if cron.spec.concurrency_policy == "Replace" and any(
         each.name == job.metadata.name
         and (each.uid != job.metadata.uid or not is_controlled_by(job, cron))
         for each in cron.status.active
     ):
         return
-    if owner is None or owner.uid != cron.metadata.uid:
+    if not has_controller_uid(job, cron.metadata.uid):
         yield f"{seen.sentence()}, but the CronJob does not own that Job"
     for outcome in ("Complete", "Failed"):
         if find_true_condition(job.status, outcome):

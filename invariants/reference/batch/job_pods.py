@@ -28,7 +28,7 @@ from wavetank.invariants.kube.oracle.names import (
     TERMINAL_PHASES,
 )
 from wavetank.invariants.kube.oracle.ownership import selected_dependents
-from wavetank.invariants.kube.oracle.pods import all_containers, is_ready
+from wavetank.invariants.kube.oracle.pods import all_containers, is_active, is_ready
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.job_syncs import (
@@ -293,12 +293,7 @@ def job_creates_no_surplus_despite_cache_lag(
         {key: job_uid for key, job_uid in hidden.items() if seen.view.get(Pod, key) is None}
     )
     if isinstance(seen, Asked) and isinstance(seen.request, Create):
-        terminal_phases = ("Succeeded", "Failed")
-        running = [
-            p
-            for p in selected_dependents(seen.view, job, Pod)
-            if p.status.phase not in terminal_phases and not is_deleting(p)
-        ]
+        running = [p for p in selected_dependents(seen.view, job, Pod) if is_active(p)]
         pending = sum(job_uid == uid for job_uid in hidden.values())
         limit = 1 if job.spec.parallelism is None else job.spec.parallelism
         if len(running) + pending >= limit:

@@ -14,6 +14,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle.public_facts import last_delivered
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
@@ -24,7 +25,6 @@ from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 
@@ -76,11 +76,8 @@ def may_miss_a_pod(
     owner = controller_of(event.before) if event.kind == Pod.kind and event.before else None
     if owner is None or (event.verb != "deleted" and controller_of(event.obj) == owner):
         return owners
-    informer = before.informers.get(Pod.kind, FrozenMap()).get(
-        ProcessName(f"{owner.kind.lower()}-controller")
-    )
-    cached = None if informer is None else informer.objects.get(event.key)
-    is_known = event.verb == "deleted" and cached is not None and controller_of(cached.obj) == owner
+    cached = last_delivered(before, f"{owner.kind.lower()}-controller", Pod.kind, event.key)
+    is_known = event.verb == "deleted" and cached is not None and controller_of(cached) == owner
     return owners if is_known else owners | {(owner.uid, event.verb == "deleted")}
 
 

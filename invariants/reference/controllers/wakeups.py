@@ -25,6 +25,7 @@ from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wak
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX, ZONE_LABEL
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import has_process, has_received_all_events
+from wavetank.invariants.kube.oracle.quotas import QUOTA_CONTROLLER
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.own.trial_sync import (
     built_in_controller,
@@ -58,7 +59,6 @@ MAX_RETRY_DELAY = 1
 IDLE_QUEUES = ((), ("heartbeat",))
 """The work queues of a process that has nothing to reconcile."""
 
-QUOTA_CONTROLLER = "resourcequota-controller"
 
 QUEUE_KEY_KINDS = {
     "cordon-taint-controller": ("Node",),

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
+from wavetank.invariants.kube.oracle.public_facts import last_delivered
 from wavetank.invariants.kube.oracle.state import has_rare_operations
 from wavetank.invariants.reference.oracle.state import processes, select_processes
 from wavetank.model.api.meta import ObjectMeta, is_deleting
@@ -128,12 +129,8 @@ def _has_cached_live_owner(plane: ControlPlane, name: ProcessName, obj: Any, own
     """Return whether the collector's cache shows the owner in the same namespace, not
     terminating.
     """
-    if name not in plane.informers.get(owner.kind, ()):
-        return False
-    cached = plane.informers[owner.kind][name].objects.get(f"{obj.metadata.namespace}/{owner.name}")
-    return (
-        cached is not None and cached.obj.metadata.uid == owner.uid and not is_deleting(cached.obj)
-    )
+    cached = last_delivered(plane, name, owner.kind, f"{obj.metadata.namespace}/{owner.name}")
+    return cached is not None and cached.metadata.uid == owner.uid and not is_deleting(cached)
 
 
 @transition(
