@@ -21,10 +21,10 @@ from wavetank.invariants.kube.autoscaling.scaling_limits import (
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
+from wavetank.invariants.kube.oracle.ownership import owner_selects
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.operations.workload_lifecycle import apply_does_not_undo_hpa_scale_up
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -121,10 +121,7 @@ def target_utilization_of(scaler: HorizontalPodAutoscaler) -> int | None:
 
 
 def pods_of_scale_target(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
-    in_namespace = (pod for pod in pods if pod.metadata.namespace == target.metadata.namespace)
-    return [
-        pod for pod in in_namespace if selector_matches(target.spec.selector, pod.metadata.labels)
-    ]
+    return [pod for pod in pods if owner_selects(target, pod)]
 
 
 def _scalers_with_short_window(scalers: Iterable[Any]) -> list[str]:

@@ -12,9 +12,9 @@ from typing import Any
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
+from wavetank.invariants.kube.oracle.ownership import may_own, owner_selects
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import has_process
-from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -78,10 +78,4 @@ def _describe_owner(owner: Any) -> str:
 
 def selects_object(owner: Any, obj: Any) -> bool:
     """Return whether the owner selects the object. A StatefulSet also checks a pod's name."""
-    if owner.metadata.namespace != obj.metadata.namespace:
-        return False
-    if isinstance(owner, StatefulSet) and isinstance(obj, Pod):
-        name, _, ordinal = obj.metadata.name.rpartition("-")
-        if name != owner.metadata.name or not ordinal.isdecimal():
-            return False
-    return selector_matches(owner.spec.selector, obj.metadata.labels)
+    return may_own(owner, obj) and owner_selects(owner, obj)

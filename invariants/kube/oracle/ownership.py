@@ -70,3 +70,17 @@ WORKLOAD_KINDS: dict[str, tuple[Any, Any]] = {
     "cronjob-controller": (CronJob, Job),
 }
 """The owner kind and the dependent kind of each workload controller, by process name."""
+
+
+def owner_selects(owner: Any, obj: Any) -> bool:
+    """Return whether the object is in the owner's namespace and matches its selector."""
+    same_namespace = obj.metadata.namespace == owner.metadata.namespace
+    return same_namespace and selector_matches(owner.spec.selector, obj.metadata.labels)
+
+
+def may_own(owner: Any, obj: Any) -> bool:
+    """Return whether the object's name allows it: a StatefulSet's pods are ``<name>-<ordinal>``."""
+    if (owner.kind, obj.kind) != ("StatefulSet", Pod.kind):
+        return True
+    name, _, ordinal = obj.metadata.name.rpartition("-")
+    return bool(name == owner.metadata.name and ordinal.isdecimal())

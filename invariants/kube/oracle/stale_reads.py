@@ -12,7 +12,11 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS, is_controlled_by
+from wavetank.invariants.kube.oracle.ownership import (
+    WORKLOAD_KINDS,
+    is_controlled_by,
+    owner_selects,
+)
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
     delivered_objects,
@@ -20,7 +24,6 @@ from wavetank.invariants.kube.oracle.public_facts import (
     process_clock,
 )
 from wavetank.invariants.kube.oracle.state import has_leader_election, was_fault_injected
-from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.meta import controller_of, key_of
@@ -212,12 +215,6 @@ def may_belong_to(obj: Any, owner: Any) -> bool:
 def belongs_to(obj: Any, owner: Any) -> bool:
     """Return whether the owner controls the object, and has no reason to release it."""
     return is_controlled_by(obj, owner) and owner_selects(owner, obj)
-
-
-def owner_selects(owner: Any, obj: Any) -> bool:
-    """Return whether the object is in the owner's namespace and matches its selector."""
-    same_namespace = obj.metadata.namespace == owner.metadata.namespace
-    return same_namespace and selector_matches(owner.spec.selector, obj.metadata.labels)
 
 
 def is_syncing(plane: ControlPlane, controller: str) -> bool:

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
+from wavetank.invariants.kube.oracle.ownership import may_own
 from wavetank.invariants.kube.oracle.revisions import revision_data
 from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
@@ -23,7 +24,6 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     current_revision,
     find_update_revision,
     finished_set_sync,
-    may_own,
     object_created_by,
     pods_of,
     revisions_of,

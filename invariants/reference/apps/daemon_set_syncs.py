@@ -20,7 +20,6 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
 )
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
-    EXPECTATIONS_TIMEOUT,
     REVISION_HASH_LABEL,
 )
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
@@ -38,6 +37,7 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     running_syncs,
     update_revision_hash,
 )
+from wavetank.invariants.reference.oracle.syncs import has_pending_expectations
 from wavetank.invariants.topics import Only
 from wavetank.model.api.affinity import Affinity, NodeAffinity
 from wavetank.model.api.daemon_set import DaemonSet
@@ -262,13 +262,6 @@ def daemonset_creates_pod_only_where_needed(
         yield f"{prefix} with other {part} than its template implies"
 
 
-def _has_pending_expectations(memory: Any, sync: SetSync) -> bool:
-    expectations = memory.get(sync.owner.metadata.uid)
-    if expectations is None or (expectations.creations <= 0 and not expectations.deletions):
-        return False
-    return bool(sync.view.now - expectations.since <= EXPECTATIONS_TIMEOUT)
-
-
 @history(
     "kube",
     source="daemon_controller.go: syncDaemonSet, syncNodes",
@@ -283,7 +276,7 @@ def daemonset_sets_and_awaits_expectations(
     sync, key = syncs.get(seen.process), pod_deleted_by(seen)
     if sync is None or not (key or object_created_by(seen, Pod.kind)):
         return
-    if seen.first and _has_pending_expectations(sync.memory, sync):
+    if seen.first and has_pending_expectations(sync, sync.owner):
         yield f"{seen.sentence()}, although its cache does not yet show its earlier requests"
     if any(sync.sent(Create, Pod.kind)) or any(sync.sent(Delete, Pod.kind)):
         return  # events may have lowered the expectations since
@@ -415,7 +408,7 @@ def daemonset_sync_creates_and_deletes_all_due_pods(
     sync = finished_set_sync(seen, syncs)
     if sync is None:
         return
-    if _has_pending_expectations(sync.memory, sync):
+    if has_pending_expectations(sync, sync.owner):
         return
     # overtaken holds the DaemonSets of which a new pod reached the cache during this sync.
     if sync.owner.metadata.uid in overtaken and _has_written_only_revisions(sync):

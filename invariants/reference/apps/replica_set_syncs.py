@@ -16,7 +16,6 @@ from typing import Any
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
-    EXPECTATIONS_TIMEOUT,
     HPA_CONTROLLER,
     REPLICA_SET_CONTROLLER,
 )
@@ -30,6 +29,7 @@ from wavetank.invariants.reference.oracle.status_updates import find_stale_field
 from wavetank.invariants.reference.oracle.syncs import (
     ControllerSync,
     finished_sync,
+    has_pending_expectations,
     is_requeued_within,
     sync_invariant,
 )
@@ -163,7 +163,7 @@ def replicaset_sync_creates_or_deletes_exact_diff(
     It does neither for a terminating ReplicaSet, or while it still expects earlier changes. Only a
     failed creation ends it early.
     """
-    rs, expectations = claim.owner, sync.memory.get(claim.owner.metadata.uid)
+    rs = claim.owner
     creations = responses_to_request_type(claim.rest, Create, Pod.kind)
     deleted = {each.request.key for each in responses_to_request_type(claim.rest, Delete, Pod.kind)}
     for key in sorted(deleted.difference(map(key_of, claim.owned))):
@@ -171,10 +171,9 @@ def replicaset_sync_creates_or_deletes_exact_diff(
     # Negative if there are surplus pods.
     missing = max(-BURST_REPLICAS, min(BURST_REPLICAS, rs.spec.replicas - len(claim.owned)))
     done, why = (len(creations), len(deleted)), f"for spec.replicas={rs.spec.replicas}"
-    is_pending = expectations is not None and (expectations.creations > 0 or expectations.deletions)
     if is_deleting(rs):
         missing, why = 0, "for a terminating ReplicaSet"
-    elif is_pending and sync.view.now - expectations.since <= EXPECTATIONS_TIMEOUT:
+    elif has_pending_expectations(sync, rs):
         if len(claim.rest) < len(sync.answers):
             return  # events may have fulfilled its expectations during the claim
         missing, why = 0, "while it still expects earlier changes"

@@ -14,6 +14,7 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.ownership import (
     controlled_pods,
+    may_own,
     selected_dependents,
     selects_cached_orphan,
 )
@@ -32,7 +33,6 @@ from wavetank.invariants.reference.oracle.monitors import (
     object_sent,
 )
 from wavetank.invariants.reference.oracle.ownership import created_dependent
-from wavetank.invariants.reference.oracle.set_syncs import may_own
 from wavetank.invariants.reference.oracle.status_updates import (
     cached_status,
     find_status_mismatches,

@@ -22,11 +22,14 @@ from wavetank.invariants.kube.oracle.jobs import (
     uncounted_pods,
     waits_for_termination,
 )
-from wavetank.invariants.kube.oracle.names import EXPECTATIONS_TIMEOUT
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected_dependents
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.reference.oracle.syncs import ControllerSync, ControllerSyncs
+from wavetank.invariants.reference.oracle.syncs import (
+    ControllerSync,
+    ControllerSyncs,
+    has_pending_expectations,
+)
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -64,17 +67,12 @@ class JobSync:
         self.errors: set[type] = set()
         self.has_pods = True
         self._read_calls(sync)
-        memory = sync.memory.get(job.metadata.uid)
-        self.is_waiting = bool(
-            memory
-            and (memory.creations > 0 or memory.deletions)
-            and self.now - memory.since <= EXPECTATIONS_TIMEOUT
-        )
+        self.is_waiting = has_pending_expectations(sync, job)
         self.active = [pod for pod in self.pods if is_active(pod)]
         self.terminating = [p for p in self.pods if is_deleting(p) and not is_terminal(p)]
         self._with_finalizer = list(filter(has_tracking_finalizer, self.pods))
         # ``let_go`` holds the UIDs of the pods whose finalizer the controller has removed.
-        removed = getattr(memory, "let_go", ())
+        removed = getattr(sync.memory.get(job.metadata.uid), "let_go", ())
         self.tracked = [pod for pod in self._with_finalizer if pod.metadata.uid not in removed]
 
     def _read_calls(self, sync: ControllerSync) -> None:

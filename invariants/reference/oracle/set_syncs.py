@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.names import (
     REVISION_HASH_LABEL,
     STATEFUL_SET_CONTROLLER,
 )
-from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected_dependents
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by, may_own, selected_dependents
 from wavetank.invariants.kube.oracle.pods import is_available
 from wavetank.invariants.kube.oracle.revisions import revision_data
 from wavetank.model.api.controller_revision import ControllerRevision
@@ -127,14 +127,6 @@ def object_created_by(seen: Asked, kind: str) -> Any:
     """Return the object of this kind that the request creates, or None."""
     request = seen.request
     return request.obj if isinstance(request, Create) and request.obj.kind == kind else None
-
-
-def may_own(owner: Any, obj: Any) -> bool:
-    """Return whether the object's name allows it: a StatefulSet's pods are ``<name>-<ordinal>``."""
-    if (owner.kind, obj.kind) != ("StatefulSet", Pod.kind):
-        return True
-    name, _, ordinal = obj.metadata.name.rpartition("-")
-    return bool(name == owner.metadata.name and ordinal.isdecimal())
 
 
 def _owned_objects(sync: SetSync, kind: type[Any]) -> dict[str, Any]:

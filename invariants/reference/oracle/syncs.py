@@ -17,6 +17,7 @@ from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import (
     CRON_JOB_CONTROLLER,
     DEPLOYMENT_CONTROLLER,
+    EXPECTATIONS_TIMEOUT,
     HPA_CONTROLLER,
     JOB_CONTROLLER,
     REPLICA_SET_CONTROLLER,
@@ -142,3 +143,11 @@ def describe_requeue(seen: ReconcileRan) -> str:
 def is_requeued_within(seen: ReconcileRan, seconds: int) -> bool:
     """Return whether the key is synced again within this number of seconds."""
     return seen.requeue_after is not None and seen.requeue_after <= seconds
+
+
+def has_pending_expectations(sync: Any, owner: Any) -> bool:
+    """Return whether a sync began while its controller still expected pod events for the owner."""
+    expectations = sync.memory.get(owner.metadata.uid)
+    if expectations is None or (expectations.creations <= 0 and not expectations.deletions):
+        return False
+    return bool(sync.view.now - expectations.since <= EXPECTATIONS_TIMEOUT)
