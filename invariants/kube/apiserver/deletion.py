@@ -13,6 +13,7 @@ from wavetank.invariants.kube.oracle.field_changes import (
     NEVER_INCREASES,
     forbidden_changes,
 )
+from wavetank.invariants.kube.oracle.owner_references import COLLECTOR_FINALIZERS
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
@@ -40,10 +41,6 @@ def deletion_timestamp_never_cleared_or_postponed(
         yield from forbidden_changes(event, {"metadata": {"deletionTimestamp": NEVER_INCREASES}})
 
 
-_PROPAGATION_FINALIZERS = ("orphan", "foregroundDeletion")
-"""Finalizers that record the propagation policy. A later DELETE may change them."""
-
-
 @transition(
     "kube",
     source=f"{API_CONVENTIONS_DOCS}: finalizers",
@@ -59,7 +56,7 @@ def no_finalizer_added_to_terminating_object(
     """
     for event, old, updated in updated_objects(observed):
         added = set(updated.metadata.finalizers) - set(old.metadata.finalizers)
-        if old.metadata.deletion_timestamp is not None and added - set(_PROPAGATION_FINALIZERS):
+        if old.metadata.deletion_timestamp is not None and added - set(COLLECTOR_FINALIZERS):
             yield (
                 f"finalizer {', '.join(sorted(added))} was "
                 f"added to {event.kind} {event.key}, which "
@@ -83,9 +80,7 @@ def finalizers_block_object_removal(
     for event in observed:
         if event.verb == "deleted" and isinstance(event.request, Delete):
             remaining = [
-                name
-                for name in event.obj.metadata.finalizers
-                if name not in _PROPAGATION_FINALIZERS
+                name for name in event.obj.metadata.finalizers if name not in COLLECTOR_FINALIZERS
             ]
             if remaining:
                 yield f"{event.sentence()}, although it still has finalizer {', '.join(remaining)}"

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.autoscaling.scaling_limits import (
     SCALABLE_KINDS,
     USAGE_PREFIX,
     scale_target_of,
+    scaling_rules_of,
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
@@ -75,7 +76,7 @@ def usage_limit(pod: Pod, resource: str, container: str | None = None) -> int | 
 
 def tolerance_of(scaler: HorizontalPodAutoscaler, direction: str) -> Fraction:
     """Return the autoscaler's tolerance for ``scaleUp`` or ``scaleDown``, by default 10 %."""
-    own = ((scaler.spec.behavior or {}).get(direction) or {}).get("tolerance")
+    own = scaling_rules_of(scaler, direction).get("tolerance")
     return Fraction(parse_quantity("0.1" if own is None else str(own), 10**9), 10**9)
 
 
@@ -97,7 +98,7 @@ def _is_throttled(plane: ControlPlane, pod: Pod) -> bool:
 
 def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
     """Return whether the autoscaler's ``behavior`` lets it reach maxReplicas in five minutes."""
-    rules = (scaler.spec.behavior or {}).get("scaleUp") or {}
+    rules = scaling_rules_of(scaler, "scaleUp")
     period = max((each["periodSeconds"] for each in rules.get("policies") or ()), default=0)
     # At worst, each period adds one pod. A period within the 15 s between syncs adds no delay.
     steps = scaler.spec.max_replicas - 1 if period > 15 else 0

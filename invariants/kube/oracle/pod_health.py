@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.container_times import behaviours_of, durat
 from wavetank.invariants.kube.oracle.convergence import outlasts_recovery
 from wavetank.invariants.kube.oracle.names import ATTACH_CONTROLLER, BINDER_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.probes import handler_port
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
@@ -197,15 +198,11 @@ def _probe_succeeds(
     open_ports: tuple[int, ...],
     response_seconds: int,
 ) -> bool:
-    handler = probe.get("tcpSocket") or probe.get("httpGet") or probe.get("grpc") or {}
-    port = handler.get("port")
-    if isinstance(port, str) and not port.isdecimal():
-        numbers = [each.container_port for each in container.ports if each.name == port]
-        if not numbers:
-            return False
-        port = numbers[0]
+    port = handler_port(probe, container)
+    if port == 0:
+        return False
     in_time = bool(probe.get("tcpSocket")) or response_seconds < probe.get("timeoutSeconds", 1)
-    return in_time and (port is None or not open_ports or int(port) in open_ports)
+    return in_time and (port is None or not open_ports or port in open_ports)
 
 
 _runs_volume_controllers = runs_controllers(BINDER_CONTROLLER, ATTACH_CONTROLLER)

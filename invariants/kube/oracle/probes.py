@@ -135,12 +135,12 @@ def _opens_port(fields: Mapping[str, Any], container: Container, run: ContainerR
     """Return whether the container listens on the probe's port; None if its name is unknown."""
     behaviour = run.behaviour
     assert behaviour is not None
-    if (port := _port_of(fields, container)) == 0:
+    if (port := handler_port(fields, container)) == 0:
         return None
     return port is None or not behaviour.ports or port in behaviour.ports
 
 
-def _port_of(fields: Mapping[str, Any], container: Container) -> int | None:
+def handler_port(fields: Mapping[str, Any], container: Container) -> int | None:
     """Return the port of a probe or a hook; 0 if its name is unknown, and None if it has none."""
     handler = fields.get("tcpSocket") or fields.get("httpGet") or fields.get("grpc") or {}
     port: int | str | None = handler.get("port")
@@ -183,10 +183,11 @@ def fails_post_start(container: Container, run: ContainerRun) -> bool:
         return False
     probes = (each.rest for each in (container.readiness_probe, container.liveness_probe) if each)
     own = {
-        _port_of(each, container) for each in (*probes, container.rest.get("startupProbe") or {})
+        handler_port(each, container)
+        for each in (*probes, container.rest.get("startupProbe") or {})
     }
     own |= {*run.behaviour.ports, *(each.container_port for each in container.ports)}
-    return run.behaviour.opens_after > 0 and _port_of(handler, container) in own - {None}
+    return run.behaviour.opens_after > 0 and handler_port(handler, container) in own - {None}
 
 
 def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:
