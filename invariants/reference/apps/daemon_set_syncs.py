@@ -25,6 +25,7 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.reference.apps.daemon_sets import BACKOFF_RESET_SECONDS
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
     SetSync,
@@ -32,12 +33,16 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     finished_set_sync,
     has_update_hash,
     object_created_by,
+    pod_creation,
     pod_deleted_by,
+    pod_deletion,
     pods_of,
     running_syncs,
     update_revision_hash,
 )
-from wavetank.invariants.reference.oracle.syncs import has_pending_expectations
+from wavetank.invariants.reference.oracle.syncs import (
+    has_pending_expectations,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.affinity import Affinity, NodeAffinity
 from wavetank.model.api.daemon_set import DaemonSet
@@ -171,17 +176,13 @@ def _replaceable_pods(sync: SetSync, nodes: _NodeSnapshot) -> tuple[list[Pod], i
     by=(DAEMON_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
-def daemonset_deletes_only_unwanted_pods(
-    nothing: None, seen: Asked, syncs: SetSyncs
-) -> Iterator[str]:
+@applied_to(pod_deletion)
+def daemonset_deletes_only_unwanted_pods(sync: SetSync, key: str, seen: Asked) -> Iterator[str]:
     """A DaemonSet deletes only its own misplaced, terminal, duplicate or outdated pods.
 
     An available outdated pod is deleted only within maxUnavailable or, with maxSurge, once its
     replacement is available.
     """
-    key, sync = pod_deleted_by(seen), syncs.get(seen.process)
-    if key is None or sync is None:
-        return
     pod, nodes = pods_of(sync).get(key), _node_snapshot_of(sync)
     if pod is None or is_deleting(pod) or is_deleting(sync.owner) or not target_node(pod):
         yield f"{seen.sentence()}, which is not a live pod of a live DaemonSet {seen.key} on a node"
@@ -240,16 +241,12 @@ def _find_template_differences(sync: SetSync, pod: Pod) -> Iterator[str]:
     by=(DAEMON_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
-def daemonset_creates_pod_only_where_needed(
-    nothing: None, seen: Asked, syncs: SetSyncs
-) -> Iterator[str]:
+@applied_to(pod_creation)
+def daemonset_creates_pod_only_where_needed(sync: SetSync, pod: Pod, seen: Asked) -> Iterator[str]:
     """A pod is created for an eligible node that lacks one or, with maxSurge, has only an old one.
 
     It has the template, the hash of the update revision, and the documented tolerations.
     """
-    pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
-    if pod is None or sync is None:
-        return
     nodes, node, prefix = _node_snapshot_of(sync), target_node(pod), seen.sentence()
     may_surge = nodes.max_surge and node in map(target_node, _sole_outdated_pods(sync, nodes))
     if is_deleting(sync.owner):

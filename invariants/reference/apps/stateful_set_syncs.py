@@ -26,14 +26,15 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     parse_ordinal,
     pods_by_ordinal,
 )
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.set_syncs import (
     SetSync,
     SetSyncs,
     current_revision,
     find_update_revision,
     finished_set_sync,
-    object_created_by,
-    pod_deleted_by,
+    pod_creation,
+    pod_deletion,
     pods_of,
     running_syncs,
 )
@@ -118,17 +119,15 @@ def _find_template_differences(sync: SetSync, pod: Pod, template: PodTemplate) -
     by=(STATEFUL_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
+@applied_to(pod_creation)
 def statefulset_creates_pod_from_correct_revision(
-    nothing: None, seen: Asked, syncs: SetSyncs
+    sync: SetSync, pod: Pod, seen: Asked
 ) -> Iterator[str]:
     """A pod is created for a free ordinal, after its PVCs, from the template of its revision.
 
     A StatefulSet that is being deleted creates none. Nor is a pod created while its PVC is about
     to be deleted with the previous pod.
     """
-    pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
-    if pod is None or sync is None:
-        return
     owner, ordinal, prefix = sync.owner, parse_ordinal(pod.metadata.name), seen.sentence()
     if is_deleting(owner):
         yield f"{prefix}, although the StatefulSet is being deleted"
@@ -215,16 +214,12 @@ def _next_condemned_ordinal(sync: SetSync, pods: dict[int, Pod]) -> int | None:
     by=(STATEFUL_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
-def statefulset_deletes_only_unwanted_pods(
-    nothing: None, seen: Asked, syncs: SetSyncs
-) -> Iterator[str]:
+@applied_to(pod_deletion)
+def statefulset_deletes_only_unwanted_pods(sync: SetSync, key: str, seen: Asked) -> Iterator[str]:
     """A StatefulSet deletes only its own terminal, condemned or outdated pods, and never by force.
 
     OrderedReady scales down and updates only while all desired pods are available.
     """
-    key, sync = pod_deleted_by(seen), syncs.get(seen.process)
-    if key is None or sync is None:
-        return
     if reason := _deletion_forbidden_reason(sync, key):
         yield f"{seen.sentence()}, although {reason}"
     if getattr(seen.request, "grace_period_seconds", None) is not None:

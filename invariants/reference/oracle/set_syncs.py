@@ -129,6 +129,18 @@ def object_created_by(seen: Asked, kind: str) -> Any:
     return request.obj if isinstance(request, Create) and request.obj.kind == kind else None
 
 
+def pod_creation(syncs: SetSyncs, seen: Asked) -> tuple[SetSync, Pod] | None:
+    """Return the running sync and the pod that its request creates, or None."""
+    pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
+    return None if pod is None or sync is None else (sync, pod)
+
+
+def pod_deletion(syncs: SetSyncs, seen: Asked) -> tuple[SetSync, str] | None:
+    """Return the running sync and the key of the pod that its request deletes, or None."""
+    key, sync = pod_deleted_by(seen), syncs.get(seen.process)
+    return None if key is None or sync is None else (sync, key)
+
+
 def _owned_objects(sync: SetSync, kind: type[Any]) -> dict[str, Any]:
     """Return the owner's objects by key, including those that this sync has adopted."""
     owner, view = sync.owner, sync.view
