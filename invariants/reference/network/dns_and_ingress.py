@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.public_facts import delivered_objects, is_process_up
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.invariants.network.kube_proxy import slices_of
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.service import EndpointSlice, Service
@@ -23,6 +23,11 @@ from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.outcome import Requested, Resolved
 
 DNS_PROCESS, INGRESS_PROCESS = ProcessName("cluster-dns"), ProcessName("ingress-controller")
+
+
+def _informer_objects(plane: ControlPlane, process: ProcessName, kind: str) -> list[Any]:
+    """Return the objects of a kind in a process's informer cache."""
+    return [each.obj for _, each in plane.informers[kind][process].objects.items()]
 
 
 @transition(
@@ -41,7 +46,7 @@ def dns_resolves_service_to_cluster_ip_or_pods(
         *host, name, namespace = event.name.split(".")
         services = [
             each
-            for each in delivered_objects(before, DNS_PROCESS, "Service")
+            for each in _informer_objects(before, DNS_PROCESS, "Service")
             if (each.metadata.name, each.metadata.namespace) == (name, namespace)
         ]
         expected = _expected_addresses(before, services[0], host) if services else set()
@@ -59,7 +64,7 @@ def _expected_addresses(plane: ControlPlane, service: Service, host: list[str]) 
         return set() if host else {spec.cluster_ip or f"{meta.namespace}/{meta.name}"}
     return {
         endpoint.addresses[0]
-        for each in slices_of(service, delivered_objects(plane, DNS_PROCESS, EndpointSlice.kind))
+        for each in slices_of(service, _informer_objects(plane, DNS_PROCESS, EndpointSlice.kind))
         for endpoint in each.endpoints
         if endpoint.conditions.ready or spec.publish_not_ready_addresses
         if not host or endpoint.rest.get("hostname") == host[0]
@@ -82,7 +87,7 @@ def ingress_routes_by_most_specific_rule(
             continue
         host, _, path = event.to.partition("/")
         expected = _expected_backends(
-            delivered_objects(before, INGRESS_PROCESS, Ingress.kind), host, f"/{path}"
+            _informer_objects(before, INGRESS_PROCESS, Ingress.kind), host, f"/{path}"
         )
         if event.service not in expected:
             actual = f"Service {event.service}" if event.service else "no Service"
