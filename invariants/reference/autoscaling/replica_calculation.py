@@ -18,10 +18,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS
+from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS, LOAD_PREFIX, USAGE_PREFIX
 from wavetank.invariants.kube.autoscaling.scaling_rules import (
-    LOAD_PREFIX,
-    USAGE_PREFIX,
     shares_scale_target,
     tolerance_of,
     usage_limit,

@@ -11,11 +11,9 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS
+from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS, LOAD_PREFIX, USAGE_PREFIX
 from wavetank.invariants.kube.autoscaling.scaling_rules import (
     FIRST_SAMPLE_SECONDS,
-    LOAD_PREFIX,
-    USAGE_PREFIX,
     cpu_utilization,
     pods_of_scale_target,
     target_utilization_of,

@@ -1,12 +1,13 @@
 """A decorator for history monitors that keep no state, and selectors of what they check."""
 
 from __future__ import annotations
-from wavetank.model.client.observed import Asked
-from wavetank.model.apiserver.requests import Delete
 
 from collections.abc import Callable, Iterator
 from functools import wraps
 from typing import Any
+
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.client.observed import Asked
 
 Check = Callable[..., Iterator[str]]
 
