@@ -6,7 +6,7 @@ import pytest
 from attrs import evolve
 
 from tests.invariants.kube.batch.test_jobs import observed_request, violation_messages
-from wavetank.invariants.kube.autoscaling.scaling_rules import LOAD_PREFIX
+from wavetank.invariants.kube.autoscaling.scaling_limits import LOAD_PREFIX
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.reference.autoscaling.scaling_rules import (
     hpa_never_scales_up_below_target,
