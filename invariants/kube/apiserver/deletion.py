@@ -13,13 +13,14 @@ from wavetank.invariants.kube.oracle.field_changes import (
     NEVER_INCREASES,
     forbidden_changes,
 )
+from wavetank.invariants.kube.oracle.owner_references import COLLECTOR_FINALIZERS
+from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
     is_terminating_write,
     updated_objects,
 )
 from wavetank.invariants.topics import Only
-from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -40,10 +41,6 @@ def deletion_timestamp_never_cleared_or_postponed(
         yield from forbidden_changes(event, {"metadata": {"deletionTimestamp": NEVER_INCREASES}})
 
 
-_PROPAGATION_FINALIZERS = ("orphan", "foregroundDeletion")
-"""Finalizers that record the propagation policy. A later DELETE may change them."""
-
-
 @transition(
     "kube",
     source=f"{API_CONVENTIONS_DOCS}: finalizers",
@@ -59,7 +56,7 @@ def no_finalizer_added_to_terminating_object(
     """
     for event, old, updated in updated_objects(observed):
         added = set(updated.metadata.finalizers) - set(old.metadata.finalizers)
-        if old.metadata.deletion_timestamp is not None and added - set(_PROPAGATION_FINALIZERS):
+        if old.metadata.deletion_timestamp is not None and added - set(COLLECTOR_FINALIZERS):
             yield (
                 f"finalizer {', '.join(sorted(added))} was "
                 f"added to {event.kind} {event.key}, which "
@@ -83,9 +80,7 @@ def finalizers_block_object_removal(
     for event in observed:
         if event.verb == "deleted" and isinstance(event.request, Delete):
             remaining = [
-                name
-                for name in event.obj.metadata.finalizers
-                if name not in _PROPAGATION_FINALIZERS
+                name for name in event.obj.metadata.finalizers if name not in COLLECTOR_FINALIZERS
             ]
             if remaining:
                 yield f"{event.sentence()}, although it still has finalizer {', '.join(remaining)}"
@@ -96,21 +91,19 @@ def finalizers_block_object_removal(
     source="Kubernetes documentation: Pod termination",
     sees=(ApiEvent,),
     of=("Pod",),
+    only=Only(verbs=("deleted",)),
 )
 def pod_removed_only_if_terminal_or_zero_grace(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """A bound pod is removed only when it is terminal or its grace period is zero."""
     for event in observed:
-        if event.verb != "deleted" or not isinstance(event.obj, Pod):
-            continue
         pod, request = event.obj, event.request
         requested_grace = getattr(request, "grace_period_seconds", None)
         if pod.metadata.deletion_grace_period_seconds == 0:
             continue  # the grace period was already zero, and something else delayed the removal
         spec_grace = pod.spec.termination_grace_period_seconds
-        is_finished = pod.status.phase in ("Succeeded", "Failed")
-        if pod.spec.node_name and not is_finished and requested_grace != 0 and spec_grace != 0:
+        if pod.spec.node_name and not is_terminal(pod) and requested_grace != 0 and spec_grace != 0:
             yield (
                 f"{event.sentence()} without its termination grace period, while it was "
                 f"{pod.status.phase} on node {pod.spec.node_name}"

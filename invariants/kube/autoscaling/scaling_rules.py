@@ -12,13 +12,20 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS, SCALABLE_KINDS
+from wavetank.invariants.kube.autoscaling.scaling_limits import (
+    HPA_DOCS,
+    LOAD_PREFIX,
+    SCALABLE_KINDS,
+    USAGE_PREFIX,
+    scale_target_of,
+    scaling_rules_of,
+)
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
-from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.ownership import owner_selects
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.operations.workload_lifecycle import apply_does_not_undo_hpa_scale_up
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -29,8 +36,6 @@ from wavetank.model.apiserver.requests import Delete, Patch, Update
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-
-LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"
 
 FIRST_SAMPLE_SECONDS = 60
 """Seconds from a pod's readiness until a sync has seen its first 30 s of CPU usage."""
@@ -71,7 +76,7 @@ def usage_limit(pod: Pod, resource: str, container: str | None = None) -> int | 
 
 def tolerance_of(scaler: HorizontalPodAutoscaler, direction: str) -> Fraction:
     """Return the autoscaler's tolerance for ``scaleUp`` or ``scaleDown``, by default 10 %."""
-    own = ((scaler.spec.behavior or {}).get(direction) or {}).get("tolerance")
+    own = scaling_rules_of(scaler, direction).get("tolerance")
     return Fraction(parse_quantity("0.1" if own is None else str(own), 10**9), 10**9)
 
 
@@ -93,7 +98,7 @@ def _is_throttled(plane: ControlPlane, pod: Pod) -> bool:
 
 def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
     """Return whether the autoscaler's ``behavior`` lets it reach maxReplicas in five minutes."""
-    rules = (scaler.spec.behavior or {}).get("scaleUp") or {}
+    rules = scaling_rules_of(scaler, "scaleUp")
     period = max((each["periodSeconds"] for each in rules.get("policies") or ()), default=0)
     # At worst, each period adds one pod. A period within the 15 s between syncs adds no delay.
     steps = scaler.spec.max_replicas - 1 if period > 15 else 0
@@ -103,11 +108,7 @@ def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
 
 def shares_scale_target(scalers: Iterable[Any], scaler: Any) -> bool:
     """Return whether another of these autoscalers has the same target."""
-    first, *others = (
-        (e.metadata.namespace, e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name)
-        for e in (scaler, *scalers)
-    )
-    return others.count(first) > 1
+    return list(map(scale_target_of, scalers)).count(scale_target_of(scaler)) > 1
 
 
 def target_utilization_of(scaler: HorizontalPodAutoscaler) -> int | None:
@@ -121,10 +122,7 @@ def target_utilization_of(scaler: HorizontalPodAutoscaler) -> int | None:
 
 
 def pods_of_scale_target(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
-    in_namespace = (pod for pod in pods if pod.metadata.namespace == target.metadata.namespace)
-    return [
-        pod for pod in in_namespace if selector_matches(target.spec.selector, pod.metadata.labels)
-    ]
+    return [pod for pod in pods if owner_selects(target, pod)]
 
 
 def _scalers_with_short_window(scalers: Iterable[Any]) -> list[str]:
@@ -154,6 +152,7 @@ def downscale_window_is_short(
     "kube",
     source=f"{HPA_DOCS}",
     within=rounds_to_converge,
+    needs=runs_controllers(HPA_CONTROLLER),
     # Anomaly L4: without a scale-down window, an autoscaler flaps.
     anomaly="L4",
     unless=downscale_window_is_short,
@@ -168,15 +167,12 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
     With a short scale-down window the real autoscaler can flap: new pods take load before their CPU
     usage counts (``groupPods`` in replica_calculator.go), so it removes them again.
     """
-    if not has_process(plane, HPA_CONTROLLER):
-        return
     pods = plane.objects(Pod.kind)
     for scaler in plane.objects(HorizontalPodAutoscaler.kind):
-        reference = scaler.spec.scale_target_ref
-        if reference.kind not in ("Deployment", "ReplicaSet"):
+        kind, key = scale_target_of(scaler)
+        if kind not in ("Deployment", "ReplicaSet"):
             continue
-        key = f"{scaler.metadata.namespace}/{reference.name}"
-        target, goal = plane.object(reference.kind, key), target_utilization_of(scaler)
+        target, goal = plane.object(kind, key), target_utilization_of(scaler)
         if target is None or goal is None or not target.spec.replicas:
             continue
         selected = pods_of_scale_target(target, pods)
@@ -198,7 +194,7 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
         fewer_would_do = (utilization + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)
         if too_few or (fewer_would_do and replicas > spec.min_replicas and spec.behavior is None):
             description = (
-                f"{reference.kind} {key} stays at {format_count(replicas, 'replica')} with "
+                f"{kind} {key} stays at {format_count(replicas, 'replica')} with "
                 f"{utilization}% CPU utilization"
             )
             key = key_of(scaler)

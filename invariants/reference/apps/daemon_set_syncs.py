@@ -20,12 +20,12 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
 )
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
-    EXPECTATIONS_TIMEOUT,
     REVISION_HASH_LABEL,
 )
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.reference.apps.daemon_sets import BACKOFF_RESET_SECONDS
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
     SetSync,
@@ -33,10 +33,15 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     finished_set_sync,
     has_update_hash,
     object_created_by,
+    pod_creation,
     pod_deleted_by,
+    pod_deletion,
     pods_of,
     running_syncs,
     update_revision_hash,
+)
+from wavetank.invariants.reference.oracle.syncs import (
+    has_pending_expectations,
 )
 from wavetank.invariants.topics import Only
 from wavetank.model.api.affinity import Affinity, NodeAffinity
@@ -171,17 +176,13 @@ def _replaceable_pods(sync: SetSync, nodes: _NodeSnapshot) -> tuple[list[Pod], i
     by=(DAEMON_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
-def daemonset_deletes_only_unwanted_pods(
-    nothing: None, seen: Asked, syncs: SetSyncs
-) -> Iterator[str]:
+@applied_to(pod_deletion)
+def daemonset_deletes_only_unwanted_pods(sync: SetSync, key: str, seen: Asked) -> Iterator[str]:
     """A DaemonSet deletes only its own misplaced, terminal, duplicate or outdated pods.
 
     An available outdated pod is deleted only within maxUnavailable or, with maxSurge, once its
     replacement is available.
     """
-    key, sync = pod_deleted_by(seen), syncs.get(seen.process)
-    if key is None or sync is None:
-        return
     pod, nodes = pods_of(sync).get(key), _node_snapshot_of(sync)
     if pod is None or is_deleting(pod) or is_deleting(sync.owner) or not target_node(pod):
         yield f"{seen.sentence()}, which is not a live pod of a live DaemonSet {seen.key} on a node"
@@ -240,16 +241,12 @@ def _find_template_differences(sync: SetSync, pod: Pod) -> Iterator[str]:
     by=(DAEMON_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
-def daemonset_creates_pod_only_where_needed(
-    nothing: None, seen: Asked, syncs: SetSyncs
-) -> Iterator[str]:
+@applied_to(pod_creation)
+def daemonset_creates_pod_only_where_needed(sync: SetSync, pod: Pod, seen: Asked) -> Iterator[str]:
     """A pod is created for an eligible node that lacks one or, with maxSurge, has only an old one.
 
     It has the template, the hash of the update revision, and the documented tolerations.
     """
-    pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
-    if pod is None or sync is None:
-        return
     nodes, node, prefix = _node_snapshot_of(sync), target_node(pod), seen.sentence()
     may_surge = nodes.max_surge and node in map(target_node, _sole_outdated_pods(sync, nodes))
     if is_deleting(sync.owner):
@@ -260,13 +257,6 @@ def daemonset_creates_pod_only_where_needed(
         yield f"{prefix} for node {node}, which has pod {key_of(nodes.pods[node][0])}"
     for part in _find_template_differences(sync, pod):
         yield f"{prefix} with other {part} than its template implies"
-
-
-def _has_pending_expectations(memory: Any, sync: SetSync) -> bool:
-    expectations = memory.get(sync.owner.metadata.uid)
-    if expectations is None or (expectations.creations <= 0 and not expectations.deletions):
-        return False
-    return bool(sync.view.now - expectations.since <= EXPECTATIONS_TIMEOUT)
 
 
 @history(
@@ -283,7 +273,7 @@ def daemonset_sets_and_awaits_expectations(
     sync, key = syncs.get(seen.process), pod_deleted_by(seen)
     if sync is None or not (key or object_created_by(seen, Pod.kind)):
         return
-    if seen.first and _has_pending_expectations(sync.memory, sync):
+    if seen.first and has_pending_expectations(sync, sync.owner):
         yield f"{seen.sentence()}, although its cache does not yet show its earlier requests"
     if any(sync.sent(Create, Pod.kind)) or any(sync.sent(Delete, Pod.kind)):
         return  # events may have lowered the expectations since
@@ -362,7 +352,7 @@ def deleted_failed_daemons(
     failures: FailedPodDeletions | None, before: ControlPlane, seen: Asked, after: ControlPlane
 ) -> FailedPodDeletions | None:
     """The failed daemon pods deleted so far; None if a warm-up may have hidden some."""
-    if failures is None or not seen.process.startswith(DAEMON_SET_CONTROLLER):
+    if failures is None:
         return failures
     pod = seen.view.get(Pod, pod_deleted_by(seen) or "")
     owner = seen.view.get(DaemonSet, str(seen.key))
@@ -385,8 +375,6 @@ def daemon_sets_with_new_pods(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the owners of the pods that reached the cache since the last sync began."""
-    if not seen.process.startswith(DAEMON_SET_CONTROLLER):
-        return uids
     if isinstance(seen, ReconcileBegan):
         return frozenset() if uids else uids
     pods = (each.obj for each in seen.events if each.kind == Pod.kind and each.old is None)
@@ -417,7 +405,7 @@ def daemonset_sync_creates_and_deletes_all_due_pods(
     sync = finished_set_sync(seen, syncs)
     if sync is None:
         return
-    if _has_pending_expectations(sync.memory, sync):
+    if has_pending_expectations(sync, sync.owner):
         return
     # overtaken holds the DaemonSets of which a new pod reached the cache during this sync.
     if sync.owner.metadata.uid in overtaken and _has_written_only_revisions(sync):

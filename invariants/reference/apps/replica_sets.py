@@ -28,6 +28,10 @@ from wavetank.invariants.kube.oracle.pods import (
     is_ready,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+    object_sent,
+)
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
@@ -49,16 +53,14 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(REPLICA_SET_CONTROLLER,),
 )
-def replicaset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(object_sent(ReplicaSet, UpdateStatus))
+def replicaset_status_matches_cache(rs: ReplicaSet, seen: Asked) -> Iterator[str]:
     """A ReplicaSet's status counts the active, ready and available pods in the controller's cache.
 
     A pod that no longer matches the selector is released and not counted.
     """
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not seen.process.startswith(REPLICA_SET_CONTROLLER):
-        return
-    rs, view = request.obj, seen.view
-    if not isinstance(rs, ReplicaSet) or selects_cached_orphan(view, rs, Pod):
+    view = seen.view
+    if selects_cached_orphan(view, rs, Pod):
         return
     pods = [pod for pod in controlled_pods(view, rs) if is_active_for(rs, pod)]
     ready = [pod for pod in pods if is_ready(pod)]
@@ -122,6 +124,7 @@ def _event_affects_replica_set(event: WatchEvent, key: str, rs: Any) -> bool:
     source="replica_set.go: addPod, updatePod, deletePod",
     sees=(Notified,),
     by=(REPLICA_SET_CONTROLLER,),
+    only=Only(streams=(Pod.kind,)),
 )
 def replicaset_enqueued_on_pod_event(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
@@ -132,8 +135,6 @@ def replicaset_enqueued_on_pod_event(
     The pod's previous ReplicaSet may also be enqueued.
     """
     for notification in observed:
-        if notification.stream != Pod.kind:
-            continue
         old_queue, new_queue = (
             plane.processes[notification.process].queue for plane in (before, after)
         )

@@ -112,8 +112,6 @@ def last_pressure_times(
     A kubelet checks for pressure when it renews its Lease, after it has cleaned up deleted pods.
     """
     # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
-    if not after.config.behaviours or event.process[:8] != KUBELET_PREFIX:
-        return log
     node = event.process[8:]
     if isinstance(event, ReconcileBegan):
         for name in () if event.memory.has_begun else PRESSURE_CONDITIONS:
@@ -149,8 +147,6 @@ def node_pressure_condition_matches_pressure(
     """A pressure condition is True while the node is under that pressure and for five minutes
     after.
     """
-    if not after.config.behaviours:
-        return
     has_failed = any(isinstance(each, Answered) and not each.response.ok for each in observed)
     for event in observed:
         if event.process[:8] != KUBELET_PREFIX or isinstance(event, Answered):
@@ -181,6 +177,7 @@ def node_pressure_condition_matches_pressure(
     source="Kubernetes documentation: Node-pressure Eviction",
     when=machines,
     ghosts=(last_kubelet_sync,),
+    needs=has_scripted_containers,
 )
 def kubelet_evicts_by_pressure_ranking(
     before: ControlPlane, action: Action, after: ControlPlane, look: SyncStart
@@ -189,8 +186,6 @@ def kubelet_evicts_by_pressure_ranking(
 
     Pods are ranked by whether usage exceeds requests, then by priority, then by the excess.
     """
-    if not after.config.behaviours:
-        return
     for node, old, sandbox in changed_sandboxes(before, after):
         if not sandbox.evicted or old is None or old.evicted:
             continue
@@ -252,8 +247,6 @@ def kubelet_evicts_under_node_pressure(
     This is checked when the Lease is renewed. A pod that starts during the following node status
     update is not considered.
     """
-    if not after.config.behaviours:
-        return
     for event in observed:
         if not isinstance(getattr(event.request, "obj", None), Lease) or event.response.code == 404:
             continue

@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.names import (
     REVISION_HASH_LABEL,
     STATEFUL_SET_CONTROLLER,
 )
-from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected_dependents
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by, may_own, selected_dependents
 from wavetank.invariants.kube.oracle.pods import is_available
 from wavetank.invariants.kube.oracle.revisions import revision_data
 from wavetank.model.api.controller_revision import ControllerRevision
@@ -99,8 +99,6 @@ def running_syncs(
 ) -> SetSyncs:
     """The running sync of each StatefulSet and DaemonSet controller, except those of 1.20."""
     name = event.process
-    if not name.startswith(SET_CONTROLLERS):
-        return syncs
     sync = syncs.get(name)
     if isinstance(event, Answered):
         if sync is None:
@@ -131,12 +129,16 @@ def object_created_by(seen: Asked, kind: str) -> Any:
     return request.obj if isinstance(request, Create) and request.obj.kind == kind else None
 
 
-def may_own(owner: Any, obj: Any) -> bool:
-    """Return whether the object's name allows it: a StatefulSet's pods are ``<name>-<ordinal>``."""
-    if (owner.kind, obj.kind) != ("StatefulSet", Pod.kind):
-        return True
-    name, _, ordinal = obj.metadata.name.rpartition("-")
-    return bool(name == owner.metadata.name and ordinal.isdecimal())
+def pod_creation(syncs: SetSyncs, seen: Asked) -> tuple[SetSync, Pod] | None:
+    """Return the running sync and the pod that its request creates, or None."""
+    pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
+    return None if pod is None or sync is None else (sync, pod)
+
+
+def pod_deletion(syncs: SetSyncs, seen: Asked) -> tuple[SetSync, str] | None:
+    """Return the running sync and the key of the pod that its request deletes, or None."""
+    key, sync = pod_deleted_by(seen), syncs.get(seen.process)
+    return None if key is None or sync is None else (sync, key)
 
 
 def _owned_objects(sync: SetSync, kind: type[Any]) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.filters import (
 )
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.state import has_leader_election
 from wavetank.invariants.kube.oracle.volumes import (
     CLAIM,
     claim_keys,
@@ -22,6 +23,9 @@ from wavetank.invariants.kube.oracle.volumes import (
     violates_volume_affinity,
 )
 from wavetank.invariants.kube.scheduler.placement import find_bindings_violating_filter
+from wavetank.invariants.reference.oracle.monitors import (
+    applied_to,
+)
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import cached_scheduling_attempt
 from wavetank.invariants.reference.oracle.stale_snapshots import bound_from_a_stale_snapshot
@@ -42,18 +46,16 @@ from wavetank.model.interface import Action
     sees=(Asked, Reserves),
     by=(SCHEDULER_PROCESS,),
 )
+@applied_to(scheduling_decision)
 def scheduler_binds_only_to_nodes_passing_filters(
-    nothing: None, seen: Asked | Reserves
-) -> Generator[str, None, None]:
+    key: str, name: str, seen: Asked | Reserves
+) -> Iterator[str]:
     """The scheduler binds a pod only to a node that passes every filter in its own snapshot.
 
     The snapshot consists of its cache and the pods that it has assumed. Pods that are nominated
     for the node count too, unless their priority is lower.
     """
-    choice = scheduling_decision(seen)
-    if choice is None:
-        return
-    view, (key, name) = seen.view, choice
+    view = seen.view
     node, pod = view.get(Node, name), view.get(Pod, key)
     if node is None or pod is None:
         yield (
@@ -106,6 +108,7 @@ def scheduler_respects_volume_topology_and_limits(
     "kube",
     source="kubernetes/kubernetes issue 65257",
     sees=(Bound,),
+    needs=has_leader_election,
     # Anomaly G1: the old and the new leader bind two conflicting pods to one node.
     anomaly="G1",
     unless=bound_from_a_stale_snapshot,
@@ -114,8 +117,6 @@ def anti_affinity_holds_across_scheduler_failover(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
 ) -> Iterator[str]:
     """Required anti-affinity holds even when a deposed scheduler binds alongside the new leader."""
-    if after.config.controller_replicas == 1:
-        return
     schedulers = [each for each in leaders(after) if each.component == "scheduler"]
     if len(schedulers) > 1:
         old, *_, new = sorted(schedulers, key=lambda each: each.record.lease_transitions)
