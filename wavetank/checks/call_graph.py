@@ -29,6 +29,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.service_calls import CallService
+from wavetank.model.controllers import endpoint_slices
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.model.machines.forwarding import format_destination
@@ -90,11 +91,7 @@ def called_port(service: Service, call: NetworkCall) -> ServicePort | None:
 
 def resolve_target_port(workload: Workload, port: ServicePort) -> int:
     """Return the pod's port behind a Service port, or 0 if the pod lacks the named port."""
-    if not isinstance(port.target_port, str) or not port.target_port:
-        return int(port.target_port or port.port)
-    containers = (*workload.spec.containers, *workload.spec.init_containers)
-    listed = (each for container in containers for each in container.ports)
-    return next((each.container_port for each in listed if each.name == port.target_port), 0)
+    return endpoint_slices.resolve_target_port(port, pod_from_template(workload)) or 0
 
 
 def service_selects_caller(manifests: Manifests, call: NetworkCall, service: Service) -> bool:

@@ -220,9 +220,7 @@ class ObjectIndex:
 
 def _is_field_set(node: LocatedValue, path: str) -> bool:
     """Return whether the manifest sets the field. Keys may contain dots."""
-    fields = node.value if isinstance(node.value, dict) else {}
-    key, _, rest = path.partition(".")
-    return path in fields or (key in fields and _is_field_set(fields[key], rest))
+    return not node.find(path)[1]
 
 
 @memoize_recent_calls(4)  # a comparison alternates between two versions

@@ -39,7 +39,6 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
-from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.kubectl import parse_workload_name
@@ -334,8 +333,7 @@ def _rollout_target(plane: ControlPlane, plan: RoutineOperation) -> Any:
         return None
     (action,) = plan.actions
     assert isinstance(action, RollOut)
-    kind, key = parse_workload_name(action.deployment)
-    return next(owner for owner in plane.objects(kind) if key_of(owner) == key)
+    return plane.object(*parse_workload_name(action.deployment))
 
 
 def _rollout_stops_only_pod(owner: Any) -> bool:

@@ -12,7 +12,7 @@ from textwrap import fill, indent
 from attrs import asdict
 
 from wavetank.checks.answer_table import ServiceRow
-from wavetank.checks.call_graph import called_service
+from wavetank.checks.call_graph import called_service, services_by_key
 from wavetank.checks.runner import CheckResult
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.engine.answers import NO_ZONES, ON_DELETE, Question
@@ -232,7 +232,7 @@ def _inferred_options(
 
 def _calls_from(manifests: Manifests, first: str) -> dict[str, list[str]]:
     """Return the Services that one calls, and those that they call in turn, by their keys."""
-    services = {key_of(each): each for each in manifests.of_kind("Service")}
+    services = services_by_key(manifests)
     found: dict[str, list[str]] = {}
     for key in (pending := [first]):
         own = {each.kind_and_key for each in selected_workloads(manifests, services[key])}

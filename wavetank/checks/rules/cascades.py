@@ -12,7 +12,11 @@ from wavetank.core.runs.run import Run
 from wavetank.engine.answers import Answer, Question
 from wavetank.invariants.checker import Checker
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import representative_pod, top_level_workloads
+from wavetank.manifests.inventory.workloads import (
+    autoscaler_of,
+    representative_pod,
+    top_level_workloads,
+)
 from wavetank.model.cluster.load import cpu_limit, cpu_load
 from wavetank.report.explanation.cascades import with_cascade
 from wavetank.report.explanation.history import History
@@ -26,11 +30,9 @@ MAX_CAUSES = 4
 
 def check_declared_loads(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the workloads that cannot carry their load even with all their pods."""
-    scalers = manifests.of_kind("HorizontalPodAutoscaler")
-    maxima = {(e.metadata.namespace, e.metadata.name): e.spec.max_replicas for e in scalers}
     for each in (e for e in top_level_workloads(manifests) if cpu_load(e.template_of)):
         load, pod = cpu_load(each.template_of), representative_pod(each.template_of)
-        pods = maxima.get((each.namespace, each.scaled_by), each.replicas)
+        pods = autoscaler_of(manifests, each).spec.max_replicas if each.scaled_by else each.replicas
         if pod and (limit := cpu_limit(pod)) and 0 < pods * limit < load:
             text = f"{each.title}: its pods ({pods} × {limit}m) cannot carry {load}m of CPU"
             yield ManifestFinding(

@@ -44,8 +44,11 @@ from wavetank.model.api.storage import (
     PersistentVolumeClaim,
     PersistentVolumeClaimSpec,
 )
-from wavetank.model.api.untyped_fields import nested_object
-from wavetank.model.api.volume_binding import NO_PROVISIONER, storage_class_name_of
+from wavetank.model.api.volume_binding import (
+    NO_PROVISIONER,
+    storage_class_name_of,
+    volume_affinity_terms,
+)
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Cordon, Scale
 from wavetank.model.interface import Action
@@ -222,12 +225,11 @@ def _is_volume_pinned_to_node(manifests: Manifests, claim: PersistentVolumeClaim
     """Return whether the claim names a volume whose node affinity keeps all pods on one node."""
     for volume in manifests.of_kind("PersistentVolume"):
         if volume.metadata.name == claim.spec.rest.get("volumeName"):
-            terms = nested_object(volume.spec.rest, "nodeAffinity", "required").get(
-                "nodeSelectorTerms"
+            rules = (
+                e for term in volume_affinity_terms(volume) or () for e in term.match_expressions
             )
-            rules = (each for term in terms or () for each in term.get("matchExpressions") or ())
-            pins = (e for e in rules if (e["key"], e["operator"]) == (HOSTNAME_LABEL, "In"))
-            hosts = {value for each in pins for value in each["values"]}
+            pins = (e for e in rules if (e.key, e.operator) == (HOSTNAME_LABEL, "In"))
+            hosts = {value for each in pins for value in each.values}
             return len(hosts) == 1
     return False
 

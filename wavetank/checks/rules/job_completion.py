@@ -53,6 +53,7 @@ from wavetank.model.cluster.users import Apply
 from wavetank.model.controllers.cron_job.controller import CRON_JOB_CONTROLLER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
+from wavetank.model.kubelet.container_scripts import arguments_of
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container_timeline import next_container_exit_time
 from wavetank.model.machines.environment import container_environment, expand_references
@@ -120,8 +121,7 @@ def with_sleep_durations(
 
 def _sleep_seconds(container: Container) -> int:
     variables = container_environment(container, FrozenMap())
-    arguments = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
-    expanded = tuple(expand_references(str(each), variables) for each in arguments)
+    expanded = tuple(expand_references(each, variables) for each in arguments_of(container))
     return command_time(expanded, variables).seconds
 
 

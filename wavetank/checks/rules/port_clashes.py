@@ -14,7 +14,7 @@ from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import declared_behaviours, with_scripted_containers
-from wavetank.invariants.feasibility.problem import node_affinity_terms
+from wavetank.invariants.feasibility.problem import host_ports_of, node_affinity_terms
 from wavetank.invariants.operations.object_intent import (
     healthy_container_does_not_restart_loop,
     workload_pods_are_created_and_scheduled,
@@ -25,12 +25,12 @@ from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     concurrent_containers_of,
     environment_of,
+    probes_of,
 )
 from wavetank.manifests.inventory.service_roles import is_monitoring_name
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.pod import Container, PodSpec
-from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.machines.behaviour import Behaviour
 
 CONTAINER_PORT_CONFLICT = FindingType(
@@ -128,21 +128,21 @@ def _served_ports(
 
     A probe alone is no evidence, because it may ask another container of the pod.
     """
-    found = _OWN_PORT_SETTING_PATTERN.findall(_command_and_env_text(manifests, workload, container))
+    found = _OWN_PORT_SETTING_PATTERN.findall(command_and_env_text(manifests, workload, container))
     probed = _probed_ports(container)
     return {f"{name}={port}": (int(port), "TCP") for name, port in found if int(port) in probed}
 
 
-def _command_and_env_text(manifests: Manifests, workload: Workload, container: Container) -> str:
+def command_and_env_text(manifests: Manifests, workload: Workload, container: Container) -> str:
+    """Return the command line, followed by each variable as ``NAME=value``."""
     environment = environment_of(manifests, workload.namespace, container)
     return " ".join((command_line_of(container), *map("=".join, environment.items())))
 
 
 def _probed_ports(container: Container) -> set[int | str]:
-    probes = [each.rest for each in (container.readiness_probe, container.liveness_probe) if each]
     return {
         handler.get("port")
-        for probe in (*probes, nested_object(container.rest, "startupProbe"))
+        for probe in probes_of(container).values()
         for handler in map(probe.get, ("httpGet", "tcpSocket", "grpc"))
         if handler
     }
@@ -156,7 +156,7 @@ def _container_ports(
     An entry in ``ports`` alone is not certain. A probe, a setting or a behaviour annotation is.
     """
     settings, probed = (
-        _command_and_env_text(manifests, workload, container),
+        command_and_env_text(manifests, workload, container),
         _probed_ports(container),
     )
     behaviour = declared_behaviours(workload).get(container.name, Behaviour())
@@ -206,18 +206,6 @@ def _report_port_conflict(
     )
 
 
-def _host_ports(spec: PodSpec) -> set[tuple[int, str, str]]:
-    """Return (number, protocol, address) for each host port. The address "" stands for all."""
-    sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
-    on_host = spec.rest.get("hostNetwork")
-    return {
-        (port.host_port or port.container_port, port.protocol, port.host_ip.replace("0.0.0.0", ""))
-        for container in (*sidecars, *spec.containers)
-        for port in container.ports
-        if port.host_port or on_host
-    }
-
-
 def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report pods whose host port a DaemonSet takes on every node, whatever the nodes are.
 
@@ -226,17 +214,12 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     if manifests.of_kind("Node"):
         return
     with_host_ports = [
-        (w, ports) for w in all_pod_sources(manifests) if (ports := _host_ports(w.spec))
+        (w, ports) for w in all_pod_sources(manifests) if (ports := host_ports_of(w.spec))
     ]
     with_host_ports.sort(key=lambda entry: entry[0].kind != "DaemonSet")
     for (daemon, daemon_ports), (other, other_ports) in combinations(with_host_ports, 2):
         # Two host ports clash if number and protocol are equal, and their addresses overlap.
-        shared = sorted(
-            a[0]
-            for a in daemon_ports
-            for b in other_ports
-            if a[:2] == b[:2] and (a == b or "" in (a[2], b[2]))
-        )
+        shared = sorted(a.port for a in daemon_ports for b in other_ports if a.clashes(b))
         is_running = other.replicas or other.kind == "DaemonSet"
         if daemon.kind != "DaemonSet" or not shared or not is_running:
             continue

@@ -30,7 +30,10 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import decoded_secret_values
-from wavetank.manifests.inventory.container_settings import command_line_of
+from wavetank.manifests.inventory.container_settings import (
+    command_line_of,
+    concurrent_containers_of,
+)
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -42,7 +45,7 @@ from wavetank.model.api.pod import Container, ContainerPort, Pod, Probe
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.probes import probe_named
+from wavetank.model.kubelet.probes import probes_by_name
 from wavetank.model.kubelet.references import config_references
 from wavetank.model.machines.behaviour import Behaviour
 
@@ -119,8 +122,7 @@ def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _long_running_containers(workload: Workload) -> tuple[Container, ...]:
-    sidecars = (each for each in workload.spec.init_containers if each.restart_policy == "Always")
-    return (*sidecars, *workload.spec.containers)
+    return tuple(each for _, each in concurrent_containers_of(workload))
 
 
 def _declared_ports(*workloads: Workload) -> tuple[int, ...]:
@@ -173,8 +175,7 @@ def declared_ports_only_settings(*some: Workload) -> dict[str, Any]:
 
 def _probe_and_port(container: Container, name: str) -> tuple[Probe, Any]:
     """Return the named probe and the pod's port that it targets, or None for no port."""
-    declared = container.readiness_probe if name == "readiness" else probe_named(container, name)
-    probe = declared or Probe()
+    probe = probes_by_name(container).get(name, Probe())
     handler = (
         probe.rest.get("httpGet") or probe.rest.get("tcpSocket") or probe.rest.get("grpc") or {}
     )

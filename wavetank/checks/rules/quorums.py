@@ -17,6 +17,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules.port_clashes import command_and_env_text
 from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.scripted_pods import pod_annotations_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
@@ -26,8 +27,6 @@ from wavetank.invariants.statements import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import mounted_files
 from wavetank.manifests.inventory.container_settings import (
-    command_line_of,
-    environment_of,
     files_of,
     image_name_of,
     probes_of,
@@ -277,9 +276,8 @@ def _quorum_certainty(
 
 def _container_config_text(manifests: Manifests, workload: Workload, container: Container) -> str:
     """Return the command line, the variables and the mounted ConfigMaps, without comments."""
-    environment = environment_of(manifests, workload.namespace, container)
     files = (text for _, _, text in mounted_files(manifests, workload))
-    return " ".join((command_line_of(container), *map("=".join, environment.items()), *files))
+    return " ".join((command_and_env_text(manifests, workload, container), *files))
 
 
 def _healthz_probe_type(container: Container) -> str:

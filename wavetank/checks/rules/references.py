@@ -12,7 +12,7 @@ from difflib import SequenceMatcher
 from typing import Any
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.call_graph import called_service
+from wavetank.checks.call_graph import called_service, services_by_key
 from wavetank.checks.experiment import Experiment, request_ingress, request_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -39,7 +39,6 @@ from wavetank.manifests.inventory.workloads import (
     selected_workloads,
 )
 from wavetank.manifests.releases import release_index_of
-from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.services.ingress import ingress_routes
 
@@ -285,12 +284,11 @@ def describe_labels(workload: Workload) -> str:
 
 
 def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
-    services = {key_of(each): each for each in manifests.of_kind("Service")}
     for ingress in manifests.of_kind("Ingress"):
         namespace, absent = ingress.metadata.namespace, set()
         backends = ((e.service.partition("/")[2], e.port) for e in ingress_routes(ingress))
         for name, port in dict.fromkeys(backends):
-            service = services.get(f"{namespace}/{name}")
+            service = services_by_key(manifests).get(f"{namespace}/{name}")
             if port == "use-annotation" or (service and service.spec.type == "ExternalName"):
                 continue  # the Ingress controller resolves these
             if name in absent:
@@ -341,10 +339,9 @@ def _is_for_traefik(ingress: Any) -> bool:
 
 
 def _check_governing_services(manifests: Manifests) -> Iterator[ManifestFinding]:
-    services = {key_of(each) for each in manifests.of_kind("Service")}
     for owner in manifests.of_kind("StatefulSet"):
         meta, name = owner.metadata, owner.spec.service_name
-        if name and f"{meta.namespace}/{name}" not in services:
+        if name and f"{meta.namespace}/{name}" not in services_by_key(manifests):
             yield ManifestFinding(
                 NO_HEADLESS_SERVICE,
                 (

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.call_graph import merge_similar_findings
+from wavetank.checks.call_graph import merge_similar_findings, services_by_key
 from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import FormerId, ManifestFinding, Severity, describe_similar_objects
@@ -94,7 +94,6 @@ class _FailClosedWebhook(NamedTuple):
 
 
 def _fail_closed_webhooks(manifests: Manifests) -> Iterator[_FailClosedWebhook]:
-    services = {key_of(each): each for each in manifests.of_kind(Service.kind)}
     for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
         for obj in manifests.of_kind(kind):
             for position, fields in enumerate_list_field(obj.rest, "webhooks"):
@@ -103,7 +102,7 @@ def _fail_closed_webhooks(manifests: Manifests) -> Iterator[_FailClosedWebhook]:
                     key = "/".join(
                         string_field(service_ref, each) for each in ("namespace", "name")
                     )
-                    service = services.get(key)
+                    service = services_by_key(manifests).get(key)
                     backends = () if service is None else selected_workloads(manifests, service)
                     yield _FailClosedWebhook(obj, position, fields, key, service, backends)
 

@@ -26,7 +26,6 @@ from wavetank.model.cluster.node_pool import DeleteNode, ReplaceNode, UpgradeNod
 from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.request_paths import NODE_DOWN
 from wavetank.model.cluster.users import Drain
-from wavetank.model.controllers.deployment_scaling import resolve_fenceposts
 from wavetank.model.fault_impact import stops
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action
@@ -206,11 +205,10 @@ def _strategy(workload: Workload) -> Any:
 
 
 def _replaces_all_pods_at_once(workload: Workload) -> bool:
-    strategy, replicas = _strategy(workload), workload.replicas
     if workload.kind != "Deployment":
-        return replicas == 1
-    _, unavailable = resolve_fenceposts(strategy.max_surge, strategy.max_unavailable, replicas)
-    return strategy.type == "Recreate" or unavailable >= replicas
+        return workload.replicas == 1
+    limits = workload.rollout_limits
+    return limits is None or limits.max_unavailable >= workload.replicas
 
 
 def _is_settled(plane: ControlPlane, service: str, requests: Requests) -> bool:

@@ -25,7 +25,7 @@ from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.kubelet.durations import startup_limits
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds, read_hook
-from wavetank.model.kubelet.probes import startup_probe
+from wavetank.model.kubelet.probes import probes_by_name, startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.load_balancer import checks_local_endpoints
 from wavetank.search.assumptions.durations import STARTUP
@@ -135,10 +135,8 @@ def _startup_probe(target: Target, _: int) -> Proposal:
 def _probes_of(target: Target) -> Iterator[tuple[str, Probe, Container, Behaviour]]:
     """Yield the path of each probe, the probe, its container, and that one's behaviour."""
     for path, each, behaviour in target.containers():
-        probes = startup_probe(each), each.liveness_probe, each.readiness_probe
-        for name, probe in zip(("startup", "liveness", "readiness"), probes, strict=True):
-            if probe:
-                yield f"{path}.{name}Probe", probe, each, behaviour
+        for name, probe in probes_by_name(each).items():
+            yield f"{path}.{name}Probe", probe, each, behaviour
 
 
 def _probe_effect(path: str, container: Container) -> str:

@@ -29,7 +29,6 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.model.controllers.cron_job.schedule import parse_schedule
 from wavetank.model.controllers.cron_job.time_zones import load_time_zone
-from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 from wavetank.search.assumptions.durations import RUN
 
 HUNG_JOB_SECONDS = 3600
@@ -54,14 +53,13 @@ def _surge(target: Target, _: int) -> Proposal:
         limits = {"maxSurge": 1, "maxUnavailable": 0}
         edit = target.edit("spec.updateStrategy.rollingUpdate", limits)
         return Proposal("maxSurge: 1 and maxUnavailable: 0", (edit,), caveat, verb="set")
-    strategy, replicas = target.spec.strategy, target.workload.replicas
-    if strategy.type == "Recreate":
+    resolved, replicas = workload.rollout_limits, workload.replicas
+    if resolved is None:  # the strategy is Recreate
         rolling = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
         edit = target.edit("spec.strategy", rolling)
         return Proposal(
             "strategy RollingUpdate", (edit,), caveat, verb="use", is_guess=replicas == 1
         )
-    resolved = ResolvedStrategy.of(replicas, strategy.max_surge, strategy.max_unavailable)
     if not resolved.max_unavailable:
         return NO_PROPOSAL
     limits = {"maxUnavailable": 0} | ({} if resolved.max_surge else {"maxSurge": 1})
@@ -99,10 +97,9 @@ def _no_surge(target: Target, strength: int) -> Proposal:
         edits = (target.edit("spec.updateStrategy.rollingUpdate", limits),)
         has_surge = target.spec.update_strategy.max_surge not in (0, "0%")
         return Proposal("maxUnavailable: 1 and maxSurge: 0", edits * has_surge, verb="set")
-    strategy, replicas = target.spec.strategy, target.workload.replicas
-    if strategy.type == "Recreate":
+    resolved, replicas = target.workload.rollout_limits, target.workload.replicas
+    if resolved is None:  # the strategy is Recreate
         return NO_PROPOSAL
-    resolved = ResolvedStrategy.of(replicas, strategy.max_surge, strategy.max_unavailable)
     outage = "no pod serves during a rollout"
     if strength > 1 or resolved.max_unavailable or holds_state(target.manifests, target.workload):
         edit = target.edit("spec.strategy", {"type": "Recreate"})

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 from attrs import evolve, field, frozen
 
@@ -36,7 +35,6 @@ from wavetank.manifests.inventory.demand import REVISION_LABELS, PodDemand
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.causes import did_you_mean
 from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
-from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 
 ALL_WORKLOADS = "all"
 
@@ -204,7 +202,6 @@ def select_rollouts(wanted: PodDemand, names: Sequence[str]) -> list[Workload]:
 
 
 def _build_rollout(wanted: PodDemand, workload: Workload) -> Rollout:
-    spec: Any = workload.template_of.spec
     replicas = workload.replicas
     new = evolve(wanted.template(workload, replicas, "next"), name=f"the new {workload.title}")
     # By default there is no surge pod, and one pod may be unavailable.
@@ -214,7 +211,7 @@ def _build_rollout(wanted: PodDemand, workload: Workload) -> Rollout:
     if workload.kind == "DaemonSet":
         surges = resolve_max_surge(workload.template_of, 1) > 0
         return evolve(result, keeps="node", max_surge=int(surges), max_unavailable=int(not surges))
-    if spec.strategy.type != "RollingUpdate":
+    limits = workload.rollout_limits
+    if limits is None:  # the strategy is Recreate
         return evolve(result, max_unavailable=replicas)
-    limits = ResolvedStrategy.of(replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
     return evolve(result, max_surge=limits.max_surge, max_unavailable=limits.max_unavailable)
