@@ -6,8 +6,6 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any
 
-from attrs import evolve
-
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.meta import condition
 from wavetank.model.cluster.cluster import ControlPlane
@@ -43,5 +41,11 @@ def explain_inactive_autoscaler(plane: ControlPlane, workload: Any) -> Iterator[
             if resource not in container.requests:
                 text = f"{title} cannot scale: container {container.name} has no {resource} request"
                 field = f"spec.template.spec.containers[{index}].resources"
-                cause = object_cause(CauseKind.INACTIVE_AUTOSCALER, plane, workload, text, field)
-                yield evolve(cause, advice=f"resources.requests.{resource} for every container")
+                yield object_cause(
+                    CauseKind.INACTIVE_AUTOSCALER,
+                    plane,
+                    workload,
+                    text,
+                    field,
+                    advice=f"resources.requests.{resource} for every container",
+                )

@@ -14,9 +14,10 @@ from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.origins import format_location, origin_of, pod_template_prefix
 from wavetank.model.api.codec import encode
 from wavetank.model.api.meta import controller_of, key_of
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import CpuShortage
 
@@ -122,20 +123,34 @@ def pod_cause(
     text: str,
     field: str = "",
     trigger: Action | None = None,
+    *,
+    workload: str | None = None,
+    advice: str = "",
 ) -> Cause:
-    """Return a cause whose ``text`` follows the pod's name. ``field`` is a path in the pod."""
-    workload = workload_of(plane, pod)
-    path = field and pod_template_prefix(workload.partition(" ")[0]) + field
+    """Return a cause whose ``text`` follows the pod's name. ``field`` is a path in the pod.
+
+    ``workload`` is the one that suffers, by default the pod's own.
+    """
+    owner = workload_of(plane, pod)
+    path = field and pod_template_prefix(owner.partition(" ")[0]) + field
     return Cause(
         kind=kind,
         text=f"{pod.metadata.name} {text}",
-        workload=workload,
+        workload=owner if workload is None else workload,
         pod=key_of(pod),
-        about=field and workload,
+        about=field and owner,
         field=path,
-        location=_locate(plane, workload, path, _value_at(pod, field)) if field else None,
+        location=_locate(plane, owner, path, _value_at(pod, field)) if field else None,
         trigger=trigger,
+        advice=advice,
     )
+
+
+def template_cause(
+    kind: CauseKind, plane: ControlPlane, pod: Pod, text: str, field: str, advice: str = ""
+) -> Cause:
+    """Return a cause about all replicas, which lies in a ``field`` that they share with ``pod``."""
+    return evolve(pod_cause(kind, plane, pod, "", field, advice=advice), text=text, pod="")
 
 
 def object_cause(
@@ -148,6 +163,7 @@ def object_cause(
     *,
     workload: str | None = None,
     pod: str = "",
+    advice: str = "",
 ) -> Cause:
     """Return a cause that lies in ``field`` of ``obj``, which by default is the workload."""
     name = kind_and_key_of(obj)
@@ -160,6 +176,18 @@ def object_cause(
         field=field,
         location=_locate(plane, name, field, _value_at(obj, field)) if field else None,
         trigger=trigger,
+        advice=advice,
+    )
+
+
+def container_field(pod: Pod, name: str) -> tuple[str, Container]:
+    """Return the path of a pod's container, such as ``spec.containers[0]``, and the container."""
+    lists = {"containers": pod.spec.containers, "initContainers": pod.spec.init_containers}
+    return next(
+        (f"spec.{field}[{index}]", each)
+        for field, containers in lists.items()
+        for index, each in enumerate(containers)
+        if each.name == name
     )
 
 

@@ -8,7 +8,7 @@ from attrs import evolve
 
 from wavetank.manifests.inventory.placeholders import is_placeholder
 from wavetank.model.api.meta import condition, key_of
-from wavetank.model.api.pod import Container, Pod, Probe
+from wavetank.model.api.pod import Pod, Probe
 from wavetank.model.api.quantity import format_bytes
 from wavetank.model.api.volume_attachment import volumes_attached_to
 from wavetank.model.cluster.cluster import ControlPlane
@@ -35,7 +35,7 @@ from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
 from wavetank.model.machines.container_timeline import OOM_KILLED
 from wavetank.model.machines.listening import has_open_ports, is_responsive
 from wavetank.model.machines.machine import Sandbox
-from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause
+from wavetank.report.explanation.causes import Cause, CauseKind, container_field, pod_cause
 from wavetank.report.explanation.history import History, Step
 from wavetank.report.explanation.memory_exhaustion import explain_exhaustion
 from wavetank.report.explanation.overload import last_probe_window, service_lacked, slowest_response
@@ -101,11 +101,7 @@ class _ContainerExplainer:
 
     def __init__(self, history: History, pod: Pod, run: ContainerRun, now: int) -> None:
         self._history, self._pod, self._run, self._now = history, pod, run, now
-        is_main = run.stage == "main"
-        containers = pod.spec.containers if is_main else pod.spec.init_containers
-        index = [each.name for each in containers].index(run.name)
-        self._container: Container = containers[index]
-        self._path = f"spec.{'containers' if is_main else 'initContainers'}[{index}]"
+        self._path, self._container = container_field(pod, run.name)
         self._behaviour = run.behaviour or Behaviour()
 
     def explain(self, sandbox: Sandbox) -> Cause:

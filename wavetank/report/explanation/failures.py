@@ -220,8 +220,7 @@ def _explain_check(history: History, reads: Reads, requests: Sequence[Any]) -> E
 def _explain_restarts(history: History, queries: Sequence[Query]) -> Explanation | None:
     """Explain the restarts of the pods that the first query with any has returned."""
     for query in queries[:MAX_SUBJECTS]:
-        objects = query.result if isinstance(query.result, tuple) else (query.result,)
-        pods = [each for each in objects if isinstance(each, Pod)]
+        pods = [each for each in _objects_returned(query) if isinstance(each, Pod)]
         restarted = (pod for pod in pods if any(explain_restarts(history, pod)))
         if (first := next(restarted, None)) is not None:
             name = workload_of(history.plane, first)
@@ -232,9 +231,14 @@ def _explain_restarts(history: History, queries: Sequence[Query]) -> Explanation
     return None
 
 
+def _objects_returned(query: Query) -> tuple[Any, ...]:
+    return query.result if isinstance(query.result, tuple) else (query.result,)
+
+
 def _returns_only_workloads(query: Query) -> bool:
-    objects = query.result if isinstance(query.result, tuple) else (query.result,)
-    return query.name in ("get", "objects") and not any(isinstance(e, Pod) for e in objects)
+    return query.name in ("get", "objects") and not any(
+        isinstance(each, Pod) for each in _objects_returned(query)
+    )
 
 
 def _explain_failed_call(
@@ -343,8 +347,7 @@ def _explain_query(history: History, query: Query) -> Iterator[Explanation]:
         headline = f"{display_name(kind_and_key_of(subject))} has {count}"
         yield Explanation(headline, explain_service(history, subject, is_up))
         return
-    objects = query.result if isinstance(query.result, tuple) else (query.result,)
-    objects = (subject,) if subject is not None else tuple(filter(None, objects))
+    objects = (subject,) if subject is not None else tuple(filter(None, _objects_returned(query)))
     if query.name == "pods_on_node" and objects and objects[0].spec.node_name:
         count = format_count(sum(not is_terminal(each) for each in objects), "pod")
         refusals = tuple(c for pod in objects for c in explain_refused_eviction(history, pod))

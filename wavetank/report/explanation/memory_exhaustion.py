@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from attrs import evolve
-
 from wavetank.invariants.plurals import join_first
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.meta import key_of
@@ -11,7 +9,13 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_bytes
 from wavetank.model.cluster.memory_exhaustion import MemoryExhausted
 from wavetank.model.kubelet.oom_killer import memory_limit
-from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause, workload_of
+from wavetank.report.explanation.causes import (
+    Cause,
+    CauseKind,
+    container_field,
+    pod_cause,
+    workload_of,
+)
 from wavetank.report.explanation.history import History
 
 
@@ -33,18 +37,17 @@ def explain_exhaustion(history: History, index: int, pod: Pod) -> tuple[Cause, .
     effect = pod_cause(kind, plane, pod, text, trigger=step.action)
     culprit = plane.stored_object(Pod.kind, seen.pod)
     spec = culprit.spec
-    group = "containers" if any(e.name == seen.container for e in spec.containers) else ""
-    containers = spec.containers if group else spec.init_containers
-    number = [each.name for each in containers].index(seen.container)
+    path, container = container_field(culprit, seen.container)
     size = format_bytes(plane.machines[seen.node].node.status.allocatable.get("memory", 0))
     who = f"(container {seen.container}) " * (len(spec.containers) + len(spec.init_containers) > 1)
-    if limit := memory_limit(spec, containers[number]):
+    if limit := memory_limit(spec, container):
         why = f"its limit of {format_bytes(limit)} does not fit beside the other pods"
     else:
         why = "it has no memory limit"
     text = f"{who}used up the {size} of {seen.node}: {why}"
     if neighbours := [each.rpartition("/")[2] for each in seen.victims if each != key_of(culprit)]:
         text += f"; it took down {join_first(neighbours)}"
-    field = f"spec.{group or 'initContainers'}[{number}].resources.limits.memory"
-    cause = pod_cause(CauseKind.MEMORY_EXHAUSTED, plane, culprit, text, field)
-    return effect, evolve(cause, workload=workload_of(plane, pod))
+    field, victim = f"{path}.resources.limits.memory", workload_of(plane, pod)
+    return effect, pod_cause(
+        CauseKind.MEMORY_EXHAUSTED, plane, culprit, text, field, workload=victim
+    )

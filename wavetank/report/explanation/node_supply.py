@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from attrs import evolve
-
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -16,7 +14,13 @@ from wavetank.model.cluster.node_pool import AdvanceNodeOperation
 from wavetank.model.cluster.node_pool_config import pool_of
 from wavetank.model.cluster.node_supply import OutOfCapacity, Supply, node_offers
 from wavetank.model.cluster.spot_nodes import ReclaimSpotNodes, spot_label_of
-from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause, workload_of
+from wavetank.report.explanation.causes import (
+    Cause,
+    CauseKind,
+    pod_cause,
+    template_cause,
+    workload_of,
+)
 from wavetank.report.explanation.history import History, Step
 
 _SPARE_CAPACITY = "spare capacity, so that no pod waits for a new node"
@@ -51,8 +55,16 @@ def explain_all_on_spot(plane: ControlPlane, pods: Sequence[Pod]) -> list[Cause]
     who = f"all {len(pods)} replicas were" if len(pods) > 1 else "its only replica was"
     text = f"{who} on spot nodes ({join_first(nodes)}), with {labels[0].key}={labels[0].value}"
     field = "nodeSelector" if labels[0].key in pods[0].spec.node_selector else "affinity"
-    cause = pod_cause(CauseKind.ALL_ON_SPOT, plane, pods[0], "", f"spec.{field}")
-    return [evolve(cause, text=text, pod="", advice="a replica on a node that is not a spot node")]
+    return [
+        template_cause(
+            CauseKind.ALL_ON_SPOT,
+            plane,
+            pods[0],
+            text,
+            f"spec.{field}",
+            advice="a replica on a node that is not a spot node",
+        )
+    ]
 
 
 def explain_node_supply(plane: ControlPlane, pod: Pod) -> Iterator[Cause]:
@@ -95,4 +107,4 @@ def explain_wait_for_node(history: History, pod: Pod) -> Iterator[Cause]:
         seconds = next(each.boot_seconds for each in before.node_operations if each.node == name)
         text = f"was Pending until the new node {name} joined{history.ago(index)}, "
         text += f"after a boot of {seconds} s"
-        yield evolve(pod_cause(CauseKind.NODE_SUPPLY, before, pod, text), advice=_SPARE_CAPACITY)
+        yield pod_cause(CauseKind.NODE_SUPPLY, before, pod, text, advice=_SPARE_CAPACITY)

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from attrs import evolve
-
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_bytes
@@ -77,8 +75,14 @@ def explain_toleration(plane: ControlPlane, pod: Pod) -> Iterator[Cause]:
     index = next(i for i, each in enumerate(pod.spec.tolerations) if tolerates(each, taint))
     limit = "without tolerationSeconds" if seconds is None else f"for {seconds:,} s"
     text = f"is not evicted from {pod.spec.node_name}: it tolerates {taint.key} {limit}"
-    cause = pod_cause(CauseKind.TOLERATION, plane, pod, text, f"spec.tolerations[{index}]")
-    yield evolve(cause, advice=f"a short tolerationSeconds for {taint.key}")
+    yield pod_cause(
+        CauseKind.TOLERATION,
+        plane,
+        pod,
+        text,
+        f"spec.tolerations[{index}]",
+        advice=f"a short tolerationSeconds for {taint.key}",
+    )
 
 
 def _powers_off(step: Step, pod: Pod) -> bool:
@@ -176,8 +180,9 @@ def explain_pressure_eviction(history: History, pod: Pod) -> Iterator[Cause]:
     text += f", grows by {format_bytes(leaks[uid])} a second" if leaks[uid] else ""
     text += ", and has no limit" if unlimited else ""
     field = f"spec.containers[{(*unlimited, 0)[0]}].resources.limits.{resource}"
-    cause = pod_cause(CauseKind.CAPACITY_TAKEN, plane, other, text, field)
-    yield evolve(cause, workload=workload_of(plane, pod))
+    yield pod_cause(
+        CauseKind.CAPACITY_TAKEN, plane, other, text, field, workload=workload_of(plane, pod)
+    )
 
 
 def _leak_rate(sandbox: Sandbox) -> int:

@@ -82,8 +82,9 @@ def explain_pending(
     elif "untolerated taint" in message and not field and (taints := blocking_taints(plane, pod)):
         text, field = f"{text}; it does not tolerate {taints}", "spec.tolerations"
         advice = advice or f"a toleration for {taints}"
-    cause = pod_cause(CauseKind.UNSCHEDULABLE, plane, pod, text, "" if volumes else field)
-    yield evolve(cause, advice=advice)
+    yield pod_cause(
+        CauseKind.UNSCHEDULABLE, plane, pod, text, "" if volumes else field, advice=advice
+    )
     yield from volumes
     yield from explain_node_supply(plane, pod)
     if short:

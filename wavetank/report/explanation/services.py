@@ -7,8 +7,6 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import chain
 from typing import Any
 
-from attrs import evolve
-
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.meta import is_deleting, key_of
@@ -41,6 +39,7 @@ from wavetank.report.explanation.causes import (
     display_name,
     object_cause,
     pod_cause,
+    template_cause,
     workload_of,
 )
 from wavetank.report.explanation.containers import sandbox_of
@@ -77,6 +76,15 @@ def workloads_behind(plane: ControlPlane, service: Service) -> list[str]:
     )
 
 
+def _ready_pods_behind(plane: ControlPlane, service: Service) -> list[Pod]:
+    return [
+        pod
+        for name in workloads_behind(plane, service)
+        for pod in pods_of_workload(plane, name)
+        if is_pod_ready(plane, pod)
+    ]
+
+
 def explain_service(
     history: History, service: Service, is_up: PodTest = is_pod_serving
 ) -> tuple[Cause, ...]:
@@ -104,8 +112,7 @@ def _for_whole_service(
     triggers = {each.trigger for each in causes if each.kind in NODE_LOSSES}
     index = history.last_step(lambda step: step.action in triggers)
     then = history.plane if index is None else history.steps[index].before
-    names = workloads_behind(then, service)
-    pods = [p for each in names for p in pods_of_workload(then, each) if is_pod_ready(then, p)]
+    pods = _ready_pods_behind(then, service)
     owners, nodes = {workload_of(then, each) for each in pods}, {e.spec.node_name for e in pods}
     if len(owners) < 2:
         return tuple(dict.fromkeys(causes))
@@ -117,8 +124,7 @@ def _for_whole_service(
     if len(nodes) < 2 and index is not None:
         text = f"all {len(pods)} pods behind {display_name(kind_and_key_of(service))} were {where}"
         text += f": those of {join_first(sorted(map(display_name, owners)))}"
-        cause = pod_cause(kind, then, own, "", "spec.topologySpreadConstraints")
-        shared.append(evolve(cause, text=text, pod=""))
+        shared.append(template_cause(kind, then, own, text, "spec.topologySpreadConstraints"))
     replaced = (shared if each.kind in _FEW_REPLICAS else [each] for each in causes)
     return tuple(dict.fromkeys(chain.from_iterable(replaced)))
 
@@ -189,8 +195,7 @@ def _explain_late_route(plane: ControlPlane, pod: Pod, checks: int) -> Iterator[
 
 def _explain_port_name(plane: ControlPlane, service: Service, port: ServicePort) -> Cause | None:
     """Return that a port has no endpoints because its ``targetPort`` names no port of the pods."""
-    pods = [p for each in workloads_behind(plane, service) for p in pods_of_workload(plane, each)]
-    pods = [each for each in pods if is_pod_ready(plane, each)]
+    pods = _ready_pods_behind(plane, service)
     if not pods or any(resolve_target_port(port, each) for each in pods):
         return None
     text = f"no Ready pod has a {port.protocol} port named {port.target_port!r}, the targetPort"
@@ -349,12 +354,7 @@ def _explain_local_policy(history: History, service: Any, why: str) -> Iterator[
 def _explain_excluded_nodes(history: History, service: Service) -> Iterator[Cause]:
     """Yield why a load balancer reaches no node with a Ready pod, if there are such pods."""
     plane = history.plane
-    hosts = {
-        pod.spec.node_name
-        for name in workloads_behind(plane, service)
-        for pod in pods_of_workload(plane, name)
-        if is_pod_ready(plane, pod)
-    }
+    hosts = {pod.spec.node_name for pod in _ready_pods_behind(plane, service)}
     nodes = [each for each in plane.stored_objects("Node") if each.metadata.name in hosts]
     if not nodes or any(map(is_load_balancer_member, nodes)):
         return

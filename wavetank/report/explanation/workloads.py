@@ -28,6 +28,7 @@ from wavetank.report.explanation.causes import (
     object_cause,
     object_named,
     pod_cause,
+    template_cause,
 )
 from wavetank.report.explanation.containers import sandbox_of
 from wavetank.report.explanation.cron_jobs import explain_blocked_schedule
@@ -264,8 +265,7 @@ def _explain_exposure(
         spec.topology_spread_constraints or (spec.affinity and spec.affinity.pod_anti_affinity)
     ):
         text += ": no topologySpreadConstraints or podAntiAffinity keep them apart"
-    cause = pod_cause(kind, plane, before[0], "", "spec.topologySpreadConstraints")
-    return [evolve(cause, text=text, pod="")]
+    return [template_cause(kind, plane, before[0], text, "spec.topologySpreadConstraints")]
 
 
 def _with_rollout(history: History, workload: Any, cause: Cause) -> Cause:
