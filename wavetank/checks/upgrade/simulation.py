@@ -11,6 +11,7 @@ from attrs import evolve
 from wavetank.checks.constraint_triggers import observed_triggers
 from wavetank.checks.findings import Fix, ManifestFinding, Severity, refine_trigger
 from wavetank.checks.recheck import FixEffect, FixTrial, with_best_fix
+from wavetank.checks.routine_operations import group_evidence
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.rules.operations import max_unavailable_advice
 from wavetank.checks.upgrade.advice import (
@@ -31,6 +32,8 @@ from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
+from wavetank.engine.acceptance.finding_ids import FindingType
+from wavetank.engine.operations.runs import MAX_WARM_UP_ROUNDS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.operations.upgrades import depends_on_object
 from wavetank.invariants.statements import (
@@ -47,9 +50,6 @@ from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.report.run_summary import summarize_run
-
-MAX_WARM_UP_ROUNDS = 20
-"""The number of fair rounds after which an old cluster that has not converged is used as it is."""
 
 MAX_SUMMARY_LINES = 8
 
@@ -161,11 +161,7 @@ class _UpgradeSimulation:
         self.upgrade, self.cluster = upgrade, cluster
         self.model, self.config = model_named(OPERATIONS_MODEL), cluster.config
         first = self._start("upgrade_rollouts_complete")
-        self.stuck = (
-            set(_stall_evidence_by_workload(first.findings[0].evidence))
-            if first.settle()
-            else set()
-        )
+        self.stuck = set(_stall_evidence_by_workload(first)) if first.settle() else set()
         rounds = (
             MAX_WARM_UP_ROUNDS
             if first.recovery is None or first.findings
@@ -216,19 +212,19 @@ class _UpgradeSimulation:
     def _check_hooks(self) -> Iterator[ManifestFinding]:
         hooks = [step for step in self.cluster.steps if step[0].hook == "pre-upgrade"]
         for change, run in self._violations("upgrade_hook_dependencies_already_exist", hooks):
-            needs = [facts_of(line) for line in run.findings[0].evidence]
-            found = _finding_with_trace(
+            evidence = run.findings[0].evidence
+            needs = list(map(facts_of, evidence))
+            yield _finding_with_trace(
                 run,
-                types.UPGRADE_HOOK_STUCK.id,
-                change.entry.name,
-                f"{self.upgrade.command} waits for this hook before it applies anything else",
+                types.UPGRADE_HOOK_STUCK,
+                (
+                    *dict.fromkeys(evidence),
+                    f"{self.upgrade.command} waits for this hook before it applies anything else",
+                ),
                 "make what it needs a PreSync hook too, in an earlier sync wave"
                 if self.upgrade.tool == "argo-cd"
                 else "make what it needs a pre-upgrade hook too, with a lower helm.sh/hook-weight",
-            )
-            yield evolve(
-                found,
-                story=_with_all_evidence(found, run),
+                about=change.entry.name,
                 triggers=(" key ".join((*each.objects, *each.names)) for each in needs),
                 mentions=tuple(dict.fromkeys(name for each in needs for name in each.objects)),
             )
@@ -241,9 +237,7 @@ class _UpgradeSimulation:
                 continue  # the tool recreates what it cannot patch
             if change.entry.name not in stand_ins:  # a custom kind has rules of its own
                 found = explain_rejection(self.upgrade, change, run.findings[0].evidence[0])
-                yield evolve(
-                    found, shown=_build_upgrade_trace(run), happened=_summarize_upgrade_run(run)
-                )
+                yield _with_trace(found, run)
 
     def _check_services(self) -> Iterator[ManifestFinding]:
         steps = self.cluster.steps
@@ -252,23 +246,27 @@ class _UpgradeSimulation:
         for change, run in self._violations(
             "upgrade_keeps_service_port_backed_by_ready_pod", edits
         ):
-            is_port = FailureReason.NO_PORT in reasons_in(run.findings[0].evidence[:1])
+            evidence = run.findings[0].evidence
+            is_port = FailureReason.NO_PORT in reasons_in(evidence[:1])
             path, noun = ("spec.ports", "port") if is_port else ("spec.selector", "label")
             if not is_port:  # it has no endpoints even if the old workload stays
                 reported_services.add(change.entry.name)
-            found = _finding_with_trace(
+            names = (name for line in evidence for name in facts_of(line).names)
+            yield _finding_with_trace(
                 run,
-                types.UPGRADE_OUTAGE.id,
-                change.entry.name,
-                "the Service changes at once, so requests fail until a new pod is ready",
+                types.UPGRADE_OUTAGE,
+                (
+                    *dict.fromkeys(evidence),
+                    "the Service changes at once, so requests fail until a new pod is ready",
+                ),
                 "use a named targetPort that both the old and the new pods have"
                 if is_port
                 else "upgrade in two steps: first label the pods, then change the selector",
-                path,
+                about=change.entry.name,
+                field_path=path,
+                subject=path,
+                triggers=(refine_trigger(f"{noun} {name}", path) for name in names),
             )
-            names = (name for line in run.findings[0].evidence for name in facts_of(line).names)
-            triggers = (refine_trigger(f"{noun} {name}", path) for name in names)
-            yield evolve(found, story=_with_all_evidence(found, run), triggers=triggers)
         applied = [a for c, a in steps if c.new is not None or c.entry.obj.kind == "Service"]
         for change, action in steps:
             if change.new is None and representative_pod(change.entry.obj) is not None:
@@ -291,16 +289,18 @@ class _UpgradeSimulation:
             if service in reported_services or not is_its_pod:
                 continue
             reported_services.add(service)
-            found = _finding_with_trace(
+            yield _finding_with_trace(
                 run,
-                types.UPGRADE_OUTAGE.id,
-                service,
-                f"{self.upgrade.command} deletes {change.entry.name}, which the new manifests "
-                "lack, before any other pod of the Service is ready",
+                types.UPGRADE_OUTAGE,
+                (
+                    line,
+                    f"{self.upgrade.command} deletes {change.entry.name}, which the new manifests "
+                    "lack, before any other pod of the Service is ready",
+                ),
                 "keep the workload's name, or keep the old workload for one more release",
+                about=service,
+                triggers=[f"deletion of {change.entry.name}"],
             )
-            story = (line, *found.story[1:])
-            yield evolve(found, story=story, triggers=[f"deletion of {change.entry.name}"])
             return
 
     def _check_removals(self) -> Iterator[ManifestFinding]:
@@ -313,10 +313,15 @@ class _UpgradeSimulation:
             if change.entry.name in generated_secrets(self.upgrade.new):
                 continue  # an ExternalSecret or the like takes its place
             effect, fix = explain_removal(self.upgrade, change.entry)
-            found = _finding_with_trace(
-                run, types.UPGRADE_REMOVES_USED_OBJECT.id, change.entry.name, effect, fix
+            yield _finding_with_trace(
+                run,
+                types.UPGRADE_REMOVES_USED_OBJECT,
+                (run.findings[0].evidence[0], effect),
+                fix,
+                about=change.entry.name,
+                place=change.entry.place,
+                triggers=["deletion"],
             )
-            yield evolve(found, place=change.entry.place, triggers=["deletion"])
 
     def _check_rollouts(
         self, reported: Sequence[ManifestFinding], removals: Sequence[ManifestFinding]
@@ -333,7 +338,7 @@ class _UpgradeSimulation:
         run.follow(action for change, action in self.cluster.steps if not change.hook)
         if not run.settle():
             return
-        for name, lines in _stall_evidence_by_workload(run.findings[0].evidence).items():
+        for name, lines in _stall_evidence_by_workload(run).items():
             reasons = reasons_in(lines)
             about_nodes = (
                 FailureReason.UNSCHEDULABLE in reasons
@@ -348,10 +353,12 @@ class _UpgradeSimulation:
                 fix = next(
                     (fix for reason, fix in _STALL_FIXES if reason in reasons), _REPLAY_TRACE_ADVICE
                 )
-                found = _finding_with_trace(run, types.UPGRADE_STALLS.id, name, "", fix)
-                yield evolve(
-                    found,
-                    story=(f"{lines[0]} in the upgrade", *lines[1:]),
+                yield _finding_with_trace(
+                    run,
+                    types.UPGRADE_STALLS,
+                    (f"{lines[0]} in the upgrade", *lines[1:]),
+                    fix,
+                    about=name,
                     about_nodes=about_nodes,
                     reasons=reasons,
                     triggers=observed_triggers(run, name, lines),
@@ -403,46 +410,24 @@ def _is_stall_already_explained(name: str, reported: Sequence[ManifestFinding]) 
 _STALL_CAUSE_IDS = ("rollout-blocked-by-volume", "pvc-shared-across-nodes")
 
 
-def _stall_evidence_by_workload(evidence: Sequence[str]) -> dict[str, list[str]]:
-    """Group the lines of evidence by the workload that they concern."""
-    found: dict[str, list[str]] = {}
-    lines: list[str] = []
-    for line in evidence:
-        if name := facts_of(line).about:
-            lines = found[name] = []
-        lines.append(line)
-    return found
+def _stall_evidence_by_workload(run: Run[Any]) -> dict[str, tuple[str, ...]]:
+    """Group a failed run's evidence by workload. The error of a controller concerns none."""
+    return {name: lines for name, lines in group_evidence(run).items() if facts_of(lines[0]).about}
 
 
-def _build_upgrade_trace(run: Run[Any]) -> Any:
-    return build_trace(run, None, "upgrade", None)
-
-
-def _summarize_upgrade_run(run: Run[Any]) -> tuple[str, ...]:
+def _with_trace(finding: ManifestFinding, run: Run[Any]) -> ManifestFinding:
+    """Return the finding with the trace of its run, and a summary of that."""
     lines = list(summarize_run(run))
     if len(lines) > MAX_SUMMARY_LINES:
         # Keep the first line and the last ones, MAX_SUMMARY_LINES in all with the ellipsis.
         lines[1 : 2 - MAX_SUMMARY_LINES] = ["..."]
-    return ("the old version is running", *lines)
-
-
-def _with_all_evidence(finding: ManifestFinding, run: Run[Any]) -> tuple[str, ...]:
-    """Return the explanation with a line for each cause, and not only for the first."""
-    return tuple(dict.fromkeys((*run.findings[0].evidence, *finding.story)))
+    happened = ("the old version is running", *lines)
+    return evolve(finding, shown=build_trace(run, None, "upgrade", None), happened=happened)
 
 
 def _finding_with_trace(
-    run: Run[Any], type_id: str, about: str, effect: str, fix: str, path: str = ""
+    run: Run[Any], kind: FindingType, story: tuple[str, ...], fix: str, **fields: Any
 ) -> ManifestFinding:
-    explanation = (run.findings[0].evidence[0], effect)
-    return ManifestFinding(
-        type_id,
-        explanation,
-        fix,
-        about=about,
-        shown=_build_upgrade_trace(run),
-        happened=_summarize_upgrade_run(run),
-        field_path=path,
-        subject=path.partition("[")[0],
-        reasons=reasons_in(run.findings[0].evidence),
-    )
+    """Return the finding of a failed run. Its ``reasons`` are by default all of the evidence's."""
+    fields.setdefault("reasons", reasons_in(run.findings[0].evidence))
+    return _with_trace(ManifestFinding(kind.id, story, fix, **fields), run)
