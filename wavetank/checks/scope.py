@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.checks.runner import CheckResult
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.custom_pods import find_pod_field
@@ -38,11 +39,8 @@ def pass_verdict_caveats(checked: CheckResult) -> list[str]:
 
 def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
     """Yield a label and a statement for each reason to accept findings, and each unused entry."""
-    by_reason: dict[str, list[str]] = {}
-    for each in checked.accepted:
-        name = f"{each.type.id} for {each.about}" if each.about else each.type.id
-        by_reason.setdefault(each.accepted_because, []).append(name)
-    for reason, names in by_reason.items():
+    for reason, group in group_by(checked.accepted, lambda each: each.accepted_because).items():
+        names = (f"{e.type.id} for {e.about}" if e.about else e.type.id for e in group)
         yield "accepted", abbreviate_names(names) + f" ({reason})" * bool(reason)
     yield from (("accepted, but not found", each) for each in checked.unused_acceptances)
 

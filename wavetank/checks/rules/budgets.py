@@ -20,6 +20,7 @@ from wavetank.checks.rules.references import (
     find_closest_workload,
     find_intended_workload,
 )
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     pdb_does_not_allow_evicting_all_pods,
@@ -69,11 +70,8 @@ PDB_OVERLAP = FindingType(
 
 def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield each problem of the budgets once."""
-    budgets_by_title: dict[str, list[Any]] = {}
     for budget in manifests.of_kind("PodDisruptionBudget"):
         selected = selected_workloads(manifests, budget)
-        for workload in selected:
-            budgets_by_title.setdefault(workload.title, []).append(budget)
         if owning_custom_resource(budget) and _blocks_drains_of_known_pods(
             manifests, budget, selected
         ):
@@ -84,6 +82,11 @@ def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield from _check_allowed_disruptions(
                 budget, [_with_min_replicas(manifests, w) for w in selected if w.kind != "CronJob"]
             )
+    budgets_by_title = group_pairs(
+        (workload.title, budget)
+        for budget in manifests.of_kind("PodDisruptionBudget")
+        for workload in selected_workloads(manifests, budget)
+    )
     for workload in top_level_workloads(manifests):
         if len(budgets_by_title.get(workload.title, ())) > 1:
             yield _report_overlap(workload, budgets_by_title[workload.title])

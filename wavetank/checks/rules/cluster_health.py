@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.checks.locations import object_index
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.failing_containers import (
     ADVICE_BY_REASON,
-    FailingContainer,
     find_failing_containers,
 )
 from wavetank.manifests.inventory.workloads import kind_and_key_of
@@ -45,11 +45,10 @@ def check_cluster_health(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
-    groups: dict[tuple[str, str, str], list[FailingContainer]] = {}
-    for each in find_failing_containers(manifests):
-        workload = workload_of(manifests, each.pod)
-        cause = _BACK_OFF_BY_REASON.get(each.why, each.why)
-        groups.setdefault((workload, each.name, cause), []).append(each)
+    groups = group_by(
+        find_failing_containers(manifests),
+        lambda e: (workload_of(manifests, e.pod), e.name, _BACK_OFF_BY_REASON.get(e.why, e.why)),
+    )
     for (workload, name, cause), containers in groups.items():
         worst = max(containers, key=lambda each: each.restarts)
         pod, why = kind_and_key_of(worst.pod), worst.why

@@ -18,6 +18,7 @@ from wavetank.checks.experiment import Experiment, request_service, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.rollouts import services_of
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     healthy_container_does_not_restart_loop,
@@ -107,9 +108,7 @@ def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for probes and Services whose port no container lists."""
     for workload in all_pod_sources(manifests):
         for container in _long_running_containers(workload):
-            probes_by_port: dict[Any, list[str]] = {}
-            for name in PROBE_TYPES:
-                probes_by_port.setdefault(_probe_and_port(container, name)[1], []).append(name)
+            probes_by_port = group_pairs((_probe_and_port(container, e)[1], e) for e in PROBE_TYPES)
             for port, names in probes_by_port.items():
                 if not _is_port_likely_open(manifests, workload, container, port):
                     finding = _report_probe(workload, container, names)

@@ -7,13 +7,13 @@ of the AWS Load Balancer Controller must also name a TargetGroupBinding that reg
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.cluster_health import workload_of
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
@@ -62,11 +62,12 @@ READINESS_GATE_ADVICE = (
 
 def check_live_pod_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each gate that alone keeps dumped pods from being ready."""
-    groups: dict[tuple[str, str], list[Pod]] = defaultdict(list)
-    for pod in manifests.of_kind(Pod.kind):
-        for gate in readiness_gate_types(pod) if not is_deleting(pod) else ():
-            if _is_condition_true(pod, "ContainersReady"):
-                groups[workload_of(manifests, pod), gate].append(pod)
+    groups = group_pairs(
+        ((workload_of(manifests, pod), gate), pod)
+        for pod in manifests.of_kind(Pod.kind)
+        if not is_deleting(pod) and _is_condition_true(pod, "ContainersReady")
+        for gate in readiness_gate_types(pod)
+    )
     owners = {kind_and_key_of(each.template_of): each for each in all_pod_sources(manifests)}
     for (name, gate), pods in groups.items():
         if closed := [

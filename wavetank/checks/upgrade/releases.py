@@ -17,6 +17,7 @@ from wavetank.checks.upgrade.plan import (
     manifest_entries,
     plan_release_upgrade,
 )
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.operations.upgrades import depends_on_object
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import ReleaseIndex
@@ -56,9 +57,7 @@ def plan_upgrades_by_release(
     for name, entry in before.items():
         if not entry.is_live or old_releases.of(name) in successors:
             releases.setdefault(name, successors.get(old_releases.of(name), old_releases.of(name)))
-    members: dict[str, set[str]] = {}
-    for name, release in releases.items():
-        members.setdefault(release, set()).add(name)
+    members = {key: set(names) for key, names in group_by(releases, releases.__getitem__).items()}
     graphs = ObjectDependencyGraph(old), ObjectDependencyGraph(new)
     for release, own_objects in sorted(members.items()):
         changed = {

@@ -26,6 +26,7 @@ from wavetank.checks.whatif.planner import (
     PlannedCluster,
 )
 from wavetank.core.models import custom_scheduler_plugins
+from wavetank.core.support.relations import group_pairs
 from wavetank.manifests.inventory.admission import security_annotations
 from wavetank.manifests.inventory.new_pods import admit_replacement_pod, replacement_spec_of
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner
@@ -247,11 +248,10 @@ class InitialStateBuilder:
             yield from self._unmanaged_pods(owner, pods)
             return
         selector = LabelSelector(FrozenMap({WORKLOAD_LABEL: f"w{next(self._numbers)}"}))
-        groups: dict[PodTemplate, list[tuple[PodSpec, list[Pod]]]] = defaultdict(list)
-        for equal_pods in self._group_equal_pods(pods):
-            groups[self._template(equal_pods[0], selector)].append(
-                (self.spec_of(equal_pods[0]), equal_pods)
-            )
+        groups = group_pairs(
+            (self._template(equal_pods[0], selector), (self.spec_of(equal_pods[0]), equal_pods))
+            for equal_pods in self._group_equal_pods(pods)
+        )
         if members := self._stateful_set_objects(owner, pods, selector):
             yield from members
             return

@@ -24,6 +24,7 @@ from wavetank.checks.whatif.planner import (
 from wavetank.checks.whatif.result import WhatIfResult
 from wavetank.core.models import custom_scheduler_plugins
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump_gaps import GAP_FIX_HINT
@@ -105,9 +106,7 @@ def load_cluster(
     capacity.
     """
     manifests, hooks = without_non_install_hooks(manifests)
-    objects: dict[str, list[Any]] = defaultdict(list)
-    for obj in manifests.objects:
-        objects[obj.kind].append(obj)
+    objects = defaultdict(list, group_by(manifests.objects, lambda obj: obj.kind))
     facts = PodIndex(
         config,
         profiles_by_name(config, IdentityKey(custom_scheduler_plugins())),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import combinations, islice, takewhile
@@ -19,6 +18,7 @@ from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.problems import find_newly_pending_pods, has_succeeded
 from wavetank.checks.whatif.result import ScheduleStep
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.model.scheduler.volumes import TOPOLOGY_LABELS
@@ -79,9 +79,10 @@ def evaluate_failure_domain_loss(inquiry: WhatIfEvaluation, label: str) -> None:
     label.
     """
     keys = dict(zip(("zone", "region"), TOPOLOGY_LABELS, strict=True)).get(label, (label,))
-    domains: dict[str, list[str]] = defaultdict(list)
-    for info in inquiry.base.snapshot.nodes:
-        domains[next(filter(None, map(info.node.metadata.labels.get, keys)), "")].append(info.name)
+    domains = group_pairs(
+        (next(filter(None, map(info.node.metadata.labels.get, keys)), ""), info.name)
+        for info in inquiry.base.snapshot.nodes
+    )
     if unlabelled := domains.pop("", None):
         inquiry.base.facts.assume(f"a node without the label {keys[0]} is never lost", *unlabelled)
     if not domains:

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from attrs import evolve
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.engine.fixes.guidance import suggested_remedies
 from wavetank.engine.fixes.obstacles import Obstacle, find_obstacle
 from wavetank.engine.fixes.proposals import Proposal, Remedy, Target
@@ -22,7 +23,6 @@ from wavetank.engine.fixes.remedies import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.patches import Patch, build_patch
-from wavetank.manifests.fixes.workload_edits import holds_state
 from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
@@ -125,11 +125,6 @@ class Workloads:
         """Return the first manifests that have a workload."""
         return self._targets[workload][0].manifests
 
-    def holds_state(self, workload: str) -> bool:
-        """Return whether a workload's single replica must not be doubled."""
-        targets = self._targets.get(workload, ())
-        return any(holds_state(each.manifests, each.workload) for each in targets)
-
     def has_one_volume(self, workload: str) -> bool:
         """Return whether a workload's pods share a volume that attaches to one node at a time."""
         return any(single_node_claims(e.manifests, e.workload) for e in self._targets[workload])
@@ -196,15 +191,12 @@ class Workloads:
             return candidate
         if (larger := self.extended(candidate, change.remedy, workload)) is None:
             return candidate
-        is_same = self._text(change) == self._text(Change(change.remedy, workload))
+        is_same = self.proposal(change).text == self.proposal(Change(change.remedy, workload)).text
         return larger if is_same or change.remedy.strengths == 1 else candidate
 
     def proposal(self, change: Change) -> Proposal:
         """Return a change as it is made in the first manifests that need it."""
         return self._proposals(change)[0][1]
-
-    def _text(self, change: Change) -> str:
-        return self.proposal(change).text
 
     def _proposals(self, change: Change) -> list[tuple[Manifests, Proposal]]:
         """Return the change in each source. In later ones, only the workload itself is edited."""
@@ -251,9 +243,7 @@ class Workloads:
 
         Among many workloads, those with the same changes share a line.
         """
-        texts: dict[str, list[str]] = {}
-        for each in in_order(candidate):
-            texts.setdefault(each.workload, []).append(self._text(each))
+        texts = group_pairs((e.workload, self.proposal(e).text) for e in in_order(candidate))
         groups: dict[tuple[str, str], list[str]] = {}
         for name, own in sorted(texts.items()):
             key = ", ".join(own), name * (len(texts) <= MAX_SEPARATE_LINES)

@@ -9,10 +9,11 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.relations import group_by, group_pairs
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
-from wavetank.model.api.node import Node
+from wavetank.model.api.node import ZONE_LABEL, Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
@@ -26,8 +27,6 @@ from wavetank.model.interface import Action
 from wavetank.model.semantic_types import NodeName
 from wavetank.search.reduction.shapes import total_pod_resources, workload_shapes
 from wavetank.search.timelines.disturbances import rollout_action
-
-ZONE_KEY = "topology.kubernetes.io/zone"
 
 MAX_NODES_PER_OPERATION = 40
 """The most nodes that are removed in one run."""
@@ -95,11 +94,9 @@ def _pods_by_node(plane: ControlPlane) -> dict[NodeName, tuple[str, ...]]:
 
 def _plan_drains(owners_by_node: dict[NodeName, tuple[str, ...]]) -> Iterator[RoutineOperation]:
     """Yield one drain for each set of nodes whose pods have the same owners."""
-    planned = set()
-    for node, owners in owners_by_node.items():
-        if owners and owners not in planned:
-            planned.add(owners)
-            yield RoutineOperation(OperationKind.DRAIN, (Drain(node),))
+    for owners, nodes in group_by(owners_by_node, owners_by_node.get).items():
+        if owners:
+            yield RoutineOperation(OperationKind.DRAIN, (Drain(nodes[0]),))
 
 
 def _representative_operations(
@@ -169,10 +166,11 @@ def _plan_zone_losses(
     plane: ControlPlane, owners_by_node: dict[NodeName, tuple[str, ...]]
 ) -> Iterator[RoutineOperation]:
     """Yield the loss of each distinct zone, if there are several zones."""
-    zones: dict[str, list[NodeName]] = {}
-    for node in plane.objects(Node.kind):
-        if ZONE_KEY in node.metadata.labels:
-            zones.setdefault(node.metadata.labels[ZONE_KEY], []).append(node.metadata.name)
+    zones = group_pairs(
+        (node.metadata.labels[ZONE_LABEL], NodeName(node.metadata.name))
+        for node in plane.objects(Node.kind)
+        if ZONE_LABEL in node.metadata.labels
+    )
     planned = set()
     for zone, nodes in zones.items() if len(zones) > 1 else ():
         owners = tuple(sorted(owners_by_node.get(node, ()) for node in nodes))

@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.engine.operations.plans import MAX_PEAK_REPLICAS
 from wavetank.manifests import Manifests
 from wavetank.manifests.gated_fields import is_gate_on_in_cluster
@@ -118,10 +119,12 @@ class SubjectPlanner:
             for budget in manifests.of_kind("PodDisruptionBudget")
             for each in selected_workloads(manifests, budget)
         }
-        services: dict[str, list[str]] = {}
-        for service, backends in self._backends.items():
-            for each in () if service in self._fragile else backends:
-                services.setdefault(each.kind_and_key, []).append(service)
+        services = group_pairs(
+            (each.kind_and_key, service)
+            for service, backends in self._backends.items()
+            if service not in self._fragile
+            for each in backends
+        )
         found = []
         for workload in self._workloads:
             name, own = workload.kind_and_key, services.get(workload.kind_and_key, [])

@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.engine.placing.questions import Question, select_rollouts
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.grouping import DEFAULT_MAX_PODS, is_tied_to_node
@@ -170,15 +171,15 @@ def _is_claim_bound(wanted: PodDemand, key: str) -> bool:
 
 def list_assumptions(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     """Return a line for each assumption made where the manifests are incomplete."""
-    caveats: dict[str, list[str]] = defaultdict(list)
-    for caveat, name in chain(
-        _node_assumptions(wanted, question),
-        _pod_assumptions(wanted, question),
-        _operation_assumptions(wanted, question),
-        find_assumptions(wanted.nodes, wanted.pods),
-        list_device_assumptions(wanted.manifests),
-    ):
-        caveats[caveat].append(name)
+    caveats = group_pairs(
+        chain(
+            _node_assumptions(wanted, question),
+            _pod_assumptions(wanted, question),
+            _operation_assumptions(wanted, question),
+            find_assumptions(wanted.nodes, wanted.pods),
+            list_device_assumptions(wanted.manifests),
+        )
+    )
     strays = format_count(len(wanted.strays), "pod")
     caveats[f"nodes missing from the input are lost, so {strays} must be rescheduled"] = (
         wanted.strays

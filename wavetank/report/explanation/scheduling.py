@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.operations.diagnosis import explain_unbound_claim
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.batch import CronJob
@@ -139,11 +139,12 @@ def _explain_claims(plane: ControlPlane, pod: Pod, message: str) -> Iterator[Cau
 
 def _explain_shortage(plane: ControlPlane, pending: Pod, resource: str) -> Iterator[Cause]:
     """Yield the workload that has requested the most of a resource."""
-    amounts: dict[str, list[int]] = defaultdict(list)
-    for pod in plane.stored_objects(Pod.kind):
-        amount = pod_requests(pod).get(resource, 0)
-        if amount and pod.spec.node_name and not is_terminal(pod):
-            amounts[workload_of(plane, pod)].append(amount)
+    placed = (e for e in plane.stored_objects(Pod.kind) if e.spec.node_name and not is_terminal(e))
+    amounts = group_pairs(
+        (workload_of(plane, pod), pod_requests(pod)[resource])
+        for pod in placed
+        if pod_requests(pod).get(resource)
+    )
     if not amounts:
         return
     name = max(amounts, key=lambda each: sum(amounts[each]))
