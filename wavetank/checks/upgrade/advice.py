@@ -38,7 +38,7 @@ from wavetank.manifests.adapters.gateway_api import service_backend_paths
 from wavetank.manifests.adapters.gateway_listeners import ref_namespace_and_name
 from wavetank.manifests.adapters.keda import SCALED_OBJECT, conflicting_scalers
 from wavetank.manifests.adapters.translation import adapter_inputs_of
-from wavetank.manifests.fixes.edits import Edit
+from wavetank.manifests.fixes.edits import Edit, value_at_path
 from wavetank.manifests.inventory.initial_objects import HELM_HOOK
 from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.model.api.object_codec import encode_object
@@ -194,9 +194,7 @@ def _immutable_field_fixes(
 
 
 def _value_at_path(data: Any, path: str) -> Any:
-    for name in path.partition("[")[0].split("."):
-        data = data.get(name) if isinstance(data, dict) else None
-    return data
+    return value_at_path(data, path.partition("[")[0].split("."))
 
 
 def _split_into_subfields(path: str, old: Any, new: Any) -> list[Difference] | None:

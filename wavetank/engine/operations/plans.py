@@ -25,6 +25,7 @@ from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.users import Drain, Scale
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import NodeName
+from wavetank.report.explanation.causes import workload_of
 from wavetank.search.reduction.shapes import total_pod_resources, workload_shapes
 from wavetank.search.timelines.disturbances import rollout_action
 
@@ -192,9 +193,7 @@ def _plan_service_disruptions(
         nodes = tuple(sorted({NodeName(pod.spec.node_name) for pod in serving}))
         # Draining every node at once is not realistic.
         if len(serving) >= 2 and 0 < len(nodes) < min(3, len(plane.nodes)):
-            owners = sorted(
-                shapes.get(_top_level_owner(plane, pod), key_of(pod)) for pod in serving
-            )
+            owners = sorted(shapes.get(workload_of(plane, pod), key_of(pod)) for pod in serving)
             at_risk.setdefault(nodes, Counter())[" ".join(owners)] = 1
     pairs = []
     for nodes, services in at_risk.items():
@@ -205,13 +204,6 @@ def _plan_service_disruptions(
         else:
             yield RoutineOperation(OperationKind.NODE, (SwitchOff(nodes[0]),))
     yield from _representative_operations(pairs)
-
-
-def _top_level_owner(plane: ControlPlane, obj: Any) -> str:
-    """Return the kind and key of the topmost controller of an object."""
-    owner = controller_of(obj)
-    parent = owner and plane.object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
-    return _top_level_owner(plane, parent) if parent else kind_and_key_of(obj)
 
 
 def find_single_pod_services(plane: ControlPlane) -> set[str]:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from enum import Enum
 from typing import Any
 
 from attrs import frozen
 
+from wavetank.manifests.fixes.edits import split_path, value_at_path
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.origins import format_location, origin_of, pod_template_prefix
@@ -224,15 +224,7 @@ def _locate(plane: ControlPlane, name: str, path: str, value: Any) -> SourceLoca
 
 
 def _value_at(obj: Any, path: str) -> Any:
-    value: Any = encode(obj)
-    for part in re.findall(r"[^.\[\]]+", path):
-        if isinstance(value, Mapping):
-            value = value.get(part)
-        elif value and part.isdecimal() and int(part) < len(value):
-            value = value[int(part)]
-        else:
-            return None
-    return value
+    return value_at_path(encode(obj), split_path(path))
 
 
 def _agrees(written: Any, stored: Any) -> bool:
