@@ -8,9 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from attrs import evolve
-
-from wavetank.checks.comparison.pairing import EnvironmentPair
+from wavetank.checks.comparison.pairing import EnvironmentPair, map_documents
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import InputErrorType, LocatedValue
 from wavetank.manifests.read import read_documents
@@ -86,8 +84,4 @@ def _with_replaced_documents(
     environment: Environment, documents: Mapping[int, Document]
 ) -> Environment:
     """Return the environment with new ``documents``, keyed by the ``id()`` of the old ones."""
-    releases = (
-        evolve(each, documents=tuple(documents.get(id(d), d) for d in each.documents))
-        for each in environment.releases
-    )
-    return evolve(environment, releases=tuple(releases))
+    return map_documents(environment, lambda each: documents.get(id(each), each))

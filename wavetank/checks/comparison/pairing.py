@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import cached_property
 from typing import Any
 
@@ -93,10 +93,15 @@ class EnvironmentPair:
         return {name for name, each in self.after.items() if any(n in each.text for n in names)}
 
     @cached_property
+    def _only_edits(self) -> bool:
+        """Whether both versions have the same releases and the same objects."""
+        old, new = ({each.name for each in env.releases} for env in (self.old, self.new))
+        return not (self.added or self.removed) and old == new
+
+    @cached_property
     def is_routine(self) -> bool:
         """Whether nothing changes but images, their tags in settings, and version labels."""
-        old, new = ({each.name for each in env.releases} for env in (self.old, self.new))
-        if self.added or self.removed or old != new:
+        if not self._only_edits:
             return False
         versions = ((self.before[n].item.plain(), self.after[n].item.plain()) for n in self.changed)
         edits = [each for pair in versions for each in find_differences("", *pair)]
@@ -114,14 +119,15 @@ class EnvironmentPair:
     @cached_property
     def is_self_contained(self) -> bool:
         """Whether it changes only settings of workloads that involve no other release."""
-        old, new = ({each.name for each in env.releases} for env in (self.old, self.new))
-        if self.added or self.removed or old != new:
-            return False
-        return self.is_routine or all(
-            self.after[name].kind in ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
-            and _without_internal_fields(self.before[name].item.plain())
-            == _without_internal_fields(self.after[name].item.plain())
-            for name in self.changed
+        return self._only_edits and (
+            self.is_routine
+            or all(
+                self.after[name].kind
+                in ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
+                and _without_internal_fields(self.before[name].item.plain())
+                == _without_internal_fields(self.after[name].item.plain())
+                for name in self.changed
+            )
         )
 
     def replaced_by(self, name: str, value: str) -> list[str]:
@@ -253,15 +259,29 @@ def _without_unlisted_directories(own: Environment, other: Environment) -> Envir
         listed.keys()
         - _documents_by_title(tuple(each for each in own.releases if each.owner)).keys()
     )
-    dropped = set[str]()
-    for each in own.releases:
-        is_unlisted = each.name not in other_names and any(
-            d.title in unlisted for d in each.documents
+
+    def is_unlisted(release: Release) -> bool:
+        return release.name not in other_names and any(
+            d.title in unlisted for d in release.documents
         )
-        # A release with an owner is dropped together with the release that deploys it.
-        if each.owner.place.release in dropped if each.owner else is_unlisted:
+
+    return without_roots(own, is_unlisted)
+
+
+def without_roots(environment: Environment, is_dropped: Callable[[Release], bool]) -> Environment:
+    """Drop some of the releases that have no owner, together with all that they deploy."""
+    dropped = set[str]()
+    for each in environment.releases:
+        if each.owner.place.release in dropped if each.owner else is_dropped(each):
             dropped.add(each.name)
-    return evolve(own, releases=tuple(each for each in own.releases if each.name not in dropped))
+    kept = tuple(each for each in environment.releases if each.name not in dropped)
+    return evolve(environment, releases=kept) if dropped else environment
+
+
+def map_documents(environment: Environment, change: Callable[[Document], Document]) -> Environment:
+    """Return the environment with each object of its releases changed."""
+    releases = (evolve(e, documents=tuple(map(change, e.documents))) for e in environment.releases)
+    return evolve(environment, releases=tuple(releases))
 
 
 def release_directory(release: Release) -> str:

@@ -6,9 +6,9 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.checks.comparison.pairing import EnvironmentPair, release_directory
+from wavetank.checks.comparison.pairing import EnvironmentPair, release_directory, without_roots
 from wavetank.checks.comparison.revision import BaseRevision
-from wavetank.manifests.repository import Environment, Release, Repository
+from wavetank.manifests.repository import Release, Repository
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob")
@@ -30,18 +30,8 @@ def without_undeployed_directories(
             revision, release_directory(release), *files
         )
 
-    def without_retired(environment: Environment) -> Environment:
-        retired = set[str]()
-        for each in environment.releases:
-            # A release with an owner is dropped together with the release that deploys it.
-            if each.owner.place.release in retired if each.owner else is_retired(each):
-                retired.add(each.name)
-        kept = tuple(each for each in environment.releases if each.name not in retired)
-        return evolve(environment, releases=kept) if retired else environment
-
-    return evolve(
-        new, environments=tuple(e for e in map(without_retired, new.environments) if e.releases)
-    )
+    remaining = (without_roots(each, is_retired) for each in new.environments)
+    return evolve(new, environments=tuple(e for e in remaining if e.releases))
 
 
 def _has_changes_under(revision: BaseRevision, *paths: str) -> bool:

@@ -10,13 +10,13 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.comparison.last_rendered import MAX_ANCESTORS, with_last_rendered
-from wavetank.checks.comparison.pairing import EnvironmentPair, pair_environments
+from wavetank.checks.comparison.pairing import EnvironmentPair, map_documents, pair_environments
 from wavetank.checks.comparison.revision import BaseRevision
 from wavetank.checks.comparison.scaffolds import without_scaffolds
 from wavetank.checks.comparison.undeployed_files import without_undeployed_directories
 from wavetank.manifests.documents import Document, copy_line_numbers, digest_of
 from wavetank.manifests.file_tree import FileTree
-from wavetank.manifests.repository import Environment, ReadOptions, Release, Renderer, Repository
+from wavetank.manifests.repository import Environment, ReadOptions, Renderer, Repository
 from wavetank.manifests.repository.discovery import read_repository
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import BaseEvidence
@@ -212,10 +212,7 @@ def _without_random_differences(
         data = _mask_random_values(*(each.item.plain() for each in (document, second, new)))
         return Document(copy_line_numbers(data, document.item, document.item.line), document.place)
 
-    def of_release(release: Release) -> Release:
-        return evolve(release, documents=tuple(map(without_random, release.documents)))
-
-    return evolve(pair, old=evolve(pair.old, releases=tuple(map(of_release, pair.old.releases))))
+    return evolve(pair, old=map_documents(pair.old, without_random))
 
 
 def _mask_random_values(old: Any, second: Any, new: Any) -> Any:
