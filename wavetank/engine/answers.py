@@ -101,6 +101,11 @@ class Answer:
         is_down = self.down_seconds is not None and self.question is not Question.COLD_START
         return self.down_seconds == inf, is_down, self.drops_requests
 
+    def is_worse_than(self, old: Answer) -> bool:
+        """Return whether it has an outage, failed requests or a blocked operation that is new."""
+        is_blocked = bool(self.unfinished and not old.unfinished)
+        return not old.undecided and (self.harm > old.harm or is_blocked)
+
     def describe_outage(self) -> str:
         """Return a phrase such as ``is down for 64 s``."""
         if (seconds := self.down_seconds or 0) == inf:
@@ -130,12 +135,3 @@ class Answers:
 
     def __iter__(self) -> Iterator[Answer]:
         return iter(self.answers)
-
-    def worse_than(self, before: Answers) -> Iterator[Answer]:
-        """Yield the answers with an outage, failed requests or a blocked operation that is new."""
-        earlier = {(each.service, each.question): each for each in before}
-        for each in self:
-            if (old := earlier.get((each.service, each.question))) and not old.undecided:
-                is_blocked = each.unfinished and not old.unfinished
-                if each.harm > old.harm or is_blocked:
-                    yield each

@@ -7,6 +7,8 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from math import inf
 from typing import Any
 
+from attrs import define, field
+
 from wavetank.core.runs.fair_schedule import FINAL_TIME_JUMP_SECONDS, StepOrder
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
@@ -99,6 +101,7 @@ def is_settled(plane: ControlPlane) -> bool:
     )
 
 
+@define(eq=False)
 class Outage:
     """What has happened to one Service in a run.
 
@@ -108,12 +111,11 @@ class Outage:
     - ``failed``: in a rollout, the first failed request of each port, path and reason.
     """
 
-    def __init__(self) -> None:
-        self.seconds: float | None = None
-        self.first_down: Run[Any] | None = None
-        self.first_drop: Run[Any] | None = None
-        self.down_since: int | None = None
-        self.failed: dict[Hashable, FailingRequest] = {}
+    seconds: float | None = None
+    first_down: Run[Any] | None = None
+    first_drop: Run[Any] | None = None
+    down_since: int | None = None
+    failed: dict[Hashable, FailingRequest] = field(factory=dict)
 
     @property
     def is_total(self) -> bool:

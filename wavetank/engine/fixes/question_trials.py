@@ -8,6 +8,7 @@ that the changed workloads share with others, and once for all Services of the s
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from math import inf
 from typing import NamedTuple
 
@@ -68,7 +69,7 @@ class QuestionTrials:
         node_pools: Mapping[str, NodePool] = {},
     ) -> None:
         self._workloads, self._steps, self._node_pools = workloads, steps, node_pools
-        self._parts: dict[frozenset[str], Manifests] = {}
+        self._part = cache(self._build_part)
         self._answers: dict[object, Answers] = {}
 
     def find_harm(self, candidate: Candidate) -> Refutation | None:
@@ -135,7 +136,6 @@ class QuestionTrials:
         questions = {Question.ROLLOUT, *(each.question for each in flawed)}
         before = self.answers(frozenset(), names, {e.service for e in flawed}, questions)
         earlier = {(each.service, each.question): each for each in before}
-        worse = list(after.worse_than(before))
         for each in flawed:
             if (old := earlier.get((each.service, each.question))) is None:
                 continue
@@ -144,7 +144,7 @@ class QuestionTrials:
                 yield each, f"its trial for {subject} reached the step limit"
             elif each.undecided in broken and not old.undecided:
                 yield each, f"{subject} does not start with it: {each.undecided}"
-            elif each in worse and not self._is_price(candidate, each, before):
+            elif each.is_worse_than(old) and not self._is_price(candidate, each, before):
                 yield each, f"{subject} fares worse in a {each.question.value}: {each} (now: {old})"
 
     def _is_price(self, candidate: Candidate, answer: Answer, before: Answers) -> bool:
@@ -182,13 +182,11 @@ class QuestionTrials:
         is_stand_in = service.endswith(_STAND_IN_SUFFIX)
         return display_name(self.backends(service, names)[0] if is_stand_in else service)
 
-    def _part(self, names: frozenset[str]) -> Manifests:
+    def _build_part(self, names: frozenset[str]) -> Manifests:
         """Return what these workloads can affect. Each server in it is behind a Service."""
-        if names not in self._parts:
-            source = self._workloads.source_of(min(names))
-            part = restrict_manifests(source, dependency_graph_of(source).around(names))
-            self._parts[names] = edit_manifests(part, list(_stand_in_services(part)))
-        return self._parts[names]
+        source = self._workloads.source_of(min(names))
+        part = restrict_manifests(source, dependency_graph_of(source).around(names))
+        return edit_manifests(part, list(_stand_in_services(part)))
 
     def answers(
         self,

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Hashable, Iterator, Sequence
-from functools import partial
+from collections.abc import Callable, Collection, Container, Iterator, Sequence
+from functools import cache, partial
 from itertools import count
 from typing import Any
 
@@ -52,7 +52,7 @@ class OperationPlayer:
 
     def __init__(self, blamed: Callable[[Run[Any]], Collection[str]]) -> None:
         self._blamed = blamed
-        self._starts: dict[Hashable, Run[Any]] = {}
+        self._without_services = cache(_without_services)
 
     def converge(
         self, config: KubeConfig, checker: Checker[Any], on_failure: Callable[[Run[Any]], None]
@@ -97,17 +97,18 @@ class OperationPlayer:
                 return
             services = {name for name in self._blamed(run) if name.startswith("Service ")}
             if services and plan.kind is not OperationKind.ROLLOUT and attempt < MAX_OUTAGE_RERUNS:
-                start = self._without(start, services | find_single_pod_services(start.state))
+                start = self._without_services(
+                    start, frozenset(services | find_single_pod_services(start.state))
+                )
             else:
                 others = (e for e in start.checker.invariants if e is not run.findings[0].invariant)
                 start = Run(start.model, start.config, Checker.of(start.model, others))
 
-    def _without(self, start: Run[Any], names: set[str]) -> Run[Any]:
-        """Return the same cluster without these Services, whose outage would hide others."""
-        if (key := (start, frozenset(names))) not in self._starts:
-            rest = tuple(obj for obj in start.config.objects if kind_and_key_of(obj) not in names)
-            self._starts[key] = Run(start.model, evolve(start.config, objects=rest), start.checker)
-        return self._starts[key]
+
+def _without_services(start: Run[Any], names: frozenset[str]) -> Run[Any]:
+    """Return the same cluster without these Services, whose outage would hide others."""
+    rest = tuple(obj for obj in start.config.objects if kind_and_key_of(obj) not in names)
+    return Run(start.model, evolve(start.config, objects=rest), start.checker)
 
 
 def _play_operation(plan: RoutineOperation, target: TimelineTarget) -> None:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cache
 from typing import Any
 
 from attrs import evolve, frozen
@@ -96,7 +97,7 @@ class SubjectPlanner:
         self.unready, self.run_times = set(unready), run_times
         self._manifests, self.config = manifests, config
         self._workloads = all_pod_sources(manifests)
-        self._neighbourhoods: dict[Hashable, Neighbourhood] = {}
+        self._neighbourhood_of = cache(self._build)
         self._quotas = {each.metadata.namespace for each in manifests.of_kind("ResourceQuota")}
         self._backends = {
             kind_and_key_of(each): [
@@ -156,7 +157,7 @@ class SubjectPlanner:
     def neighbourhood(self, subject: Subject, max_size: float) -> Neighbourhood:
         """Return the subject's cluster. Above ``max_size`` pods and nodes, leave out rivals."""
         graph = dependency_graph_of(self._manifests)
-        found = self._build(frozenset(graph.around([subject.name])), subject.is_limited)
+        found = self._neighbourhood_of(frozenset(graph.around([subject.name])), subject.is_limited)
         if estimate_pod_count(found.config) + len(found.config.nodes) <= max_size:
             return found
         names = graph.around([subject.name], with_competitors=False)
@@ -170,34 +171,30 @@ class SubjectPlanner:
         return Neighbourhood(small, {}, (), False)
 
     def _build(self, names: frozenset[str], is_limited: bool) -> Neighbourhood:
-        if (names, is_limited) not in self._neighbourhoods:
-            members = [each for each in self._workloads if each.kind_and_key in names]
-            left_out = {*map(kind_and_key_of, self._manifests.objects)} - names
-            left_out |= self._fragile | self.unready
-            objects = tuple(
-                obj
-                for obj in self.config.objects
-                if obj.kind not in ("CronJob", "HorizontalPodAutoscaler")
-                and kind_and_key_of(obj) not in left_out
-            )
-            config = evolve(
-                self.config,
-                objects=objects,
-                flags=self.config.flags.update(_stateful_set_flags(members)),
-                edits=(),
-                faults=FrozenMap(),
-                warm_up=1,
-                max_user_operations=2,
-            )
-            competitors = [e for e in members if is_limited and e.kind_and_key not in left_out]
-            cron_jobs = tuple(
-                e for e in competitors if e.kind == "CronJob" and not e.template_of.spec.suspend
-            )
-            peaks = dict(self._peaks(competitors))
-            self._neighbourhoods[names, is_limited] = Neighbourhood(
-                config, peaks, cron_jobs, is_limited
-            )
-        return self._neighbourhoods[names, is_limited]
+        members = [each for each in self._workloads if each.kind_and_key in names]
+        left_out = {*map(kind_and_key_of, self._manifests.objects)} - names
+        left_out |= self._fragile | self.unready
+        objects = tuple(
+            obj
+            for obj in self.config.objects
+            if obj.kind not in ("CronJob", "HorizontalPodAutoscaler")
+            and kind_and_key_of(obj) not in left_out
+        )
+        config = evolve(
+            self.config,
+            objects=objects,
+            flags=self.config.flags.update(_stateful_set_flags(members)),
+            edits=(),
+            faults=FrozenMap(),
+            warm_up=1,
+            max_user_operations=2,
+        )
+        competitors = [e for e in members if is_limited and e.kind_and_key not in left_out]
+        cron_jobs = tuple(
+            e for e in competitors if e.kind == "CronJob" and not e.template_of.spec.suspend
+        )
+        peaks = dict(self._peaks(competitors))
+        return Neighbourhood(config, peaks, cron_jobs, is_limited)
 
     def _peaks(self, workloads: Iterable[Workload]) -> Iterator[tuple[str, Scale]]:
         for each in (e for e in workloads if e.scaled_by and e.kind in SERVER_KINDS):
