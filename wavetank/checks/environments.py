@@ -13,7 +13,7 @@ from attrs import evolve
 from wavetank.checks.acceptance import accept_findings, annotated_acceptances
 from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.deployer_annotations import with_deployer_findings
-from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.findings import ManifestFinding, join_with_others
 from wavetank.checks.locations import object_index
 from wavetank.checks.plain_manifests import without_remote_add_ons
 from wavetank.checks.routine_operations import OperationsResult
@@ -26,7 +26,7 @@ from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.relations import group_pairs
 from wavetank.engine.operations.scope import TimelineScope
-from wavetank.invariants.plurals import abbreviate_names, format_count
+from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.confinement import Confinement
@@ -303,8 +303,7 @@ def _merge_findings(
             )
     merged = []
     for finding, names in found.values():
-        named, more = list(names)[:MAX_NAMED_ENVIRONMENTS], len(names) - MAX_NAMED_ENVIRONMENTS
-        line = f"found in {', '.join(named)}" + f" and {format_count(more, 'other')}" * (more > 0)
+        line = f"found in {join_with_others(list(names), MAX_NAMED_ENVIRONMENTS)}"
         merged.append(evolve(finding, story=(*finding.story, line)))
     return tuple(sorted(merged, key=lambda each: each.weight.rank))
 

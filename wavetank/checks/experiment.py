@@ -20,10 +20,12 @@ from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.recovery import recovery_round
 from wavetank.model.cluster.traffic import Browse, ingress_rule_url
 from wavetank.model.cluster.users import Drain
 from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.ingress import ingress_routes
 from wavetank.search.timelines.disturbances import rollout_action as rollout_action
 
@@ -72,6 +74,11 @@ def fair_rounds(number: int) -> tuple[ExperimentStep, ...]:
     return (recovery_round,) * number
 
 
+def without_process(step: ExperimentStep, name: ProcessName) -> ExperimentStep:
+    """Return a round in which one process, such as a controller, does not run."""
+    return lambda plane: [each for each in step(plane) if each != CatchUp(name)]
+
+
 def wait_seconds(seconds: int) -> tuple[ExperimentStep, ...]:
     """Return steps that advance the clock with only node heartbeats, followed by two fair
     rounds.
@@ -80,9 +87,12 @@ def wait_seconds(seconds: int) -> tuple[ExperimentStep, ...]:
     return (partial(advance_clock_actions, seconds=seconds), *fair_rounds(2))
 
 
-def drain_first_node(plane: ControlPlane) -> list[Action]:
-    """Return a drain of the first node that has a pod."""
-    nodes = [pod.spec.node_name for pod in plane.objects(Pod.kind) if pod.spec.node_name]
+def drain_first_node(plane: ControlPlane, *, servers_only: bool = False) -> list[Action]:
+    """Return a drain of the first node that has a pod, or a pod that runs indefinitely."""
+    pods = (
+        e for e in plane.objects(Pod.kind) if e.spec.restart_policy == "Always" or not servers_only
+    )
+    nodes = [pod.spec.node_name for pod in pods if pod.spec.node_name]
     return [Drain(node) for node in nodes[:1]]
 
 

@@ -231,10 +231,15 @@ class SimilarObjects(str):
     names: tuple[str, ...] = ()
 
 
+def join_with_others(names: Sequence[str], most: int = 3, separator: str = ", ") -> str:
+    """Join the first names and count the rest, as in ``a, b, c and 2 others``."""
+    more = f" and {format_count(len(names) - most, 'other')}" if len(names) > most else ""
+    return separator.join(names[:most]) + more
+
+
 def describe_similar_objects(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     """Return a line that names other objects with the same finding, or () if there are none."""
-    more = f" and {format_count(len(others) - most, 'other')}" if len(others) > most else ""
-    line = SimilarObjects(f"also affects {', '.join(others[:most])}{more}")
+    line = SimilarObjects(f"also affects {join_with_others(others, most)}")
     line.names = tuple(others)
     return (line,) if others else ()
 

@@ -8,7 +8,7 @@ from attrs import evolve
 
 from wavetank.checks.constraint_triggers import named_triggers, observed_causes
 from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
-from wavetank.checks.routine_operations import group_evidence
+from wavetank.checks.routine_operations import group_evidence, summarize_run_for
 from wavetank.checks.rules.job_completion import with_sleep_durations
 from wavetank.checks.rules.operations import (
     ADD_BUDGET_ADVICE,
@@ -38,7 +38,6 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Drain, RollOut, Scale, workload_display_name
 from wavetank.model.interface import Action
-from wavetank.report.run_summary import summarize_run
 
 _OPERATION_NAMES: dict[type, str] = {Drain: "drain", RollOut: "rollout", Scale: "scale"}
 
@@ -96,11 +95,8 @@ def run_times_of(cron_job: Workload) -> dict[str, int]:
 
 def with_trace(finding: ManifestFinding, run: Run[ControlPlane], digested: bool) -> ManifestFinding:
     """Return the finding with the trace of its run."""
-    single = Run.resume(run)
-    evidence = group_evidence(run)[finding.about]
-    single.set_outcome((evolve(run.findings[0], evidence=evidence),), run.recovery)
     trace = build_trace(run, None, "timeline", None, digested=digested)
-    return evolve(finding, shown=trace, happened=summarize_run(single))
+    return evolve(finding, shown=trace, happened=summarize_run_for(run, finding.about))
 
 
 def pair_findings(target: OperationsTarget, subject: Subject) -> Iterator[ManifestFinding]:

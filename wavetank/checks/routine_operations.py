@@ -262,12 +262,10 @@ class _OperationRunner:
         run, others = _shrink_run(run) if needs_full_trace else run, small.others if small else ()
         trace = build_trace(run, None, "ordinary day", None, digested=needs_full_trace)
         for name in new:
-            single = Run.resume(run)
             evidence = group_evidence(run)[name]
-            single.set_outcome((evolve(run.findings[0], evidence=evidence),), run.recovery)
             triggers = tuple(observed_triggers(run, name, evidence))
             yield OperationFailure(
-                plan, name, trace, evidence, summarize_run(single), owner, others, triggers
+                plan, name, trace, evidence, summarize_run_for(run, name), owner, others, triggers
             )
 
     def _is_new(self, kind: OperationKind, invariant: str, name: str, cause: str) -> bool:
@@ -366,3 +364,10 @@ def group_evidence(run: Run[Any]) -> dict[str, tuple[str, ...]]:
         name = facts_of(line).about or name
         by_object[name] = (*by_object.get(name, ()), line)
     return by_object
+
+
+def summarize_run_for(run: Run[Any], name: str) -> tuple[str, ...]:
+    """Summarize a failed run as if its violation concerned only the object ``name``."""
+    single = Run.resume(run)
+    single.set_outcome((evolve(run.findings[0], evidence=group_evidence(run)[name]),), run.recovery)
+    return summarize_run(single)

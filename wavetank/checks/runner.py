@@ -424,9 +424,8 @@ class _CheckRun:
         self._collect(confirmed, self._share_of_time(EXPERIMENT_TIME_SHARE))
         positions: dict[tuple[str, Severity], list[int]] = {}
         for position, finding in enumerate(self.causes):
-            severity = downgrade_if_routine(finding, self.manifests).weight
-            needs_trace = self.options.all_traces or severity is not Severity.NOTE
-            if needs_trace and self._is_in_focus(finding) and not self.is_known(finding):
+            if self._needs_trace(finding) and self._is_in_focus(finding):
+                severity = downgrade_if_routine(finding, self.manifests).weight
                 positions.setdefault((finding.name, severity), []).append(position)
         with time_limit(self._share_of_time(EXPERIMENT_TIME_SHARE)), hang_watchdog():
             # The first of every type comes before the second of any, in case time runs out.
@@ -442,6 +441,10 @@ class _CheckRun:
             yield from (finding for finding in tried if finding.shown is not None)
         for simulate in collect_rule_declarations("SIMULATED_CHECKS"):
             yield from simulate(self.part, self.config)
+
+    def _needs_trace(self, finding: ManifestFinding) -> bool:
+        is_note = downgrade_if_routine(finding, self.manifests).weight is Severity.NOTE
+        return (self.options.all_traces or not is_note) and not self.is_known(finding)
 
     def _is_in_focus(self, finding: ManifestFinding) -> bool:
         if self.part is self.manifests or finding.experiment is None:
@@ -525,18 +528,16 @@ class _CheckRun:
         finally:  # also after an interrupt
             self.answers = survey.answers if options.questions else Answers()
 
-        def needs_trace(finding: ManifestFinding) -> bool:
-            is_note = downgrade_if_routine(finding, self.manifests).weight is Severity.NOTE
-            return (options.all_traces or not is_note) and not self.is_known(finding)
-
         down = {finding.about for finding in self.causes if finding.is_a(ROLLOUT_OUTAGE)}
         seconds = self._share_of_time(EXPERIMENT_TIME_SHARE)
         for report in collect_rule_declarations("TRAFFIC_CHECKS"):
             self._collect(
-                report(self.part, self.config, down, survey.answers, needs_trace), seconds
+                report(self.part, self.config, down, survey.answers, self._needs_trace), seconds
             )
         known = tuple(self.causes)
-        self._collect(findings_of_answers(self.answers, self.part, known, needs_trace), seconds)
+        self._collect(
+            findings_of_answers(self.answers, self.part, known, self._needs_trace), seconds
+        )
 
     def try_fixes(self, lowest: Severity) -> None:
         """Review the findings, and simulate the fixes of those with at least this severity."""

@@ -9,7 +9,7 @@ from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, drain_first_node
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, join_with_others
 from wavetank.checks.rules.operations import (
     ALLOW_ONE_DISRUPTION_ADVICE,
     DRAIN_BLOCKED,
@@ -232,9 +232,7 @@ def _check_allowed_disruptions(
         return
     meta = budget.metadata
     pods = "the only pod" if expected == 1 else f"all {expected:,} pods"
-    owners = " and ".join(each.title for each in selected[:3]) + (
-        f" and {format_count(len(selected) - 3, 'other')}" if len(selected) > 3 else ""
-    )
+    owners = join_with_others([each.title for each in selected], separator=" and ")
     healthy = "is healthy" if expected == 1 else "are healthy"
     which_nodes = "its node" if expected == 1 else "any node that runs one of them"
     alternative = (

@@ -8,10 +8,11 @@ one. It then allows no disruption.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from wavetank.checks.call_graph import merge_similar_findings
-from wavetank.checks.experiment import Experiment
+from wavetank.checks.experiment import Experiment, drain_first_node
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import with_scripted_containers
@@ -24,10 +25,6 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.budgets import describe_limit
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests.releases import release_index_of
-from wavetank.model.api.pod import Pod
-from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.users import Drain
-from wavetank.model.interface import Action
 from wavetank.model.machines.behaviour import Behaviour
 
 PDB_SELECTS_JOB_PODS = FindingType(
@@ -64,12 +61,6 @@ def _is_transient_job(job: Workload) -> bool:
     return is_deleted or owner.spec.ttl_seconds_after_finished is not None
 
 
-def _drain_node_of_server_pod(plane: ControlPlane) -> list[Action]:
-    servers = (pod for pod in plane.objects(Pod.kind) if pod.spec.restart_policy == "Always")
-    nodes = [pod.spec.node_name for pod in servers if pod.spec.node_name]
-    return [Drain(node) for node in nodes[:1]]
-
-
 def _report_pdb_selects_job(
     budget: Any, servers: Sequence[Workload], job: Workload
 ) -> ManifestFinding:
@@ -84,7 +75,7 @@ def _report_pdb_selects_job(
         experiment = Experiment(
             planned_node_drain_completes,
             objects,
-            (_drain_node_of_server_pod,),
+            (partial(drain_first_node, servers_only=True),),
             FailureReason.NO_DISRUPTIONS,
             settings,
         )

@@ -13,7 +13,13 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import ExpectedName, Experiment, ExperimentStep, step_from_actions
+from wavetank.checks.experiment import (
+    ExpectedName,
+    Experiment,
+    ExperimentStep,
+    step_from_actions,
+    without_process,
+)
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import (
@@ -48,7 +54,6 @@ from wavetank.model.api.batch import Job, JobSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
 from wavetank.model.controllers.cron_job.controller import CRON_JOB_CONTROLLER
 from wavetank.model.frozen_map import FrozenMap
@@ -327,14 +332,7 @@ def _sync_job_before_cron_job() -> tuple[ExperimentStep, ...]:
     A Job that ended during a wait is then marked as finished before that controller sees it.
     """
 
-    def round_without_cron_job(plane: ControlPlane) -> list[Action]:
-        return [
-            each
-            for each in zero_time_fair_round(plane)
-            if each != CatchUp(CRON_JOB_CONTROLLER.name)
-        ]
-
-    return (round_without_cron_job, round_without_cron_job)
+    return (without_process(zero_time_fair_round, CRON_JOB_CONTROLLER.name),) * 2
 
 
 def _check_memory_limits(

@@ -14,6 +14,7 @@ from wavetank.checks.experiment import (
     rollout_action,
     step_from_actions,
     wait_seconds,
+    without_process,
 )
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
@@ -45,14 +46,12 @@ from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.recovery import recovery_round
 from wavetank.model.cluster.users import DeleteObject
 from wavetank.model.controllers.autoscaling.metrics import USAGE_ANNOTATION_PREFIX
 from wavetank.model.controllers.deployment import DEPLOYMENT_CONTROLLER
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action
 
 ROLLBACK_STUCK = FindingType(
     "rollback-stuck", "StatefulSet rollback gets stuck", "a bad version cannot be rolled back"
@@ -220,11 +219,6 @@ def _check_autoscaler_surge(
     CPU is exempt, because the load that new pods take is immediately taken from the others.
     """
 
-    def round_without_scale_down(plane: ControlPlane) -> list[Action]:
-        return [
-            each for each in recovery_round(plane) if each != CatchUp(DEPLOYMENT_CONTROLLER.name)
-        ]
-
     usage = dict(_usage_below_target(workload, scaler))
     non_cpu = [name for name in usage if name != "cpu"]
     if not non_cpu:
@@ -238,6 +232,7 @@ def _check_autoscaler_surge(
         template, metadata=evolve(template.metadata, annotations=FrozenMap(annotations))
     )
     owner = evolve(owner, spec=evolve(owner.spec, template=template, replicas=workload.replicas))
+    round_without_scale_down = without_process(recovery_round, DEPLOYMENT_CONTROLLER.name)
     yield ManifestFinding(
         HPA_SCALES_ON_SURGE,
         (

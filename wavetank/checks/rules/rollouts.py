@@ -18,7 +18,7 @@ from wavetank.checks.experiment import (
     step_from_actions,
 )
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import Fix, ManifestFinding, Severity
+from wavetank.checks.findings import Fix, ManifestFinding, Severity, join_with_others
 from wavetank.checks.rules.operations import (
     ADD_BUDGET_ADVICE,
     DRAIN_OUTAGE,
@@ -131,11 +131,10 @@ def _constraints_ignore_revision(group: PodGroup) -> bool:
 
 
 def _report_timeout(remaining: Sequence[Workload]) -> ManifestFinding:
-    names = ", ".join(workload.title for workload in remaining[:3])
-    more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
+    names = join_with_others([workload.title for workload in remaining])
     return ManifestFinding(
         ROLLOUT_UNDECIDED,
-        (f"{names}{more}: the limit was reached before capacity for a surge pod was checked",),
+        (f"{names}: the limit was reached before capacity for a surge pod was checked",),
         "run `wavetank feasible --rollout all` with a longer --timeout",
         Severity.UNDECIDED,
         about=kind_and_key_of(remaining[0].template_of),

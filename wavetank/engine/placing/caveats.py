@@ -32,6 +32,7 @@ from wavetank.manifests.inventory.assumptions import (
 from wavetank.manifests.inventory.budgets import is_unready, list_operator_protected_pods
 from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.manifests.inventory.devices import list_device_assumptions, list_missing_dra_inputs
+from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.devices import claim_references
 from wavetank.model.api.pod import Pod, PodSpec, is_active
@@ -85,9 +86,9 @@ def list_unevaluated_rules(wanted: PodDemand, question: Question) -> tuple[str, 
                 and not _is_claim_bound(wanted, claim.key)
             ):
                 caveats["storage capacity for new volumes (CSIStorageCapacity)"].append(claim.key)
-    caveats["replacement pods whose template has larger requests or stricter node constraints"] = (
-        list(_workloads_with_stricter_template(wanted, question))
-    )
+    caveats["replacement pods whose template has larger requests or stricter node constraints"] = [
+        workload.title for workload, _ in _pods_with_stricter_template(wanted, question)
+    ]
     caveats["replacement pods whose requests a LimitRange increases (use whatif)"] = [
         title
         for title, old, new in _resized_replacements(wanted, question)
@@ -107,11 +108,14 @@ def _displaced_pods(wanted: PodDemand, question: Question) -> Iterator[Pod]:
             yield pod
 
 
-def _workloads_with_stricter_template(wanted: PodDemand, question: Question) -> Iterator[str]:
+def _pods_with_stricter_template(
+    wanted: PodDemand, question: Question
+) -> Iterator[tuple[Workload, Pod]]:
+    """Yield each displaced pod whose replacement is harder to place, with its workload."""
     for pod in _displaced_pods(wanted, question):
         workload = wanted.workload_of(pod)
         if workload is not None and has_stricter_replacement(workload.template_of, pod):
-            yield workload.title
+            yield workload, pod
 
 
 def _resized_replacements(
@@ -151,16 +155,11 @@ def find_retargeted_workloads(wanted: PodDemand, question: Question) -> set[str]
     Their replacements may fit even where the present pods do not.
     """
     found = set()
-    for pod in _displaced_pods(wanted, question):
-        workload = wanted.workload_of(pod)
-        if workload is not None and has_stricter_replacement(workload.template_of, pod):
-            new, old = workload.template_of.spec.template.spec, pod.spec
-            keeps_selector = old.node_selector.items() <= new.node_selector.items()
-            if not keeps_selector or node_affinity_terms(old) not in (
-                None,
-                node_affinity_terms(new),
-            ):
-                found.add(workload.title)
+    for workload, pod in _pods_with_stricter_template(wanted, question):
+        new, old = workload.template_of.spec.template.spec, pod.spec
+        keeps_selector = old.node_selector.items() <= new.node_selector.items()
+        if not keeps_selector or node_affinity_terms(old) not in (None, node_affinity_terms(new)):
+            found.add(workload.title)
     return found
 
 
