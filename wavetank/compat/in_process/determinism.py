@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from importlib import import_module
 from pathlib import Path
@@ -97,7 +97,6 @@ def deterministic_environment(
             agenda.go_on(deadline)
 
     root = logging.getLogger()
-    level, handlers, state = root.level, root.handlers[:], random.getstate()
     with ExitStack() as stack:
         config_path = _kubeconfig_path()
         stack.enter_context(patch.dict(os.environ, {"KUBECONFIG": config_path}))
@@ -112,17 +111,11 @@ def deterministic_environment(
         stack.enter_context(patch.object(time, "sleep", sleep))
         stack.enter_context(patch.object(asyncio, "as_completed", _as_completed))
         stack.enter_context(patch.object(socket, "create_connection", connect))
-        try:
-            urllib3: Any = import_module("urllib3.util.connection")
-            stack.enter_context(patch.object(urllib3, "create_connection", connect))
-        except ModuleNotFoundError:
-            pass
+        with suppress(ModuleNotFoundError):
+            stack.enter_context(patch("urllib3.util.connection.create_connection", connect))
         clock = stack.enter_context(travel(INITIAL_CLOCK_TIME, tick=False))
         agenda.on_time = lambda now: clock.move_to(INITIAL_CLOCK_TIME + now)
-        root.handlers[:] = [_WarningCapture(hear)]
-        try:
-            yield begin
-        finally:
-            root.handlers[:] = handlers
-            root.setLevel(level)
-            random.setstate(state)
+        stack.enter_context(patch.object(root, "handlers", [_WarningCapture(hear)]))
+        stack.callback(root.setLevel, root.level)
+        stack.callback(random.setstate, random.getstate())
+        yield begin

@@ -19,13 +19,9 @@ from typing import Any
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.programs.operators.sandbox.event_loop import NumberedFuture, NumberedTask
+from wavetank.programs.operators.sandbox.network import HOST, PORT
+from wavetank.programs.operators.sandbox.scheduler import MAX_BUSY_ITERATIONS
 from wavetank.programs.operators.timer_queue import TimerQueue
-
-HOST, PORT = "127.0.0.1", 6443
-"""The cluster's address. No real socket listens on it: the loop intercepts connections."""
-
-MAX_BUSY_ITERATIONS = 200_000
-"""Maximum loop iterations without time advancing. More than this counts as a busy loop."""
 
 Connect = Callable[[AbstractEventLoop, asyncio.Protocol], BaseTransport]
 

@@ -11,6 +11,7 @@ import importlib.util
 import inspect
 import sys
 from collections.abc import Coroutine
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -25,12 +26,10 @@ if TYPE_CHECKING:
 def start_operator(program: OperatorProgram) -> Coroutine[Any, Any, Any]:
     """Import the operator afresh and return its main coroutine. Raises ``BadInput``."""
     kopf: Any = None
-    try:
+    with suppress(ModuleNotFoundError):
         kopf = importlib.import_module("kopf")
         registry = type(kopf.get_default_registry())()  # has the default login handlers
         kopf.set_default_registry(registry)
-    except ModuleNotFoundError:
-        pass
     module = _import_operator(program)
     main = getattr(module, "main", None)
     if inspect.iscoroutinefunction(main):
