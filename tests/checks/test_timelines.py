@@ -90,7 +90,7 @@ def test_no_timelines_says_that_none_were_played(capsys):
 
 @pytest.mark.slow
 def test_limit_names_the_workloads_that_it_left_out(monkeypatch):
-    monkeypatch.setattr("wavetank.checks.runner.DEFAULT_TIMELINE_STEPS", 300)
+    monkeypatch.setattr("wavetank.checks.options.DEFAULT_TIMELINE_STEPS", 300)
     scope = checked(ORDERED).timelines
     assert scope.workloads == ()
     assert (Omission.LIMIT, "StatefulSet default/db") in scope.omitted

@@ -11,7 +11,7 @@ from attrs import evolve
 
 from wavetank.checks.acceptance import ACCEPT_ANNOTATION, Acceptance
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.runner import CheckResult
+from wavetank.checks.result import CheckResult
 from wavetank.manifests.documents import Document
 from wavetank.manifests.origins import format_location
 from wavetank.manifests.repository import Environment

@@ -9,7 +9,8 @@ from wavetank.checks.hunt_options import (
     DEFAULT_HUNT_OPTIONS,
     HuntOptions,
 )
-from wavetank.checks.runner import CheckOptions, CheckResult
+from wavetank.checks.options import CheckOptions
+from wavetank.checks.result import CheckResult
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.repository import Renderer
 from wavetank.search.hunts.budget import Budget as HuntBudget

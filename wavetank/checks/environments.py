@@ -15,10 +15,12 @@ from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.deployer_annotations import with_deployer_findings
 from wavetank.checks.findings import ManifestFinding, join_with_others
 from wavetank.checks.locations import object_index
+from wavetank.checks.options import CheckOptions
 from wavetank.checks.plain_manifests import without_remote_add_ons
+from wavetank.checks.result import CheckResult
 from wavetank.checks.routine_operations import OperationsResult
 from wavetank.checks.rules.deployers import check_deployers
-from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests, why_not_simulated
+from wavetank.checks.runner import check_manifests, why_not_simulated
 from wavetank.checks.upgrade.plan import plan_upgrade, with_cluster_context
 from wavetank.checks.upgrade.releases import plan_upgrades_by_release
 from wavetank.core.extensions import loaded_extensions

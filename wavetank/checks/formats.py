@@ -22,7 +22,7 @@ from wavetank.checks.finding_types import finding_name_for, finding_type
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import object_index
-from wavetank.checks.runner import CheckResult
+from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import describe_unmodelled_input, encode_scope, format_scope
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.trace import Trace

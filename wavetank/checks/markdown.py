@@ -10,7 +10,7 @@ from wavetank.checks.comparison.scope import count_by_severity
 from wavetank.checks.finding_types import finding_type
 from wavetank.checks.findings import Severity
 from wavetank.checks.formats import ReportEntry, report_entries
-from wavetank.checks.runner import CheckResult
+from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import (
     describe_acceptances,
     describe_unmodelled_input,

@@ -14,29 +14,24 @@ import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from math import inf
 
-from attrs import define, evolve, field, frozen
+from attrs import define, evolve, field
 
 from wavetank.checks.advice import review_findings
 from wavetank.checks.answer_findings import findings_of_answers
 from wavetank.checks.answer_table import AnswerTable
-from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.custom_resource_findings import rewrite_for_custom_resources
 from wavetank.checks.fault_injection import BUDGET_GRACE_SECONDS, restrict_hunt, run_hunt
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.grading import grade_finding
 from wavetank.checks.hunt_options import (
-    DEFAULT_HUNT_OPTIONS,
-    DEFAULT_HUNT_STEPS,
-    DEFAULT_TIMELINE_STEPS,
     QUESTION_STEPS_FACTOR,
-    THOROUGH_HUNT_STEPS,
-    TIMELINE_STEPS_PER_HUNT_STEP,
-    HuntOptions,
 )
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.operation_findings import merge_findings
+from wavetank.checks.options import CheckOptions
 from wavetank.checks.reproduction import reproduce_finding
+from wavetank.checks.result import CheckResult
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
 from wavetank.checks.rules import collect_rule_declarations
 from wavetank.checks.rules.autoscalers import HPA_OVERLAP
@@ -65,7 +60,6 @@ from wavetank.manifests.inventory.cascades import check_annotations
 from wavetank.manifests.inventory.configuration import (
     build_kube_config,
     describe_excess_pods,
-    describe_unsimulated_kinds,
 )
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
@@ -81,7 +75,6 @@ from wavetank.manifests.inventory.workloads import (
     representative_pod,
 )
 from wavetank.manifests.read import InputCompleteness
-from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.search.hunts.budget import Budget as HuntBudget
@@ -109,8 +102,6 @@ TIMELINES_TIME_SHARE = 0.5
 The hunt gets the rest.
 """
 
-TIMELINE_STEPS_PER_SECOND = 4_000
-"""What each second of a time limit adds to the budget of timelines."""
 
 MAX_REPRODUCED_FINDINGS = 3
 """The number of findings with one headline that get their own reproduction."""
@@ -153,139 +144,6 @@ def _downgrade_for_generated_nodes(finding: ManifestFinding) -> ManifestFinding:
         suggestion="add your own nodes: kubectl get nodes -o yaml",
         weight=Severity.UNDECIDED,
     )
-
-
-@frozen
-class CheckResult:
-    """The result of checking manifests.
-
-    - ``paths``: as the user gave them.
-    - ``config``, ``made_up``: the model configuration, and whether its nodes are generated.
-    - ``causes``: the findings of static checks and of fault-free simulations.
-    - ``days``: the routine operations that were simulated.
-    - ``result``: the result of the hunt.
-    - ``unseen``: the workload kinds that the model does not simulate.
-    - ``not_hunted``: why nothing was simulated, or "".
-    - ``accepted``: the findings that the user has accepted, which are not in ``causes``.
-    - ``upgrade``: a description of the simulated upgrade, or "".
-    - ``environments``: the overlays, clusters and charts that were checked separately.
-    - ``workloads``: the number of workloads that were checked, in all of these.
-    - ``change``: with a base revision, what was compared. All findings are then new ones.
-    - ``timelines``: the timelines that were played and left out, or None if nothing was simulated.
-    - ``unused_acceptances``: the entries of the configuration file that matched no finding.
-    - ``table``: the answers to the default questions.
-    """
-
-    paths: tuple[str, ...]
-    manifests: Manifests
-    config: KubeConfig
-    made_up: bool
-    causes: tuple[ManifestFinding, ...]
-    result: HuntResult
-    unseen: tuple[str, ...]
-    not_hunted: str = ""
-    days: OperationsResult = OperationsResult()
-    accepted: tuple[ManifestFinding, ...] = ()
-    upgrade: str = ""
-    environments: tuple[str, ...] = field(default=(), kw_only=True)
-    workloads: int = field(default=0, kw_only=True)
-    change: ChangeScope | None = field(default=None, kw_only=True)
-    timelines: TimelineScope | None = field(default=None, kw_only=True)
-    unused_acceptances: tuple[str, ...] = field(default=(), kw_only=True)
-    table: AnswerTable = field(default=AnswerTable(), kw_only=True, repr=False, eq=False)
-
-    @property
-    def problems(self) -> int:
-        """The number of errors: findings and counterexamples."""
-        wrong = sum(finding.weight is Severity.WRONG for finding in self.causes)
-        return wrong + sum(trace.verdict != "not_reached" for trace in self.result.traces)
-
-    @property
-    def warnings(self) -> int:
-        """The number of findings that may be intended."""
-        return sum(finding.weight is Severity.WARNING for finding in self.causes)
-
-    @property
-    def notes(self) -> int:
-        """The number of routine findings."""
-        return sum(finding.weight is Severity.NOTE for finding in self.causes)
-
-    @property
-    def invalid(self) -> tuple[UnreadInput, ...]:
-        """The documents that a cluster rejects, and the files that cannot be read."""
-        return tuple(
-            each for each in self.manifests.unread if each.obstacle is UnreadReason.INVALID
-        )
-
-    @property
-    def skipped(self) -> tuple[UnreadInput, ...]:
-        """The input that was not rendered, and that the user has not excluded."""
-        obstacles = UnreadReason.UNAVAILABLE, UnreadReason.FAILED
-        return tuple(each for each in self.manifests.unread if each.obstacle in obstacles)
-
-    @property
-    def gaps(self) -> tuple[str, ...]:
-        """Messages about the parts of the input that were not checked."""
-        messages = describe_unsimulated_kinds(self.unseen) if self.unseen else "", self.not_hunted
-        return tuple(filter(None, messages))
-
-    @property
-    def is_undecided(self) -> bool:
-        """Whether no problem was found but something was left unchecked."""
-        left_open = any(finding.undecided for finding in self.causes) or self.result.traces
-        return not self.problems and bool(left_open or self.gaps or self.skipped or self.invalid)
-
-
-@frozen
-class CheckOptions:
-    """The arguments of :func:`check` that apply to any manifests.
-
-    ``conditions`` holds the options of the hunt. The time limit counts from ``began``, which is the
-    monotonic time of creation by default. ``timelines``: whether pairs of operations are played.
-    ``questions``: whether the default questions are answered for each Service.
-    """
-
-    paths: tuple[str, ...]
-    budget: str | HuntBudget | None = None
-    seed: int = 0
-    conditions: HuntOptions = DEFAULT_HUNT_OPTIONS
-    on_progress: Callable[[HuntProgress], None] = lambda progress: None
-    jobs: int = 1
-    all_traces: bool = True
-    verify_notes: bool = False
-    began: float = field(factory=lambda: time.monotonic())
-    timelines: bool = field(default=True, kw_only=True)
-    questions: bool = field(default=True, kw_only=True)
-
-    @property
-    def is_custom(self) -> bool:
-        """Whether the user has set up the hunt."""
-        return bool(loaded_extensions()) or self.conditions != DEFAULT_HUNT_OPTIONS
-
-    @property
-    def limit(self) -> HuntBudget:
-        """The budget, or the default number of steps."""
-        default = HuntBudget(steps=THOROUGH_HUNT_STEPS if self.is_custom else DEFAULT_HUNT_STEPS)
-        return default if self.budget is None else HuntBudget.parse(self.budget)
-
-    @property
-    def timeline_steps(self) -> float:
-        """The budget of timelines, which grows with the limits that the user has set."""
-        limit = HuntBudget() if self.budget is None else self.limit
-        if limit.steps is not None:
-            extra = max(limit.steps - DEFAULT_HUNT_STEPS, 0) * TIMELINE_STEPS_PER_HUNT_STEP
-            return DEFAULT_TIMELINE_STEPS + extra
-        return DEFAULT_TIMELINE_STEPS + (limit.seconds or 0) * TIMELINE_STEPS_PER_SECOND
-
-    @property
-    def ends(self) -> float:
-        """The deadline on the monotonic clock."""
-        return self.began + (inf if self.limit.seconds is None else self.limit.seconds)
-
-    def empty_result(self, why: str = "") -> CheckResult:
-        """Return the result of checking nothing. With a reason, it is undecided."""
-        no_hunt = HuntResult(MANIFESTS_MODEL, self.seed, self.limit, None, 0, 0, 0.0, ())
-        return CheckResult(self.paths, Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
 
 
 def check_manifests(

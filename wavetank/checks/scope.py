@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.checks.runner import CheckResult
+from wavetank.checks.result import CheckResult
 from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage

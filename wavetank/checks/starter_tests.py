@@ -13,7 +13,7 @@ from attrs import asdict
 
 from wavetank.checks.answer_table import ServiceRow
 from wavetank.checks.call_graph import called_service, services_by_key
-from wavetank.checks.runner import CheckResult
+from wavetank.checks.result import CheckResult
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.engine.answers import NO_ZONES, ON_DELETE, Question
 from wavetank.engine.questions import annotated_behaviours

@@ -16,8 +16,8 @@ from wavetank.checks.findings import (
     describe_similar_objects,
 )
 from wavetank.checks.locations import WORKLOAD_FIELDS_BY_FINDING, object_index
+from wavetank.checks.result import CheckResult
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
-from wavetank.checks.runner import CheckResult
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import containers_of, image_name_of
 from wavetank.manifests.inventory.generated_secrets import (

@@ -16,9 +16,11 @@ from wavetank.checks.fault_injection import restrict_hunt, run_hunt
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.formats import finding_of_counterexample
 from wavetank.checks.grading import grade_finding
+from wavetank.checks.options import CheckOptions
+from wavetank.checks.result import CheckResult
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.rules.operations import SIMULATION_TIMEOUT, TIMELINE_FINDING_TYPES
-from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests
+from wavetank.checks.runner import check_manifests
 from wavetank.checks.upgrade.plan import Upgrade, manifest_entries, plan_release_upgrade
 from wavetank.checks.upgrade.releases import is_object_unchanged, plan_upgrades_by_release
 from wavetank.core.extensions import invariants_for

@@ -33,8 +33,9 @@ from wavetank.checks.comparison.versions import RepositoryVersions
 from wavetank.checks.deployer_annotations import added_deployer_acceptances, with_deployer_findings
 from wavetank.checks.environments import merge_results, prepare_manifests
 from wavetank.checks.findings import Severity
+from wavetank.checks.options import CheckOptions
+from wavetank.checks.result import CheckResult
 from wavetank.checks.rules.deployers import check_changed_deployers
-from wavetank.checks.runner import CheckOptions, CheckResult
 from wavetank.core.support.deadlines import time_limit
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository

@@ -1,0 +1,80 @@
+"""The options of ``wavetank check``, and the budgets that follow from them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from math import inf
+
+from attrs import field, frozen
+
+from wavetank.checks.hunt_options import (
+    DEFAULT_HUNT_OPTIONS,
+    DEFAULT_HUNT_STEPS,
+    DEFAULT_TIMELINE_STEPS,
+    THOROUGH_HUNT_STEPS,
+    TIMELINE_STEPS_PER_HUNT_STEP,
+    HuntOptions,
+)
+from wavetank.checks.result import CheckResult
+from wavetank.core.extensions import loaded_extensions
+from wavetank.core.models import MANIFESTS_MODEL
+from wavetank.manifests import Manifests
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.search.hunts.budget import Budget as HuntBudget
+from wavetank.search.hunts.hunt import HuntProgress, HuntResult
+
+TIMELINE_STEPS_PER_SECOND = 4_000
+"""What each second of a time limit adds to the budget of timelines."""
+
+
+@frozen
+class CheckOptions:
+    """The arguments of :func:`check` that apply to any manifests.
+
+    ``conditions`` holds the options of the hunt. The time limit counts from ``began``, which is the
+    monotonic time of creation by default. ``timelines``: whether pairs of operations are played.
+    ``questions``: whether the default questions are answered for each Service.
+    """
+
+    paths: tuple[str, ...]
+    budget: str | HuntBudget | None = None
+    seed: int = 0
+    conditions: HuntOptions = DEFAULT_HUNT_OPTIONS
+    on_progress: Callable[[HuntProgress], None] = lambda progress: None
+    jobs: int = 1
+    all_traces: bool = True
+    verify_notes: bool = False
+    began: float = field(factory=lambda: time.monotonic())
+    timelines: bool = field(default=True, kw_only=True)
+    questions: bool = field(default=True, kw_only=True)
+
+    @property
+    def is_custom(self) -> bool:
+        """Whether the user has set up the hunt."""
+        return bool(loaded_extensions()) or self.conditions != DEFAULT_HUNT_OPTIONS
+
+    @property
+    def limit(self) -> HuntBudget:
+        """The budget, or the default number of steps."""
+        default = HuntBudget(steps=THOROUGH_HUNT_STEPS if self.is_custom else DEFAULT_HUNT_STEPS)
+        return default if self.budget is None else HuntBudget.parse(self.budget)
+
+    @property
+    def timeline_steps(self) -> float:
+        """The budget of timelines, which grows with the limits that the user has set."""
+        limit = HuntBudget() if self.budget is None else self.limit
+        if limit.steps is not None:
+            extra = max(limit.steps - DEFAULT_HUNT_STEPS, 0) * TIMELINE_STEPS_PER_HUNT_STEP
+            return DEFAULT_TIMELINE_STEPS + extra
+        return DEFAULT_TIMELINE_STEPS + (limit.seconds or 0) * TIMELINE_STEPS_PER_SECOND
+
+    @property
+    def ends(self) -> float:
+        """The deadline on the monotonic clock."""
+        return self.began + (inf if self.limit.seconds is None else self.limit.seconds)
+
+    def empty_result(self, why: str = "") -> CheckResult:
+        """Return the result of checking nothing. With a reason, it is undecided."""
+        no_hunt = HuntResult(MANIFESTS_MODEL, self.seed, self.limit, None, 0, 0, 0.0, ())
+        return CheckResult(self.paths, Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
