@@ -23,6 +23,7 @@ from wavetank.engine.fixes.remedies import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.patches import Patch, build_patch
+from wavetank.manifests.fixes.workload_edits import holds_state
 from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
@@ -124,6 +125,11 @@ class Workloads:
     def source_of(self, workload: str) -> Manifests:
         """Return the first manifests that have a workload."""
         return self._targets[workload][0].manifests
+
+    def holds_state(self, workload: str) -> bool:
+        """Return whether a workload's single replica must not be doubled."""
+        targets = self._targets.get(workload, ())
+        return any(holds_state(each.manifests, each.workload) for each in targets)
 
     def has_one_volume(self, workload: str) -> bool:
         """Return whether a workload's pods share a volume that attaches to one node at a time."""
