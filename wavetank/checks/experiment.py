@@ -88,7 +88,7 @@ def wait_seconds(seconds: int) -> tuple[ExperimentStep, ...]:
 
 
 def drain_first_node(plane: ControlPlane, *, servers_only: bool = False) -> list[Action]:
-    """Return a drain of the first node that has a pod, or a pod that runs indefinitely."""
+    """Return a drain of the first node that has a pod. ``servers_only`` ignores those of Jobs."""
     pods = (
         e for e in plane.objects(Pod.kind) if e.spec.restart_policy == "Always" or not servers_only
     )

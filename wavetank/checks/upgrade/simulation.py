@@ -428,6 +428,6 @@ def _with_trace(finding: ManifestFinding, run: Run[Any]) -> ManifestFinding:
 def _finding_with_trace(
     run: Run[Any], kind: FindingType, story: tuple[str, ...], fix: str, **fields: Any
 ) -> ManifestFinding:
-    """Return the finding of a failed run. Its ``reasons`` are by default all of the evidence's."""
+    """Return the finding of a failed run. By default it has all reasons in the evidence."""
     fields.setdefault("reasons", reasons_in(run.findings[0].evidence))
     return _with_trace(ManifestFinding(kind.id, story, fix, **fields), run)
