@@ -13,12 +13,14 @@ from attrs import evolve
 from wavetank.checks.acceptance import accept_findings, annotated_acceptances
 from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.deployer_annotations import with_deployer_findings
-from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.findings import ManifestFinding, join_with_others
 from wavetank.checks.locations import object_index
+from wavetank.checks.options import CheckOptions
 from wavetank.checks.plain_manifests import without_remote_add_ons
+from wavetank.checks.result import CheckResult
 from wavetank.checks.routine_operations import OperationsResult
 from wavetank.checks.rules.deployers import check_deployers
-from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests, why_not_simulated
+from wavetank.checks.runner import check_manifests, why_not_simulated
 from wavetank.checks.upgrade.plan import plan_upgrade, with_cluster_context
 from wavetank.checks.upgrade.releases import plan_upgrades_by_release
 from wavetank.core.extensions import loaded_extensions
@@ -26,7 +28,7 @@ from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.relations import group_pairs
 from wavetank.engine.operations.scope import TimelineScope
-from wavetank.invariants.plurals import abbreviate_names, format_count
+from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.confinement import Confinement
@@ -303,8 +305,7 @@ def _merge_findings(
             )
     merged = []
     for finding, names in found.values():
-        named, more = list(names)[:MAX_NAMED_ENVIRONMENTS], len(names) - MAX_NAMED_ENVIRONMENTS
-        line = f"found in {', '.join(named)}" + f" and {format_count(more, 'other')}" * (more > 0)
+        line = f"found in {join_with_others(list(names), MAX_NAMED_ENVIRONMENTS)}"
         merged.append(evolve(finding, story=(*finding.story, line)))
     return tuple(sorted(merged, key=lambda each: each.weight.rank))
 

@@ -39,7 +39,6 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
-from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.kubectl import parse_workload_name
@@ -263,12 +262,10 @@ class _OperationRunner:
         run, others = _shrink_run(run) if needs_full_trace else run, small.others if small else ()
         trace = build_trace(run, None, "ordinary day", None, digested=needs_full_trace)
         for name in new:
-            single = Run.resume(run)
             evidence = group_evidence(run)[name]
-            single.set_outcome((evolve(run.findings[0], evidence=evidence),), run.recovery)
             triggers = tuple(observed_triggers(run, name, evidence))
             yield OperationFailure(
-                plan, name, trace, evidence, summarize_run(single), owner, others, triggers
+                plan, name, trace, evidence, summarize_run_for(run, name), owner, others, triggers
             )
 
     def _is_new(self, kind: OperationKind, invariant: str, name: str, cause: str) -> bool:
@@ -334,8 +331,7 @@ def _rollout_target(plane: ControlPlane, plan: RoutineOperation) -> Any:
         return None
     (action,) = plan.actions
     assert isinstance(action, RollOut)
-    kind, key = parse_workload_name(action.deployment)
-    return next(owner for owner in plane.objects(kind) if key_of(owner) == key)
+    return plane.object(*parse_workload_name(action.deployment))
 
 
 def _rollout_stops_only_pod(owner: Any) -> bool:
@@ -368,3 +364,10 @@ def group_evidence(run: Run[Any]) -> dict[str, tuple[str, ...]]:
         name = facts_of(line).about or name
         by_object[name] = (*by_object.get(name, ()), line)
     return by_object
+
+
+def summarize_run_for(run: Run[Any], name: str) -> tuple[str, ...]:
+    """Summarize a failed run as if its violation concerned only the object ``name``."""
+    single = Run.resume(run)
+    single.set_outcome((evolve(run.findings[0], evidence=group_evidence(run)[name]),), run.recovery)
+    return summarize_run(single)

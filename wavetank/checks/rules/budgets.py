@@ -9,7 +9,7 @@ from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, drain_first_node
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, join_with_others
 from wavetank.checks.rules.operations import (
     ALLOW_ONE_DISRUPTION_ADVICE,
     DRAIN_BLOCKED,
@@ -20,6 +20,7 @@ from wavetank.checks.rules.references import (
     find_closest_workload,
     find_intended_workload,
 )
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     pdb_does_not_allow_evicting_all_pods,
@@ -69,11 +70,8 @@ PDB_OVERLAP = FindingType(
 
 def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield each problem of the budgets once."""
-    budgets_by_title: dict[str, list[Any]] = {}
     for budget in manifests.of_kind("PodDisruptionBudget"):
         selected = selected_workloads(manifests, budget)
-        for workload in selected:
-            budgets_by_title.setdefault(workload.title, []).append(budget)
         if owning_custom_resource(budget) and _blocks_drains_of_known_pods(
             manifests, budget, selected
         ):
@@ -84,6 +82,11 @@ def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield from _check_allowed_disruptions(
                 budget, [_with_min_replicas(manifests, w) for w in selected if w.kind != "CronJob"]
             )
+    budgets_by_title = group_pairs(
+        (workload.title, budget)
+        for budget in manifests.of_kind("PodDisruptionBudget")
+        for workload in selected_workloads(manifests, budget)
+    )
     for workload in top_level_workloads(manifests):
         if len(budgets_by_title.get(workload.title, ())) > 1:
             yield _report_overlap(workload, budgets_by_title[workload.title])
@@ -229,9 +232,7 @@ def _check_allowed_disruptions(
         return
     meta = budget.metadata
     pods = "the only pod" if expected == 1 else f"all {expected:,} pods"
-    owners = " and ".join(each.title for each in selected[:3]) + (
-        f" and {format_count(len(selected) - 3, 'other')}" if len(selected) > 3 else ""
-    )
+    owners = join_with_others([each.title for each in selected], separator=" and ")
     healthy = "is healthy" if expected == 1 else "are healthy"
     which_nodes = "its node" if expected == 1 else "any node that runs one of them"
     alternative = (

@@ -18,6 +18,7 @@ from wavetank.checks.experiment import Experiment, request_service, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.rollouts import services_of
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     healthy_container_does_not_restart_loop,
@@ -30,7 +31,10 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import decoded_secret_values
-from wavetank.manifests.inventory.container_settings import command_line_of
+from wavetank.manifests.inventory.container_settings import (
+    command_line_of,
+    concurrent_containers_of,
+)
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -42,7 +46,7 @@ from wavetank.model.api.pod import Container, ContainerPort, Pod, Probe
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.probes import probe_named
+from wavetank.model.kubelet.probes import probes_by_name
 from wavetank.model.kubelet.references import config_references
 from wavetank.model.machines.behaviour import Behaviour
 
@@ -104,9 +108,7 @@ def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for probes and Services whose port no container lists."""
     for workload in all_pod_sources(manifests):
         for container in _long_running_containers(workload):
-            probes_by_port: dict[Any, list[str]] = {}
-            for name in PROBE_TYPES:
-                probes_by_port.setdefault(_probe_and_port(container, name)[1], []).append(name)
+            probes_by_port = group_pairs((_probe_and_port(container, e)[1], e) for e in PROBE_TYPES)
             for port, names in probes_by_port.items():
                 if not _is_port_likely_open(manifests, workload, container, port):
                     finding = _report_probe(workload, container, names)
@@ -119,8 +121,7 @@ def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _long_running_containers(workload: Workload) -> tuple[Container, ...]:
-    sidecars = (each for each in workload.spec.init_containers if each.restart_policy == "Always")
-    return (*sidecars, *workload.spec.containers)
+    return tuple(each for _, each in concurrent_containers_of(workload))
 
 
 def _declared_ports(*workloads: Workload) -> tuple[int, ...]:
@@ -173,8 +174,7 @@ def declared_ports_only_settings(*some: Workload) -> dict[str, Any]:
 
 def _probe_and_port(container: Container, name: str) -> tuple[Probe, Any]:
     """Return the named probe and the pod's port that it targets, or None for no port."""
-    declared = container.readiness_probe if name == "readiness" else probe_named(container, name)
-    probe = declared or Probe()
+    probe = probes_by_name(container).get(name, Probe())
     handler = (
         probe.rest.get("httpGet") or probe.rest.get("tcpSocket") or probe.rest.get("grpc") or {}
     )
