@@ -31,7 +31,7 @@ from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.options import CheckOptions
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.checks.result import CheckResult
+from wavetank.checks.result import CheckResult as CheckResult
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
 from wavetank.checks.rules import collect_rule_declarations
 from wavetank.checks.rules.autoscalers import HPA_OVERLAP
