@@ -36,6 +36,7 @@ def input_invariant(*kinds: MessageType, source: str) -> Callable[[InputCheck], 
                 for violation in check(handled.before, handled.given, handled.after):
                     yield f"member {handled.before.id} {violation}"
 
+        del asked.__wrapped__  # ``check`` cannot be called with a transition's arguments
         of = tuple(kind.value for kind in kinds)
         transition("raft", source=source, reads=members_of, sees=(Handled,), of=of)(asked)
         return check

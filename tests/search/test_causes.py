@@ -7,6 +7,8 @@ from types import SimpleNamespace
 import pytest
 from attrs import evolve
 
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import finding_for_error
@@ -17,6 +19,7 @@ from wavetank.invariants.served.state_comparison import describe_final_differenc
 from wavetank.invariants.statements import symptom_of
 from wavetank.invariants.validation import wrap_with_validation
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.raft.group.clocks import TimeOut
 from wavetank.search.causes import Cause, find_symptoms
 from wavetank.search.hunts.causes import FindingGroup, group_by_cause
 
@@ -64,6 +67,21 @@ def test_each_statement_of_an_invariant_is_one_symptom(wording):
     runs = [failing_run(seconds, WORDINGS[wording]) for seconds in range(1, 7)]
     symptoms = [find_symptoms(r.findings[0], r.model, r.config, r.actions) for r in runs]
     assert groups(symptoms) == [0, 0, 1, 1, 2, 2]
+
+
+def test_an_invariant_of_raft_inputs_has_a_symptom():
+    model = model_named("raft")
+    checker = Checker.of(
+        model, [lookup_invariant(model, "raft_eligible_voter_campaigns_on_timeout")]
+    )
+    passive = SourceEdit(
+        "wavetank.model.raft.timers", "fire_election_timer", "return campaign(", "return ("
+    )
+    with apply_edits([passive]):
+        run = Run(model, model.config(), checker)
+        assert run.follow([TimeOut(1)])
+        (symptom,) = find_symptoms(run.findings[0], model, run.config, run.actions)
+    assert symptom.location
 
 
 @pytest.mark.parametrize("wording", WORDINGS)
