@@ -248,6 +248,16 @@ FAULTS = {
     "wrong port": ([deployment(), service(port=8443), webhook()], ERROR, "no port 443"),
     "wrong port name": ([deployment(), service(target="tls"), webhook()], ERROR, "targetPort"),
     "no pods": ([service(), webhook(resources="secrets")], ERROR, "selects no pods"),
+    "pods elsewhere": (
+        [
+            service(),
+            webhook(resources="secrets"),
+            obj("v1", "Pod", "web", spec=spec())
+            | {"metadata": {"name": "web", "namespace": "other", "labels": {"app": "web"}}},
+        ],
+        ERROR,
+        "selects no pods",
+    ),
     "no replicas": ([deployment(replicas=0), service(), webhook()], ERROR, "0 replicas"),
     "own pods": ([*SERVED, webhook(resources="*", verb="*")], ERROR, "the creation"),
     "bindings": ([*SERVED, webhook(resources="pods/binding")], ERROR, "pods/binding"),

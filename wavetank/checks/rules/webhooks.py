@@ -52,7 +52,10 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply, DeletePod
-from wavetank.model.controllers.endpoint_slices import ENDPOINT_SLICE_CONTROLLER
+from wavetank.model.controllers.endpoint_slices import (
+    ENDPOINT_SLICE_CONTROLLER,
+    service_selects_pod,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.services.network_policy import NAMESPACE_NAME_LABEL
@@ -233,9 +236,7 @@ def _diagnose_backend(
     if not service.spec.selector:
         return None
     if not hook.backends:
-        pods = (p.metadata for p in manifests.of_kind(Pod.kind))
-        selector = service.spec.selector.items()
-        is_served = any(all(pod.labels.get(k) == v for k, v in selector) for pod in pods)
+        is_served = any(service_selects_pod(service, e) for e in manifests.of_kind(Pod.kind))
         if is_served or (is_dumped and not all_pod_sources(manifests)):
             return None
         advice = "run the webhook's server, with the labels that the Service selects"

@@ -130,5 +130,9 @@ def _without_orphaned_budgets(
         obj
         for obj in objects
         if not isinstance(obj, PodDisruptionBudget)
-        or not any(matches(obj.spec.selector, pod.metadata.labels) for pod in pods)
+        or not any(
+            pod.metadata.namespace == obj.metadata.namespace
+            and matches(obj.spec.selector, pod.metadata.labels)
+            for pod in pods
+        )
     )
