@@ -241,6 +241,11 @@ def test_a_run_without_claims_or_garbage_has_no_processes_for_them(start):
     assert not [name for name in cluster.state.names if re.search("volume|attach|pod-garb", name)]
 
 
+def test_a_claim_without_an_ordinal_is_assumed_beside_those_of_a_stateful_set(start):
+    cluster = start(database(), workload(name="backup", pod=claim_volumes("data-web")))
+    assert nodes_of(cluster, "backup")
+
+
 def test_an_applied_object_replaces_the_assumed_one(start):
     cluster = start(database(storageClassName="fast"))
     fast = obj("StorageClass", "fast", provisioner="efs.csi.aws.com")

@@ -111,7 +111,9 @@ def _missing_claims(
         for name in [string_field(nested_object(template, "metadata"), "name")]
     }
     keys = {
-        key for key in _mounted_claim_keys(objects) if re.sub(r"-\d+$", "", key) not in prefixes
+        key
+        for key in _mounted_claim_keys(objects)
+        if not ((numbered := re.fullmatch(r"(.*)-\d+", key)) and numbered[1] in prefixes)
     }
     keys.update(_mounted_claim_keys(running))
     for key in sorted(keys.difference(map(key_of, given.of_kind(_CLAIM)))):
