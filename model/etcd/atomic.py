@@ -1,7 +1,7 @@
 """Single-store etcd: every request executes atomically and its response arrives immediately.
 
-The ``kube`` model stores its objects here. It implements
-:class:`wavetank.model.etcd.client.EtcdInterface` directly on the store (``mvcc.py``, ``watch.py``).
+It implements :class:`wavetank.model.etcd.client.EtcdInterface` directly on the store (``mvcc.py``,
+``watch.py``), as a reference for the replicated one.
 There are no faults and no waiting; a watch lags only by the responses that its client has not yet
 received.
 """

@@ -27,7 +27,7 @@ from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NO_MEMBER, Node, Role
 
 
-@transition("raft", source="does not reset its election timer", reads=members_of)
+@transition("raft", source="dissertation, section 4.2.1; etcd-io/raft promotable", reads=members_of)
 def raft_only_voters_campaign(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A member becomes a candidate only if it is a voter in its applied configuration."""
     candidate_roles = (Role.PRE_CANDIDATE, Role.CANDIDATE)

@@ -30,7 +30,7 @@ apply.
 
 
 def changed_fields(old: Any, new: Any) -> Iterator[str]:
-    """Yield the fields that a write has changed. A changed time is shown only as ``new_fields``."""
+    """Yield the fields that a write has changed. A changed time is shown only as ``now``."""
     if new is None:
         yield "removed"
         return
