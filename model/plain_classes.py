@@ -3,6 +3,10 @@
 attrs takes about half a millisecond for each class, and the model has hundreds. Most need only
 slots. Their ``attrs.Attribute`` objects are created when ``attrs.fields`` first asks for them.
 ``values.py`` adds the constructor and the comparison methods.
+
+A *trailing* field, ``field(default=..., kw_only=True, metadata={"trailing": True})``, stays behind
+the fields that subclasses add, as if each of them declared it last. Only type checkers take it as
+keyword-only: the constructor also accepts it by position.
 """
 
 from __future__ import annotations
@@ -30,6 +34,10 @@ class PlainField(NamedTuple):
     inherited: bool = False
 
 
+def _is_trailing(field: Any) -> bool:
+    return "trailing" in (field.metadata or ())
+
+
 _FrozenAttrsPrototype = attrs.make_class("Prototype", ["_field"], frozen=True, slots=True)
 
 _SHARED_MEMBERS = {
@@ -42,7 +50,7 @@ _SHARED_MEMBERS = {
 _AttrsFieldType: type = type(attrs.field())
 
 _get_unsupported_options = attrgetter(
-    "_validator", "alias", "converter", "eq_key", "kw_only", "on_setattr", "order_key", "type"
+    "_validator", "alias", "converter", "eq_key", "on_setattr", "order_key", "type"
 )
 
 _TYPES_NEEDING_ATTRS: tuple[type, ...] = (
@@ -68,6 +76,8 @@ def plain_fields(cls: type) -> list[PlainField] | None:
     if fields is None or not _RESERVED_MEMBERS.isdisjoint(members):
         return None
     inherited = {each.name for each in fields}
+    trailing = [each for each in fields if _is_trailing(each)]
+    fields = [each for each in fields if not _is_trailing(each)]
     declared = {
         name: annotation
         for name, annotation in cls.__annotations__.items()
@@ -87,7 +97,7 @@ def plain_fields(cls: type) -> list[PlainField] | None:
         if field.default is attrs.NOTHING and fields and fields[-1].default is not attrs.NOTHING:
             return None
         fields.append(field)
-    return fields
+    return fields + trailing
 
 
 def _declared_field(name: str, annotation: Any, value: Any) -> PlainField | None:
@@ -96,6 +106,8 @@ def _declared_field(name: str, annotation: Any, value: Any) -> PlainField | None
         return PlainField(name, annotation, value)
     attr: Any = value
     if not attr.init or attr.hash is not None or any(_get_unsupported_options(attr)):
+        return None
+    if attr.kw_only and not _is_trailing(attr):
         return None
     return PlainField(
         name, annotation, attr._default, attr.eq, attr.order, attr.repr, attr.metadata
@@ -178,6 +190,8 @@ class _LazyAttributes:
 
 def _as_attribute(field: PlainField) -> Any:
     attribute: Any = attrs.Attribute
+    if _is_trailing(field):  # attrs orders the fields of a subclass by where they are declared
+        field = field._replace(inherited=False)
     return attribute(
         **field._asdict(), alias=field.name, validator=None, cmp=None, hash=None, init=True
     )

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.untyped_objects import UntypedObject
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.values import frozen
 
 
 @frozen
-class ServiceAccount(UntypedObject):
+class ServiceAccount(ApiObject):
     """A ServiceAccount. Has ``metadata``; its secrets are in ``rest``."""
 
     kind: ClassVar[str] = "ServiceAccount"

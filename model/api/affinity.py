@@ -5,14 +5,14 @@ Models ``Affinity`` (core/v1). This module only defines the values; the schedule
 
 from __future__ import annotations
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
+from wavetank.model.api.json_mapping import ApiStruct, UntypedFields, json_field
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requirement
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.values import frozen
 
 
 @frozen
-class PodAffinityTerm:
+class PodAffinityTerm(ApiStruct):
     """A set of pods that a pod should, or should not, be co-located with.
 
     - ``label_selector``: selects the pods; None selects no pod.
@@ -23,7 +23,6 @@ class PodAffinityTerm:
     label_selector: LabelSelector | None = None
     topology_key: str = ""
     namespaces: tuple[str, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 REQUIRED_TERMS_FIELD = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -31,27 +30,25 @@ PREFERRED_TERMS_FIELD = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 @frozen
-class NodeSelector:
+class NodeSelector(ApiStruct):
     """A node selector, which matches a node if any one of its terms does.
 
     ``node_selector_terms``: the terms; a term matches if all its requirements hold for the node.
     """
 
     node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PreferredSchedulingTerm:
+class PreferredSchedulingTerm(ApiStruct):
     """A soft node affinity term: nodes matching ``preference`` gain ``weight`` (1 to 100)."""
 
     weight: int = json_field(1, absent=0)
     preference: NodeSelectorTerm = NodeSelectorTerm()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class NodeAffinity:
+class NodeAffinity(ApiStruct):
     """Node affinity rules, applied when a pod is scheduled.
 
     ``required``: the selector that a node must match, or None for any node. ``preferred``: terms
@@ -60,11 +57,10 @@ class NodeAffinity:
 
     required: NodeSelector | None = json_field(None, key=REQUIRED_TERMS_FIELD)
     preferred: tuple[PreferredSchedulingTerm, ...] = json_field((), key=PREFERRED_TERMS_FIELD)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class WeightedPodAffinityTerm:
+class WeightedPodAffinityTerm(ApiStruct):
     """A soft pod affinity or anti-affinity term.
 
     ``weight`` (1 to 100) counts once for each pod that ``pod_affinity_term`` selects.
@@ -72,11 +68,10 @@ class WeightedPodAffinityTerm:
 
     weight: int = json_field(1, absent=0)
     pod_affinity_term: PodAffinityTerm = PodAffinityTerm()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PodAffinity:
+class PodAffinity(ApiStruct):
     """Inter-pod affinity or anti-affinity rules, applied when a pod is scheduled.
 
     ``required``: terms that must all hold. ``preferred``: terms that affect a node's score.
@@ -84,11 +79,10 @@ class PodAffinity:
 
     required: tuple[PodAffinityTerm, ...] = json_field((), key=REQUIRED_TERMS_FIELD)
     preferred: tuple[WeightedPodAffinityTerm, ...] = json_field((), key=PREFERRED_TERMS_FIELD)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Affinity:
+class Affinity(ApiStruct):
     """A pod's affinity rules.
 
     ``node_affinity``, ``pod_affinity`` and ``pod_anti_affinity`` are each None if unset.
@@ -97,7 +91,6 @@ class Affinity:
     node_affinity: NodeAffinity | None = None
     pod_affinity: PodAffinity | None = None
     pod_anti_affinity: PodAffinity | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def node(self) -> tuple[NodeSelectorTerm, ...] | None:

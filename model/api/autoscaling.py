@@ -8,21 +8,20 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, UntypedFields, json_field
+from wavetank.model.api.meta import ApiObject, Condition
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Since
 from wavetank.model.values import frozen
 
 
 @frozen
-class ScaleTarget:
+class ScaleTarget(ApiStruct):
     """The object to scale, in the same namespace: its ``kind``, ``name`` and ``api_version``."""
 
     kind: str = json_field("", written=True)
     name: str = json_field("", written=True)
     api_version: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def cpu_utilization_metric(percent: int) -> UntypedFields:
@@ -32,7 +31,7 @@ def cpu_utilization_metric(percent: int) -> UntypedFields:
 
 
 @frozen
-class HorizontalPodAutoscalerSpec:
+class HorizontalPodAutoscalerSpec(ApiStruct):
     """The desired behaviour of a HorizontalPodAutoscaler.
 
     - ``scale_target_ref``: the object to scale.
@@ -46,11 +45,10 @@ class HorizontalPodAutoscalerSpec:
     max_replicas: int = json_field(0, written=True)
     metrics: Any = (cpu_utilization_metric(80),)
     behavior: Any = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class HorizontalPodAutoscalerStatus:
+class HorizontalPodAutoscalerStatus(ApiStruct):
     """The observed state of a HorizontalPodAutoscaler.
 
     - ``current_replicas``, ``desired_replicas``: the observed and the computed replica count.
@@ -64,16 +62,13 @@ class HorizontalPodAutoscalerStatus:
     last_scale_time: Since | None = json_field(None, format="time")
     current_metrics: Any = ()
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class HorizontalPodAutoscaler:
+class HorizontalPodAutoscaler(ApiObject):
     """A HorizontalPodAutoscaler: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "HorizontalPodAutoscaler"
 
-    metadata: ObjectMeta
     spec: HorizontalPodAutoscalerSpec = HorizontalPodAutoscalerSpec()
     status: HorizontalPodAutoscalerStatus = HorizontalPodAutoscalerStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject, Condition, ObjectMeta
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import ObjectReference
@@ -18,7 +18,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class OnExitCodes:
+class OnExitCodes(ApiStruct):
     """A pod failure policy requirement on a container's exit code.
 
     - ``operator``: In or NotIn.
@@ -29,20 +29,18 @@ class OnExitCodes:
     operator: str = json_field("In", absent="")
     values: tuple[int, ...] = ()
     container_name: str | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class OnPodCondition:
+class OnPodCondition(ApiStruct):
     """A pattern that matches a failed pod's condition by ``type`` and ``status``."""
 
     type: str = ""
     status: str = "True"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PodFailurePolicyRule:
+class PodFailurePolicyRule(ApiStruct):
     """One rule of a pod failure policy.
 
     - ``action``: FailJob, FailIndex, Ignore or Count.
@@ -52,19 +50,17 @@ class PodFailurePolicyRule:
     action: str = ""
     on_exit_codes: OnExitCodes | None = None
     on_pod_conditions: tuple[OnPodCondition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PodFailurePolicy:
+class PodFailurePolicy(ApiStruct):
     """A pod failure policy: the first of ``rules`` that matches a failed pod applies."""
 
     rules: tuple[PodFailurePolicyRule, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class SuccessPolicyRule:
+class SuccessPolicyRule(ApiStruct):
     """A rule that declares an Indexed Job successful.
 
     ``succeeded_indexes``: the indexes that count, such as ``0,2-4``, or None for all.
@@ -73,19 +69,17 @@ class SuccessPolicyRule:
 
     succeeded_indexes: str | None = None
     succeeded_count: int | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class SuccessPolicy:
+class SuccessPolicy(ApiStruct):
     """A success policy: the Job succeeds once any one of ``rules`` is met."""
 
     rules: tuple[SuccessPolicyRule, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class JobSpec:
+class JobSpec(ApiStruct):
     """The desired state of a Job.
 
     - ``parallelism``: the number of pods that run at once.
@@ -119,7 +113,6 @@ class JobSpec:
     pod_failure_policy: PodFailurePolicy | None = None
     success_policy: SuccessPolicy | None = None
     pod_replacement_policy: str = "TerminatingOrFailed"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def is_indexed(self) -> bool:
@@ -128,16 +121,15 @@ class JobSpec:
 
 
 @frozen
-class UncountedTerminatedPods:
+class UncountedTerminatedPods(ApiStruct):
     """UIDs of finished pods that the Job's status does not count yet: ``succeeded``, ``failed``."""
 
     succeeded: tuple[Uid, ...] = ()
     failed: tuple[Uid, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class JobStatus:
+class JobStatus(ApiStruct):
     """The observed state of a Job.
 
     - ``conditions``: Complete or Failed once it finishes; before that Suspended, FailureTarget and
@@ -161,32 +153,28 @@ class JobStatus:
     completed_indexes: str = ""
     failed_indexes: str | None = None
     uncounted_terminated_pods: UncountedTerminatedPods | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Job:
+class Job(ApiObject):
     """A Job: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "Job"
 
-    metadata: ObjectMeta
     spec: JobSpec = JobSpec()
     status: JobStatus = JobStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class JobTemplate:
+class JobTemplate(ApiStruct):
     """The template for a CronJob's Jobs: their ``metadata`` and ``spec``."""
 
     metadata: ObjectMeta = ObjectMeta(namespace="")
     spec: JobSpec = JobSpec()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class CronJobSpec:
+class CronJobSpec(ApiStruct):
     """The desired behaviour of a CronJob.
 
     - ``schedule``: when to start a Job, in the five-field cron format.
@@ -206,11 +194,10 @@ class CronJobSpec:
     suspend: bool = json_field(False, written=True)
     successful_jobs_history_limit: int = 3
     failed_jobs_history_limit: int = 1
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class CronJobStatus:
+class CronJobStatus(ApiStruct):
     """The observed state of a CronJob.
 
     - ``active``: references to the running Jobs.
@@ -221,16 +208,13 @@ class CronJobStatus:
     active: tuple[ObjectReference, ...] = ()
     last_schedule_time: Moment | None = json_field(None, format="time")
     last_successful_time: Moment | None = json_field(None, format="time")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class CronJob:
+class CronJob(ApiObject):
     """A CronJob: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "CronJob"
 
-    metadata: ObjectMeta
     spec: CronJobSpec = CronJobSpec()
     status: CronJobStatus = CronJobStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS

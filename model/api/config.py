@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
@@ -17,7 +16,7 @@ ROOT_CA_CONFIG_MAP = "kube-root-ca.crt"
 
 
 @frozen
-class ConfigMap:
+class ConfigMap(ApiObject):
     """A ConfigMap.
 
     - ``metadata``: standard object metadata.
@@ -28,14 +27,12 @@ class ConfigMap:
 
     kind: ClassVar[str] = "ConfigMap"
 
-    metadata: ObjectMeta
     data: FrozenMap[str, str] = FrozenMap()
     immutable: bool = False
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Secret:
+class Secret(ApiObject):
     """A Secret.
 
     - ``metadata``: standard object metadata.
@@ -47,8 +44,6 @@ class Secret:
 
     kind: ClassVar[str] = "Secret"
 
-    metadata: ObjectMeta
     data: FrozenMap[str, str] = FrozenMap()
     immutable: bool = False
     type: str = "Opaque"
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -10,30 +10,28 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
+from wavetank.model.api.json_mapping import ApiStruct, json_field
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Mark
 from wavetank.model.values import frozen
 
 
 @frozen
-class Waiting:
+class Waiting(ApiStruct):
     """The state of a container waiting to start or restart. ``reason``: e.g. CrashLoopBackOff."""
 
     reason: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Running:
+class Running(ApiStruct):
     """The state of a running container. ``started_at`` is in seconds on the kubelet's clock."""
 
     started_at: Mark | None = json_field(None, format="time")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Terminated:
+class Terminated(ApiStruct):
     """The state of a container that has exited.
 
     - ``exit_code``: 0 on success.
@@ -45,24 +43,22 @@ class Terminated:
     reason: str = ""
     started_at: Mark | None = json_field(None, format="time")
     finished_at: Mark | None = json_field(None, format="time")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ContainerState:
+class ContainerState(ApiStruct):
     """A container's state: one of ``waiting``, ``running``, ``terminated``, or none if unknown."""
 
     waiting: Waiting | None = None
     running: Running | None = None
     terminated: Terminated | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 UNKNOWN_STATE = ContainerState()
 
 
 @frozen
-class ContainerStatus:
+class ContainerStatus(ApiStruct):
     """The status that the kubelet reports for one container.
 
     - ``name``, ``image``: the container's name and the image that it runs.
@@ -80,4 +76,3 @@ class ContainerStatus:
     image: str = json_field("", written=True)
     state: ContainerState = UNKNOWN_STATE
     last_state: ContainerState = UNKNOWN_STATE
-    rest: UntypedFields = NO_UNTYPED_FIELDS

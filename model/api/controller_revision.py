@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.json_mapping import json_field
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.values import frozen
 
 
 @frozen
-class ControllerRevision:
+class ControllerRevision(ApiObject):
     """A ControllerRevision: ``metadata``, ``data`` as JSON, and the ``revision`` number.
 
     The revision with the highest number is the desired one.
@@ -22,7 +22,5 @@ class ControllerRevision:
 
     kind: ClassVar[str] = "ControllerRevision"
 
-    metadata: ObjectMeta
     data: Any = None
     revision: int = json_field(0, written=True)
-    rest: UntypedFields = NO_UNTYPED_FIELDS

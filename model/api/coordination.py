@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.semantic_types import Mark, Moment, Unread
 from wavetank.model.values import frozen
 
@@ -18,7 +18,7 @@ NODE_LEASE_NAMESPACE = "kube-node-lease"
 
 
 @frozen
-class LeaseSpec:
+class LeaseSpec(ApiStruct):
     """The holder and timing of a Lease.
 
     - ``holder_identity``: the current holder, or "" if there is none.
@@ -33,15 +33,12 @@ class LeaseSpec:
     acquire_time: Mark = json_field(0, format="micro_time")
     lease_duration_seconds: int | None = json_field(40, absent=None)
     lease_transitions: Unread = 0
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Lease:
+class Lease(ApiObject):
     """A Lease: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "Lease"
 
-    metadata: ObjectMeta
     spec: LeaseSpec = json_field(LeaseSpec(), absent=LeaseSpec(lease_duration_seconds=None))
-    rest: UntypedFields = NO_UNTYPED_FIELDS

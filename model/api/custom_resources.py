@@ -9,15 +9,20 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, freeze, json_field
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.json_mapping import (
+    NO_UNTYPED_FIELDS,
+    ApiStruct,
+    freeze,
+    json_field,
+)
+from wavetank.model.api.meta import ApiObject, ObjectMeta, UntypedStruct
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
 @frozen
-class CustomResource:
+class CustomResource(ApiStruct):
     """An object of a custom kind.
 
     - ``custom_kind``: the name of the kind within its group.
@@ -31,7 +36,6 @@ class CustomResource:
     spec: Any = FrozenMap()
     status: Any = FrozenMap()
     api_version: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def kind(self) -> str:
@@ -70,7 +74,7 @@ class CustomKind:
 
 
 @frozen
-class CustomResourceNames:
+class CustomResourceNames(ApiStruct):
     """The names of a custom kind.
 
     ``kind``, ``plural``, ``singular``, ``short_names``: as used in commands and URLs.
@@ -80,11 +84,10 @@ class CustomResourceNames:
     plural: str = ""
     singular: str = ""
     short_names: tuple[str, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class CustomResourceVersion:
+class CustomResourceVersion(ApiStruct):
     """One version of a custom kind.
 
     - ``name``: the version name.
@@ -96,11 +99,10 @@ class CustomResourceVersion:
     served: bool = json_field(True, absent=False, written=True)
     storage: bool = json_field(True, absent=False, written=True)
     subresources: FrozenMap[str, Any] = FrozenMap()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class CustomResourceDefinitionSpec:
+class CustomResourceDefinitionSpec(ApiStruct):
     """The spec of a CustomResourceDefinition.
 
     - ``group``, ``names``, ``versions``: the API group, names and versions of the custom kind.
@@ -111,16 +113,13 @@ class CustomResourceDefinitionSpec:
     names: CustomResourceNames = CustomResourceNames()
     scope: str = json_field("Namespaced", absent="")
     versions: tuple[CustomResourceVersion, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class CustomResourceDefinition:
+class CustomResourceDefinition(ApiObject):
     """A CustomResourceDefinition: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "CustomResourceDefinition"
 
-    metadata: ObjectMeta
     spec: CustomResourceDefinitionSpec = CustomResourceDefinitionSpec()
     status: UntypedStruct = json_field(UntypedStruct(), written=False)
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject, Condition
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.semantic_types import Generation, Steady
@@ -17,7 +17,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class RollingUpdateDaemonSet:
+class RollingUpdateDaemonSet(ApiStruct):
     """Limits on the number of nodes whose pods a rolling update replaces at once.
 
     ``max_surge``: nodes where the new pod is created before the old one is deleted.
@@ -26,11 +26,10 @@ class RollingUpdateDaemonSet:
 
     max_surge: int | str = json_field(0, written=True)
     max_unavailable: int | str = 1
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DaemonSetUpdateStrategy:
+class DaemonSetUpdateStrategy(ApiStruct):
     """The update strategy of a DaemonSet.
 
     ``type``: RollingUpdate, configured by ``rolling_update``, or OnDelete (users delete the pods).
@@ -38,11 +37,10 @@ class DaemonSetUpdateStrategy:
 
     type: str = "RollingUpdate"
     rolling_update: RollingUpdateDaemonSet | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DaemonSetSpec:
+class DaemonSetSpec(ApiStruct):
     """The desired state of a DaemonSet: one pod on each eligible node.
 
     - ``selector``, ``template``: the selector and the template of the pods.
@@ -58,11 +56,10 @@ class DaemonSetSpec:
     )
     min_ready_seconds: Steady = 0
     revision_history_limit: int = 10
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DaemonSetStatus:
+class DaemonSetStatus(ApiStruct):
     """The observed state of a DaemonSet. The pod counters count nodes.
 
     - ``desired_number_scheduled``: nodes that should run a pod.
@@ -86,16 +83,13 @@ class DaemonSetStatus:
     observed_generation: Generation = 0
     collision_count: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DaemonSet:
+class DaemonSet(ApiObject):
     """A DaemonSet: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "DaemonSet"
 
-    metadata: ObjectMeta
     spec: DaemonSetSpec = DaemonSetSpec()
     status: DaemonSetStatus = DaemonSetStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -16,6 +16,7 @@ from wavetank.model.api.label_validation import (
     validate_required,
     validate_schema_enum,
 )
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import (
     dns_label_error,
     dns_subdomain_error,
@@ -28,13 +29,12 @@ from wavetank.model.api.untyped_fields import (
     string_field,
     with_struct_defaults,
 )
-from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 
 @frozen
-class Endpoints(UntypedObject):
+class Endpoints(ApiObject):
     """An Endpoints object. ``metadata`` has the Service's name; ``subsets`` is in ``rest``."""
 
     kind: ClassVar[str] = "Endpoints"

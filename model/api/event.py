@@ -7,14 +7,13 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.values import frozen
 
 
 @frozen
-class Event:
+class Event(ApiObject):
     """An Event.
 
     - ``metadata``: standard object metadata.
@@ -26,10 +25,8 @@ class Event:
 
     kind: ClassVar[str] = "Event"
 
-    metadata: ObjectMeta
     involved_object: ObjectReference = ObjectReference()
     type: str = ""
     reason: str = ""
     message: str = ""
     count: int = 0
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -52,6 +52,19 @@ UntypedFields = FrozenMap[str, Any]
 NO_UNTYPED_FIELDS: UntypedFields = FrozenMap()
 
 
+@frozen
+class ApiStruct:
+    """The base class of all API types that have a JSON object as their encoding.
+
+    ``rest`` holds the JSON that the model does not interpret. It is the last field of every
+    subclass.
+    """
+
+    rest: UntypedFields = attrs.field(
+        default=NO_UNTYPED_FIELDS, kw_only=True, metadata={"trailing": True}
+    )
+
+
 def freeze(value: Any) -> FrozenJson:
     """Convert JSON data (dicts and lists) to a frozen value."""
     if type(value) is str:

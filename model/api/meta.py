@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Protocol, TypeVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, ApiStruct, UntypedFields, json_field
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import (
@@ -30,7 +30,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class OwnerReference:
+class OwnerReference(ApiStruct):
     """A reference from a dependent object to its owner.
 
     - ``kind``, ``name``, ``uid``: the owner, which is identified by its UID. It is in the same
@@ -38,7 +38,6 @@ class OwnerReference:
     - ``controller``: whether this owner manages the object; true for at most one owner.
     - ``block_owner_deletion``: whether foreground deletion of the owner waits for the object.
     - ``api_version``: the owner's group and version, which clients must set.
-    - ``rest``: as in every struct, the JSON that the model does not interpret.
     """
 
     kind: str = json_field(absent="")
@@ -47,11 +46,10 @@ class OwnerReference:
     controller: bool = json_field(True, absent=False)
     block_owner_deletion: bool = json_field(True, absent=False)
     api_version: str = json_field("", written=True, filled=False)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ObjectMeta:
+class ObjectMeta(ApiStruct):
     """Standard object metadata.
 
     - ``name``: the object's name.
@@ -79,11 +77,17 @@ class ObjectMeta:
     deletion_grace_period_seconds: int | None = None
     creation_timestamp: Stamp = json_field(0, format="time")
     generate_name: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Condition:
+class ApiObject(ApiStruct):
+    """The base class of the built-in kinds, whose first field is ``metadata``."""
+
+    metadata: ObjectMeta
+
+
+@frozen
+class Condition(ApiStruct):
     """A status condition: ``metav1.Condition`` and the similar per-kind types.
 
     - ``type``: the condition type, unique within a list of conditions.
@@ -97,7 +101,6 @@ class Condition:
     last_transition_time: Since | None = json_field(None, format="time")
     reason: str = ""
     message: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def condition(conditions: Iterable[Condition], type: str) -> Condition | None:
@@ -122,10 +125,10 @@ def with_condition(
 
 
 @frozen
-class UntypedStruct:
+class UntypedStruct(ApiStruct):
     """A struct that the model does not interpret. All its fields are in ``rest``."""
 
-    rest: UntypedFields = NO_UNTYPED_FIELDS
+    rest: UntypedFields = NO_UNTYPED_FIELDS  # positional, also for type checkers
 
 
 class KubeObject(Protocol):

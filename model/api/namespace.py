@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.meta import Condition, ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct
+from wavetank.model.api.meta import ApiObject, Condition
 from wavetank.model.values import frozen
 
 SYSTEM_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
@@ -17,15 +17,14 @@ SYSTEM_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
 
 
 @frozen
-class NamespaceSpec:
+class NamespaceSpec(ApiStruct):
     """The spec of a Namespace. ``finalizers`` must be empty before the namespace is removed."""
 
     finalizers: tuple[str, ...] = ("kubernetes",)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class NamespaceStatus:
+class NamespaceStatus(ApiStruct):
     """The status of a Namespace.
 
     ``phase``: Active or Terminating. ``conditions``: the reasons why its deletion is blocked.
@@ -33,19 +32,16 @@ class NamespaceStatus:
 
     phase: str = "Active"
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Namespace:
+class Namespace(ApiObject):
     """A Namespace, which is cluster-scoped: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "Namespace"
 
-    metadata: ObjectMeta
     spec: NamespaceSpec = NamespaceSpec()
     status: NamespaceStatus = NamespaceStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def phase(self) -> str:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta, condition
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject, Condition, condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import Taint, node_affinity_matches
 from wavetank.model.frozen_map import FrozenMap
@@ -24,7 +24,7 @@ ZONE_LABEL = "topology.kubernetes.io/zone"
 
 
 @frozen
-class NodeSpec:
+class NodeSpec(ApiStruct):
     """The spec of a Node.
 
     ``unschedulable``: the node is cordoned and gets no new pods. ``taints``: the taints that pods
@@ -33,20 +33,18 @@ class NodeSpec:
 
     unschedulable: bool = False
     taints: tuple[Taint, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ContainerImage:
+class ContainerImage(ApiStruct):
     """An image present on a node: its ``names`` and ``size_bytes``."""
 
     names: tuple[str, ...] = ()
     size_bytes: int = json_field(0, absent=0)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class NodeStatus:
+class NodeStatus(ApiStruct):
     """The observed state of a Node.
 
     - ``allocatable``: the total that pods may request, by resource.
@@ -59,7 +57,6 @@ class NodeStatus:
     conditions: tuple[Condition, ...] = ()
     capacity: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
     images: tuple[ContainerImage, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def ready(self) -> str:
@@ -69,15 +66,13 @@ class NodeStatus:
 
 
 @frozen
-class Node:
+class Node(ApiObject):
     """A Node: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "Node"
 
-    metadata: ObjectMeta
     spec: NodeSpec = NodeSpec()
     status: NodeStatus = NodeStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def matches_required_node_affinity(pod: Pod, node: Node) -> bool:

@@ -13,8 +13,8 @@ from typing import Any, ClassVar
 
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta, condition, with_condition
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject, Condition, ObjectMeta, condition, with_condition
 from wavetank.model.api.selectors import LabelSelector, Toleration
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -32,7 +32,7 @@ APP_ARMOR_ANNOTATION_PREFIX = "container.apparmor.security.beta.kubernetes.io/"
 
 
 @frozen
-class ContainerPort:
+class ContainerPort(ApiStruct):
     """A port that a container listens on.
 
     - ``container_port``: the port number, 1 to 65535.
@@ -47,11 +47,10 @@ class ContainerPort:
     name: str = ""
     host_port: int = 0
     host_ip: str = json_field("", key="hostIP")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Probe:
+class Probe(ApiStruct):
     """The timing and thresholds of a container probe.
 
     - ``initial_delay_seconds``: the delay before the first probe.
@@ -65,16 +64,14 @@ class Probe:
     period_seconds: int = 10
     success_threshold: int = 1
     failure_threshold: int = 3
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ResourceRequirements:
+class ResourceRequirements(ApiStruct):
     """Reserved (``requests``) and maximum (``limits``) amounts by resource (millicores, bytes)."""
 
     requests: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
     limits: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def _container_defaults(container: Any) -> Mapping[str, Any]:
@@ -95,7 +92,7 @@ _LATEST_IMAGE_DEFAULTS = _PINNED_IMAGE_DEFAULTS.set("imagePullPolicy", "Always")
 
 
 @frozen
-class Container:
+class Container(ApiStruct):
     """One container of a pod.
 
     - ``name``: unique within the pod.
@@ -116,7 +113,6 @@ class Container:
     readiness_probe: Probe | None = None
     liveness_probe: Probe | None = None
     restart_policy: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def requests(self) -> FrozenMap[str, int]:
@@ -138,7 +134,7 @@ class Container:
 
 
 @frozen
-class TopologySpreadConstraint:
+class TopologySpreadConstraint(ApiStruct):
     """A constraint on how evenly pods spread across topology domains.
 
     - ``topology_key``: the node label whose values define the domains.
@@ -158,11 +154,10 @@ class TopologySpreadConstraint:
     node_affinity_policy: str = json_field("Honor", written=False)
     node_taints_policy: str = json_field("Ignore", written=False)
     match_label_keys: tuple[str, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PodSpec:
+class PodSpec(ApiStruct):
     """The desired state of a Pod.
 
     - ``containers``: at least one container.
@@ -196,7 +191,6 @@ class PodSpec:
     init_containers: tuple[Container, ...] = ()
     resources: ResourceRequirements | None = None
     overhead: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def restart_policy_of(spec: PodSpec, name: str, exit_code: int | None = None) -> str:
@@ -223,7 +217,7 @@ READY = "Ready"
 
 
 @frozen
-class PodStatus:
+class PodStatus(ApiStruct):
     """The observed state of a Pod, as its kubelet reported it.
 
     - ``phase``: Pending, Running, Succeeded or Failed.
@@ -243,7 +237,6 @@ class PodStatus:
     init_container_statuses: tuple[ContainerStatus, ...] = ()
     reason: str = ""
     nominated_node_name: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def ready(self) -> bool:
@@ -270,12 +263,11 @@ def with_ready_condition(status: PodStatus, ready: bool, since: int | None) -> P
 
 
 @frozen
-class PodTemplate:
+class PodTemplate(ApiStruct):
     """The template for a workload's pods: their ``metadata`` and ``spec``."""
 
     metadata: ObjectMeta = ObjectMeta(namespace="")
     spec: PodSpec = PodSpec()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def labels(self) -> FrozenMap[str, str]:
@@ -294,15 +286,13 @@ def pod_template(labels: FrozenMap[str, str], spec: PodSpec) -> PodTemplate:
 
 
 @frozen
-class Pod:
+class Pod(ApiObject):
     """A Pod: ``metadata``, desired state (``spec``) and observed state (``status``)."""
 
     kind: ClassVar[str] = "Pod"
 
-    metadata: ObjectMeta
     spec: PodSpec = PodSpec()
     status: PodStatus = PodStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def has_scheduling_gates(pod: Pod) -> bool:

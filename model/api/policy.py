@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Generation, Moment
@@ -17,7 +17,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class PodDisruptionBudgetSpec:
+class PodDisruptionBudgetSpec(ApiStruct):
     """The spec of a PodDisruptionBudget.
 
     - ``selector``: selects the protected pods in the namespace; None selects no pod.
@@ -28,11 +28,10 @@ class PodDisruptionBudgetSpec:
     selector: LabelSelector | None = None
     min_available: int | str | None = None
     max_unavailable: int | str | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PodDisruptionBudgetStatus:
+class PodDisruptionBudgetStatus(ApiStruct):
     """The disruption controller's counts, less the evictions that the API server has made since.
 
     - ``observed_generation``: the generation of the spec that the counts refer to.
@@ -48,16 +47,13 @@ class PodDisruptionBudgetStatus:
     current_healthy: int = json_field(0, written=True)
     disruptions_allowed: int = json_field(0, written=True)
     disrupted_pods: FrozenMap[str, Moment] = json_field(FrozenMap(), format="times")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PodDisruptionBudget:
+class PodDisruptionBudget(ApiObject):
     """A PodDisruptionBudget: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PodDisruptionBudget"
 
-    metadata: ObjectMeta
     spec: PodDisruptionBudgetSpec = PodDisruptionBudgetSpec()
     status: PodDisruptionBudgetStatus = PodDisruptionBudgetStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS

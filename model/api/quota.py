@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.json_mapping import json_field
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.untyped_objects import UntypedObjectWithSpec, UntypedObjectWithStatus
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -31,7 +31,7 @@ class LimitRange(UntypedObjectWithSpec):
 
 
 @frozen
-class PriorityClass:
+class PriorityClass(ApiObject):
     """A PriorityClass, which is cluster-scoped.
 
     - ``metadata``: pods refer to the class by its name.
@@ -42,7 +42,5 @@ class PriorityClass:
     kind: ClassVar[str] = "PriorityClass"
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"preemptionPolicy": "PreemptLowerPriority"})
 
-    metadata: ObjectMeta
     value: int = json_field(0, written=True)
     global_default: bool = False
-    rest: UntypedFields = NO_UNTYPED_FIELDS

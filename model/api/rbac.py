@@ -12,9 +12,9 @@ from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause, C
 from wavetank.model.api.codec import with_explicit_defaults
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import validate_format, validate_required
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import dns_subdomain_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
-from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -57,7 +57,7 @@ def service_account_user(namespace: str, name: str) -> User:
 
 
 @frozen
-class Role(UntypedObject):
+class Role(ApiObject):
     """A Role: permissions in one namespace. Has ``metadata``; the rules are in ``rest``."""
 
     kind: ClassVar[str] = "Role"
@@ -68,14 +68,14 @@ RbacRole: TypeAlias = Role
 
 
 @frozen
-class ClusterRole(UntypedObject):
+class ClusterRole(ApiObject):
     """A ClusterRole: cluster-wide permissions. Has ``metadata``; the rules are in ``rest``."""
 
     kind: ClassVar[str] = "ClusterRole"
 
 
 @frozen
-class RoleBinding(UntypedObject):
+class RoleBinding(ApiObject):
     """A RoleBinding, which grants a role in one namespace.
 
     Has ``metadata``; roleRef and subjects are in ``rest``.
@@ -85,7 +85,7 @@ class RoleBinding(UntypedObject):
 
 
 @frozen
-class ClusterRoleBinding(UntypedObject):
+class ClusterRoleBinding(ApiObject):
     """A ClusterRoleBinding, which grants a role cluster-wide.
 
     Has ``metadata``; roleRef and subjects are in ``rest``.

@@ -11,9 +11,9 @@ from typing import ClassVar
 
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.container_validation import validate_container_resource
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
+from wavetank.model.api.json_mapping import ApiStruct, json_field
 from wavetank.model.api.label_validation import validate_format, validate_labels
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import dns_label_error
 from wavetank.model.api.placement_validation import validate_toleration
 from wavetank.model.api.selectors import Toleration
@@ -22,24 +22,22 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Overhead:
+class Overhead(ApiStruct):
     """The overhead of a runtime. ``pod_fixed``: the amount used per pod, by resource."""
 
     pod_fixed: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Scheduling:
+class Scheduling(ApiStruct):
     """The ``node_selector`` and ``tolerations`` that place pods on nodes with the runtime."""
 
     node_selector: FrozenMap[str, str] = FrozenMap()
     tolerations: tuple[Toleration, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class RuntimeClass:
+class RuntimeClass(ApiObject):
     """A RuntimeClass, which is cluster-scoped.
 
     - ``metadata``: pods refer to the class by its name.
@@ -50,11 +48,9 @@ class RuntimeClass:
 
     kind: ClassVar[str] = "RuntimeClass"
 
-    metadata: ObjectMeta
     handler: str = json_field("", written=True)
     overhead: Overhead | None = None
     scheduling: Scheduling | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def validate_runtime_class(obj: RuntimeClass) -> Iterator[Cause]:

@@ -9,14 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
+from wavetank.model.api.json_mapping import ApiStruct, json_field
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment, Seconds
 from wavetank.model.values import frozen
 
 
 @frozen
-class Requirement:
+class Requirement(ApiStruct):
     """One selector expression on a label.
 
     - ``key``: the label key.
@@ -27,11 +27,10 @@ class Requirement:
     key: str = json_field(absent="")
     operator: str = json_field("In", absent="")
     values: tuple[str, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class LabelSelector:
+class LabelSelector(ApiStruct):
     """A label selector. All requirements must hold, and an empty selector matches everything.
 
     ``match_labels``: required label values. ``match_expressions``: further requirements.
@@ -39,20 +38,18 @@ class LabelSelector:
 
     match_labels: FrozenMap[str, str] = FrozenMap()
     match_expressions: tuple[Requirement, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class NodeSelectorTerm:
+class NodeSelectorTerm(ApiStruct):
     """A term that selects nodes by labels (``match_expressions``) and name (``match_fields``)."""
 
     match_expressions: tuple[Requirement, ...] = ()
     match_fields: tuple[Requirement, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Taint:
+class Taint(ApiStruct):
     """A node taint, which repels pods that do not tolerate it.
 
     - ``key``, ``value``: the pair that tolerations match.
@@ -64,11 +61,10 @@ class Taint:
     value: str = ""
     effect: str = json_field("NoSchedule", absent="")
     time_added: Moment | None = json_field(None, format="time")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Toleration:
+class Toleration(ApiStruct):
     """A pod's toleration of matching taints.
 
     - ``key``: the taint key; "" with the operator Exists matches any key.
@@ -83,7 +79,6 @@ class Toleration:
     value: str = ""
     effect: str = ""
     toleration_seconds: Seconds | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def _parse_integer(text: str) -> int | None:

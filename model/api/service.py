@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Address, Namespace, NodeName, ObjectName, Uid
 from wavetank.model.values import frozen
@@ -20,7 +20,7 @@ SERVICE_NAME_LABEL = "kubernetes.io/service-name"
 
 
 @frozen
-class ServicePort:
+class ServicePort(ApiStruct):
     """One port of a Service.
 
     - ``port``: the port that the Service exposes, 1 to 65535.
@@ -33,7 +33,6 @@ class ServicePort:
     target_port: int | str = 0
     name: str = ""
     protocol: str = "TCP"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def _defaults_for_service_type(spec: Any) -> Mapping[str, Any]:
@@ -53,7 +52,7 @@ _DEFAULTS_BY_SERVICE_TYPE = {
 
 
 @frozen
-class ServiceSpec:
+class ServiceSpec(ApiStruct):
     """The spec of a Service.
 
     - ``selector``: the labels of the backing pods; an empty selector selects no pod.
@@ -70,32 +69,27 @@ class ServiceSpec:
     type: str = "ClusterIP"
     cluster_ip: str = json_field("", key="clusterIP")
     publish_not_ready_addresses: bool = False
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class LoadBalancerStatus:
+class LoadBalancerStatus(ApiStruct):
     """The external addresses of a load balancer, stored uninterpreted in ``rest``."""
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"loadBalancer": FrozenMap()})
 
-    rest: UntypedFields = NO_UNTYPED_FIELDS
-
 
 @frozen
-class Service:
+class Service(ApiObject):
     """A Service: ``metadata``, ``spec`` and the load balancer ``status``."""
 
     kind: ClassVar[str] = "Service"
 
-    metadata: ObjectMeta
     spec: ServiceSpec = ServiceSpec()
     status: LoadBalancerStatus = LoadBalancerStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class EndpointConditions:
+class EndpointConditions(ApiStruct):
     """The conditions of an endpoint.
 
     - ``ready``: the endpoint may receive requests.
@@ -106,22 +100,20 @@ class EndpointConditions:
     ready: bool = json_field(True, filled=False)
     serving: bool = json_field(True, filled=False)
     terminating: bool = json_field(False, written=True, filled=False)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ObjectReference:
+class ObjectReference(ApiStruct):
     """A reference to an object: ``kind``, ``namespace``, ``name`` and ``uid``, each "" if unset."""
 
     kind: str = ""
     namespace: Namespace = ""
     name: ObjectName = ""
     uid: Uid = Uid("")
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Endpoint:
+class Endpoint(ApiStruct):
     """One pod that backs a Service.
 
     - ``addresses``: the pod's addresses, at least one.
@@ -134,7 +126,6 @@ class Endpoint:
     conditions: EndpointConditions = json_field(EndpointConditions(), filled=False)
     target_ref: ObjectReference | None = None
     node_name: NodeName = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def pod(self) -> str:
@@ -148,7 +139,7 @@ class Endpoint:
 
 
 @frozen
-class EndpointPort:
+class EndpointPort(ApiStruct):
     """A port that all endpoints of a slice expose: ``name``, ``port`` and ``protocol``.
 
     A ``port`` of None means all ports.
@@ -157,11 +148,10 @@ class EndpointPort:
     name: str = json_field("", written=True)
     port: int | None = None
     protocol: str = "TCP"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class EndpointSlice:
+class EndpointSlice(ApiObject):
     """An EndpointSlice: a subset of a Service's endpoints.
 
     - ``metadata``: includes the label that names the Service.
@@ -172,8 +162,6 @@ class EndpointSlice:
 
     kind: ClassVar[str] = "EndpointSlice"
 
-    metadata: ObjectMeta
     endpoints: tuple[Endpoint, ...] = json_field((), written=True)
     ports: tuple[EndpointPort, ...] = json_field((), written=True)
     address_type: str = json_field("IPv4", absent="")
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject, Condition
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.semantic_types import Generation, Steady
@@ -17,7 +17,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class RollingUpdateStatefulSetStrategy:
+class RollingUpdateStatefulSetStrategy(ApiStruct):
     """The parameters of a StatefulSet's rolling update.
 
     ``partition``: only pods with at least this ordinal are replaced. ``max_unavailable``: how many
@@ -26,11 +26,10 @@ class RollingUpdateStatefulSetStrategy:
 
     partition: int = json_field(0, written=True)
     max_unavailable: int | str | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class StatefulSetUpdateStrategy:
+class StatefulSetUpdateStrategy(ApiStruct):
     """The update strategy of a StatefulSet.
 
     ``type``: RollingUpdate, configured by ``rolling_update``, or OnDelete (users delete the pods).
@@ -38,11 +37,10 @@ class StatefulSetUpdateStrategy:
 
     type: str = "RollingUpdate"
     rolling_update: RollingUpdateStatefulSetStrategy | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ClaimRetentionPolicy:
+class ClaimRetentionPolicy(ApiStruct):
     """The retention policy for a pod's PersistentVolumeClaims: Retain or Delete.
 
     ``when_deleted`` applies when the StatefulSet is deleted, ``when_scaled`` when it is scaled
@@ -51,19 +49,17 @@ class ClaimRetentionPolicy:
 
     when_deleted: str = "Retain"
     when_scaled: str = "Retain"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class StatefulSetOrdinals:
+class StatefulSetOrdinals(ApiStruct):
     """The numbering of a StatefulSet's pods. ``start`` is the ordinal of the first pod."""
 
     start: int = json_field(0, written=True)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class StatefulSetSpec:
+class StatefulSetSpec(ApiStruct):
     """The desired state of a StatefulSet.
 
     - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
@@ -90,7 +86,6 @@ class StatefulSetSpec:
     volume_claim_templates: Any = ()
     persistent_volume_claim_retention_policy: ClaimRetentionPolicy = ClaimRetentionPolicy()
     ordinals: StatefulSetOrdinals | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def start(self) -> int:
@@ -99,7 +94,7 @@ class StatefulSetSpec:
 
 
 @frozen
-class StatefulSetStatus:
+class StatefulSetStatus(ApiStruct):
     """The observed state of a StatefulSet.
 
     - ``replicas``, ``ready_replicas``, ``available_replicas``: total, ready and available pods.
@@ -120,16 +115,13 @@ class StatefulSetStatus:
     observed_generation: Generation = 0
     collision_count: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class StatefulSet:
+class StatefulSet(ApiObject):
     """A StatefulSet: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "StatefulSet"
 
-    metadata: ObjectMeta
     spec: StatefulSetSpec = StatefulSetSpec()
     status: StatefulSetStatus = StatefulSetStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -9,28 +9,26 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.pod import ResourceRequirements
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
-from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
 @frozen
-class VolumeStatus:
+class VolumeStatus(ApiStruct):
     """The status of a volume or a claim.
 
     ``phase``: Pending, Available, Bound, Released, Failed or Lost.
     """
 
     phase: str = "Pending"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PersistentVolumeSpec:
+class PersistentVolumeSpec(ApiStruct):
     """The spec of a PersistentVolume.
 
     ``capacity``: its size, by resource. ``storage_class_name``: its class, or "" for none.
@@ -42,23 +40,20 @@ class PersistentVolumeSpec:
 
     capacity: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
     storage_class_name: str = ""
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PersistentVolume:
+class PersistentVolume(ApiObject):
     """A PersistentVolume, which is cluster-scoped: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PersistentVolume"
 
-    metadata: ObjectMeta
     spec: PersistentVolumeSpec = PersistentVolumeSpec()
     status: VolumeStatus = VolumeStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PersistentVolumeClaimSpec:
+class PersistentVolumeClaimSpec(ApiStruct):
     """The spec of a PersistentVolumeClaim.
 
     ``resources``: the requested size. ``storage_class_name``: its class, or None for the default.
@@ -68,23 +63,20 @@ class PersistentVolumeClaimSpec:
 
     resources: ResourceRequirements = ResourceRequirements()
     storage_class_name: str | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class PersistentVolumeClaim:
+class PersistentVolumeClaim(ApiObject):
     """A PersistentVolumeClaim: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PersistentVolumeClaim"
 
-    metadata: ObjectMeta
     spec: PersistentVolumeClaimSpec = PersistentVolumeClaimSpec()
     status: VolumeStatus = VolumeStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class StorageClass:
+class StorageClass(ApiObject):
     """A StorageClass, which is cluster-scoped: ``metadata`` and its volumes' ``provisioner``."""
 
     kind: ClassVar[str] = "StorageClass"
@@ -92,13 +84,11 @@ class StorageClass:
         {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"}
     )
 
-    metadata: ObjectMeta
     provisioner: str = json_field("", written=True)
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class CSINode(UntypedObject):
+class CSINode(ApiObject):
     """A CSINode, which is cluster-scoped: the CSI drivers of the node named in ``metadata``."""
 
     kind: ClassVar[str] = "CSINode"

@@ -12,9 +12,9 @@ from typing import Any, ClassVar
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.codec import with_explicit_defaults
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, UntypedFields
+from wavetank.model.api.json_mapping import FrozenJson
 from wavetank.model.api.label_validation import validate_immutable, validate_required
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.meta import ApiObject, UntypedStruct
 from wavetank.model.api.name_formats import parse_cidr
 from wavetank.model.api.untyped_fields import (
     string_field,
@@ -23,7 +23,6 @@ from wavetank.model.api.untyped_fields import (
     with_struct_defaults,
 )
 from wavetank.model.api.untyped_objects import (
-    UntypedObject,
     UntypedObjectWithSpec,
     UntypedObjectWithStatus,
 )
@@ -40,26 +39,24 @@ class CSIDriver(UntypedObjectWithSpec):
 
 
 @frozen
-class CSIStorageCapacity(UntypedObject):
+class CSIStorageCapacity(ApiObject):
     """The capacity of a storage class in one topology segment: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "CSIStorageCapacity"
 
 
 @frozen
-class VolumeAttachment:
+class VolumeAttachment(ApiObject):
     """A request to attach a volume to a node: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "VolumeAttachment"
 
-    metadata: ObjectMeta
     spec: UntypedStruct = UntypedStruct()
     status: UntypedStruct = UntypedStruct(FrozenMap({"attached": False}))
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class VolumeAttributesClass(UntypedObject):
+class VolumeAttributesClass(ApiObject):
     """A set of mutable volume attributes: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "VolumeAttributesClass"
@@ -101,7 +98,7 @@ class APIService(UntypedObjectWithStatus):
 
 
 @frozen
-class StoredPodTemplate(UntypedObject):
+class StoredPodTemplate(ApiObject):
     """A PodTemplate object, as opposed to a workload's field: ``metadata`` and untyped fields."""
 
     kind: ClassVar[str] = "PodTemplate"

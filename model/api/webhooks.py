@@ -14,21 +14,21 @@ from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.label_validation import validate_one_of, validate_required, validate_unique
+from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import dns_1035_label_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
-from wavetank.model.api.untyped_objects import UntypedObject
 from wavetank.model.values import frozen
 
 
 @frozen
-class MutatingWebhookConfiguration(UntypedObject):
+class MutatingWebhookConfiguration(ApiObject):
     """Webhooks that may modify a write request. Has ``metadata``; the webhooks are in ``rest``."""
 
     kind: ClassVar[str] = "MutatingWebhookConfiguration"
 
 
 @frozen
-class ValidatingWebhookConfiguration(UntypedObject):
+class ValidatingWebhookConfiguration(ApiObject):
     """Webhooks that may reject a write request. Has ``metadata``; the webhooks are in ``rest``."""
 
     kind: ClassVar[str] = "ValidatingWebhookConfiguration"

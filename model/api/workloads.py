@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta, condition
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject, Condition, condition
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.frozen_map import FrozenMap
@@ -18,7 +18,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class ReplicaSetSpec:
+class ReplicaSetSpec(ApiStruct):
     """The desired state of a ReplicaSet.
 
     - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
@@ -29,11 +29,10 @@ class ReplicaSetSpec:
     selector: LabelSelector = json_field(LabelSelector(), filled=False)
     template: PodTemplate = PodTemplate()
     min_ready_seconds: Steady = 0
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ReplicaSetStatus:
+class ReplicaSetStatus(ApiStruct):
     """The state of a ReplicaSet, as its controller observed it in its informer cache.
 
     - ``replicas``, ``ready_replicas``, ``available_replicas``: total, ready and available pods.
@@ -48,23 +47,20 @@ class ReplicaSetStatus:
     observed_generation: Generation = 0
     fully_labeled_replicas: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ReplicaSet:
+class ReplicaSet(ApiObject):
     """A ReplicaSet: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ReplicaSet"
 
-    metadata: ObjectMeta
     spec: ReplicaSetSpec = ReplicaSetSpec()
     status: ReplicaSetStatus = ReplicaSetStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ReplicationControllerSpec:
+class ReplicationControllerSpec(ApiStruct):
     """The desired state of a ReplicationController.
 
     ``replicas``, ``template``, ``min_ready_seconds``: as for a ReplicaSet. ``labels``: the
@@ -75,7 +71,6 @@ class ReplicationControllerSpec:
     labels: FrozenMap[str, str] = json_field(FrozenMap(), key="selector")
     template: PodTemplate = json_field(PodTemplate(), filled=False)
     min_ready_seconds: Steady = 0
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def selector(self) -> LabelSelector:
@@ -84,19 +79,17 @@ class ReplicationControllerSpec:
 
 
 @frozen
-class ReplicationController:
+class ReplicationController(ApiObject):
     """A ReplicationController, the legacy ReplicaSet: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ReplicationController"
 
-    metadata: ObjectMeta
     spec: ReplicationControllerSpec = json_field(ReplicationControllerSpec(), filled=False)
     status: ReplicaSetStatus = ReplicaSetStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class RollingUpdateDeployment:
+class RollingUpdateDeployment(ApiStruct):
     """The limits of a rolling update, relative to the desired replica count.
 
     ``max_surge``: additional pods allowed. ``max_unavailable``: unavailable pods allowed.
@@ -104,11 +97,10 @@ class RollingUpdateDeployment:
 
     max_surge: int | str = "25%"
     max_unavailable: int | str = "25%"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DeploymentStrategy:
+class DeploymentStrategy(ApiStruct):
     """The update strategy of a Deployment.
 
     ``type``: RollingUpdate or Recreate. ``rolling_update``: its limits, or None for the defaults.
@@ -116,7 +108,6 @@ class DeploymentStrategy:
 
     type: str = "RollingUpdate"
     rolling_update: RollingUpdateDeployment | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def max_surge(self) -> int | str:
@@ -130,7 +121,7 @@ class DeploymentStrategy:
 
 
 @frozen
-class DeploymentSpec:
+class DeploymentSpec(ApiStruct):
     """The desired state of a Deployment.
 
     - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
@@ -149,11 +140,10 @@ class DeploymentSpec:
     min_ready_seconds: Steady = 0
     revision_history_limit: int = 10
     progress_deadline_seconds: int = 600
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DeploymentStatus:
+class DeploymentStatus(ApiStruct):
     """The observed state of a Deployment, aggregated from the statuses of its ReplicaSets.
 
     - ``replicas``, ``updated_replicas``: all pods, and those with the current template.
@@ -171,7 +161,6 @@ class DeploymentStatus:
     observed_generation: Generation = 0
     collision_count: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def progressing(self) -> str:
@@ -181,12 +170,10 @@ class DeploymentStatus:
 
 
 @frozen
-class Deployment:
+class Deployment(ApiObject):
     """A Deployment: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "Deployment"
 
-    metadata: ObjectMeta
     spec: DeploymentSpec = DeploymentSpec()
     status: DeploymentStatus = DeploymentStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -16,9 +16,8 @@ from itertools import chain
 from typing import Any, ClassVar
 
 from wavetank.model.api.address import IPAddress
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.kinds import store_key
-from wavetank.model.api.meta import ObjectMeta, UntypedStruct, key_of
+from wavetank.model.api.meta import ApiObject, ObjectMeta, UntypedStruct, key_of
 from wavetank.model.apiserver.effects import GenerateUid, Handler, Subroutine, etcd_get
 from wavetank.model.apiserver.errors import conflict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
@@ -49,7 +48,7 @@ The lower band is kept for explicit requests until the upper band is exhausted (
 
 
 @frozen
-class RangeAllocation:
+class RangeAllocation(ApiObject):
     """The allocation state of a range (core/v1 ``RangeAllocation``).
 
     - ``metadata``: its name identifies the range.
@@ -60,10 +59,8 @@ class RangeAllocation:
 
     kind: ClassVar[str] = "RangeAllocation"
 
-    metadata: ObjectMeta
     given: tuple[int, ...] = ()
     last: int = 0
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def ip_to_offset(address: str, family: str) -> int | None:
