@@ -10,8 +10,7 @@ from typing import Any, ClassVar
 
 from wavetank.model.api.json_mapping import ApiStruct, json_field
 from wavetank.model.api.meta import ApiObject, Condition
-from wavetank.model.api.pod import PodTemplate
-from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.workloads import ReplicatedSpec
 from wavetank.model.semantic_types import Generation, Steady
 from wavetank.model.values import frozen
 
@@ -59,10 +58,9 @@ class StatefulSetOrdinals(ApiStruct):
 
 
 @frozen
-class StatefulSetSpec(ApiStruct):
+class StatefulSetSpec(ReplicatedSpec):
     """The desired state of a StatefulSet.
 
-    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
     - ``service_name``: the governing Service, which gives the pods their network identity.
     - ``pod_management_policy``: OrderedReady (one pod at a time) or Parallel.
     - ``update_strategy``: how pods are replaced.
@@ -73,9 +71,6 @@ class StatefulSetSpec(ApiStruct):
     - ``ordinals``: the numbering of the pods; None starts at 0.
     """
 
-    replicas: int = 1
-    selector: LabelSelector = json_field(LabelSelector(), filled=False)
-    template: PodTemplate = PodTemplate()
     service_name: str = json_field("", written=True)
     pod_management_policy: str = "OrderedReady"
     update_strategy: StatefulSetUpdateStrategy = StatefulSetUpdateStrategy(

@@ -18,16 +18,24 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class ReplicaSetSpec(ApiStruct):
-    """The desired state of a ReplicaSet.
+class ReplicatedSpec(ApiStruct):
+    """The desired state of a workload that runs a given number of pods.
 
-    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
-    - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
+    ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
     """
 
     replicas: int = 1
     selector: LabelSelector = json_field(LabelSelector(), filled=False)
     template: PodTemplate = PodTemplate()
+
+
+@frozen
+class ReplicaSetSpec(ReplicatedSpec):
+    """The desired state of a ReplicaSet.
+
+    ``min_ready_seconds``: how long a pod must be ready before it counts as available.
+    """
+
     min_ready_seconds: Steady = 0
 
 
@@ -121,10 +129,9 @@ class DeploymentStrategy(ApiStruct):
 
 
 @frozen
-class DeploymentSpec(ApiStruct):
+class DeploymentSpec(ReplicatedSpec):
     """The desired state of a Deployment.
 
-    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
     - ``strategy``: how pods are replaced when the template changes.
     - ``paused``: if true, nothing is rolled out.
     - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
@@ -132,9 +139,6 @@ class DeploymentSpec(ApiStruct):
     - ``progress_deadline_seconds``: the time without progress after which a rollout has failed.
     """
 
-    replicas: int = 1
-    selector: LabelSelector = json_field(LabelSelector(), filled=False)
-    template: PodTemplate = PodTemplate()
     strategy: DeploymentStrategy = DeploymentStrategy()
     paused: bool = False
     min_ready_seconds: Steady = 0

@@ -62,7 +62,15 @@ PATCH_TYPES = ("merge", "strategic", "json", "apply")
 
 
 @frozen
-class Patch:
+class ObjectRequest:
+    """A request that addresses one object by its ``kind`` and ``key``."""
+
+    kind: str
+    key: ObjectKey
+
+
+@frozen
+class Patch(ObjectRequest):
     """A PATCH of one object.
 
     - ``kind``, ``key``: the object to patch.
@@ -72,8 +80,6 @@ class Patch:
     - ``manager``: the field manager's name.
     """
 
-    kind: str
-    key: ObjectKey
     body: FrozenJson
     type: str = "merge"
     subresource: str = ""
@@ -81,7 +87,7 @@ class Patch:
 
 
 @frozen
-class Delete:
+class Delete(ObjectRequest):
     """A DELETE of one object.
 
     - ``kind``, ``key``: the object to delete.
@@ -90,8 +96,6 @@ class Delete:
     - ``propagation``: Background, Foreground or Orphan; None for the kind's default.
     """
 
-    kind: str
-    key: ObjectKey
     uid: Uid | None = None
     resource_version: Revision | None = None
     grace_period_seconds: int | None = None
@@ -123,11 +127,8 @@ class Evict:
 
 
 @frozen
-class Get:
+class Get(ObjectRequest):
     """A GET of the current object with this ``kind`` and ``key`` (a quorum read)."""
-
-    kind: str
-    key: ObjectKey
 
 
 @frozen

@@ -16,7 +16,21 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Notified(Observation):
+class ProcessObservation(Observation):
+    """An observation of the process named ``process``."""
+
+    process: ProcessName
+
+
+@frozen
+class ReconcileObservation(ProcessObservation):
+    """An observation of one reconcile, whose work queue key is ``key``."""
+
+    key: Hashable
+
+
+@frozen
+class Notified(ProcessObservation):
     """The delivery of events to an informer's handlers.
 
     - ``process``, ``stream``: the informer's process and the stream that it watches.
@@ -25,7 +39,6 @@ class Notified(Observation):
     - ``controller``: the controller whose handlers receive them.
     """
 
-    process: ProcessName
     stream: str
     events: tuple[WatchEvent, ...]
     controller: Controller | None = field(default=None, eq=False, repr=False)
@@ -36,11 +49,9 @@ class Notified(Observation):
 
 
 @frozen
-class ReconcileBegan(Observation):
+class ReconcileBegan(ReconcileObservation):
     """The start of a reconcile of ``key`` by ``process``, with its ``view`` and ``memory`` then."""
 
-    process: ProcessName
-    key: Hashable
     view: View = field(eq=False, repr=False)
     memory: Any = field(eq=False, repr=False)
 
@@ -56,7 +67,7 @@ class ReconcileBegan(Observation):
 
 
 @frozen
-class Asked(Observation):
+class Asked(ReconcileObservation):
     """An API request issued by a process.
 
     - ``process``, ``key``: the process and the key that it is reconciling.
@@ -66,8 +77,6 @@ class Asked(Observation):
     - ``memory``: the process's memory at the time of the request.
     """
 
-    process: ProcessName
-    key: Hashable
     request: Request
     first: bool
     view: View = field(eq=False, repr=False)
@@ -78,10 +87,9 @@ class Asked(Observation):
 
 
 @frozen
-class Answered(Observation):
+class Answered(ProcessObservation):
     """The API server's ``response`` to a ``request``, as received by ``process``."""
 
-    process: ProcessName
     request: Request
     response: Response
 
@@ -91,7 +99,7 @@ class Answered(Observation):
 
 
 @frozen
-class ReconcileRan(Observation):
+class ReconcileRan(ReconcileObservation):
     """The end of a reconcile.
 
     - ``process``, ``key``: the process and the reconciled key.
@@ -100,8 +108,6 @@ class ReconcileRan(Observation):
     - ``is_rate_limited``: whether the requeue is a back-off after a failure.
     """
 
-    process: ProcessName
-    key: Hashable
     note: str = ""
     requeue_after: int | None = None
     is_rate_limited: bool = field(default=False, eq=False, repr=False, metadata={"digest": False})

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from wavetank.model.apiserver.requests import Request
+from wavetank.model.client.observed import ProcessObservation
 from wavetank.model.interface import Observation
-from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, ProcessName, Revision, Uid
+from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, Revision, Uid
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:
@@ -66,13 +67,12 @@ class Bound(Observation):
 
 
 @frozen
-class StoppedLeading(Observation):
+class StoppedLeading(ProcessObservation):
     """A leader lost or gave up its leadership, and its process exited.
 
     ``process``: the process's name. ``why``: the reason, as text.
     """
 
-    process: ProcessName
     why: str
 
     def sentence(self) -> str:

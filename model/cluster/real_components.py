@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.client.effects import Reconciled, Reconciling
+from wavetank.model.client.observed import ProcessObservation
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.processes import spawn_in_process
@@ -18,7 +19,6 @@ from wavetank.model.cluster.request_handling import terminate_process
 from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import program
-from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 
@@ -50,10 +50,9 @@ class FailByItself(OfProcess):
 
 
 @frozen
-class ComponentFailed(Observation):
+class ComponentFailed(ProcessObservation):
     """The real ``process`` exited or hung, as ``reason`` says."""
 
-    process: ProcessName
     reason: str
 
     def sentence(self) -> str:

@@ -22,21 +22,19 @@ from wavetank.model.etcd.snapshot_actions import (
     OpenSnapshot,
     has_async_background_work,
 )
+from wavetank.model.etcd.subjects import OfServer
 from wavetank.model.etcd.watch_actions import WATCH_RULES
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Row, Rule, Transition
-from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 
 @frozen
-class CommitBackend(Action):
+class CommitBackend(OfServer):
     """A server commits its backend, making everything it has applied durable.
 
     ``server``: the server's member id.
     """
-
-    server: MemberId
 
     def sentence(self) -> str:
         return f"server {self.server} commits its backend"
@@ -47,10 +45,8 @@ def _commit_backend_step(state: EtcdState, action: CommitBackend) -> Transition[
 
 
 @frozen
-class RunCompaction(Action):
+class RunCompaction(OfServer):
     """The background compaction on ``server`` runs and commits its next batch."""
-
-    server: MemberId
 
     def sentence(self) -> str:
         return f"server {self.server} commits the next batch of its compaction"

@@ -5,7 +5,7 @@ Simplifications: a token is its user's name, and passwords are stored in plain t
 
 from __future__ import annotations
 
-from wavetank.model.semantic_types import Revision
+from wavetank.model.etcd.replies import ReplyHeader
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 
@@ -196,7 +196,7 @@ AuthRequest = (
 
 
 @frozen
-class AuthReply:
+class AuthReply(ReplyHeader):
     """The response to a successful Auth API request.
 
     - ``revision``: the store's revision.
@@ -205,7 +205,6 @@ class AuthReply:
     - ``enabled``, ``auth_revision``: the result of :class:`AuthStatus`.
     """
 
-    revision: Revision
     names: tuple[str, ...] = ()
     permissions: tuple[Permission, ...] = ()
     enabled: bool = False

@@ -29,9 +29,10 @@ from wavetank.model.etcd.lessor import LeaseTimer, next_lessor_request, tick_lea
 from wavetank.model.etcd.observed import SecondPassed
 from wavetank.model.etcd.raft_adapter import propose_call, with_server_state
 from wavetank.model.etcd.requests import Compare, Put, Request, Txn, TxnReply
+from wavetank.model.etcd.subjects import OfServer
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.semantic_types import LeaseId, MemberId, Revision
+from wavetank.model.semantic_types import LeaseId, Revision
 from wavetank.model.values import frozen
 
 LOCK_KEY = "lock"
@@ -67,10 +68,8 @@ class PassSecond(Action):
 
 
 @frozen
-class RunLessor(Action):
+class RunLessor(OfServer):
     """The lessor of ``server`` proposes a lease revocation or checkpoint that is due."""
-
-    server: MemberId
 
     def sentence(self) -> str:
         return f"the lessor of server {self.server} proposes a lease expiry or checkpoint"

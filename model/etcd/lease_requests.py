@@ -5,7 +5,8 @@ Times are whole seconds, as in the API. ``lessor.py`` tracks expiry.
 
 from __future__ import annotations
 
-from wavetank.model.semantic_types import LeaseId, Revision
+from wavetank.model.etcd.replies import ReplyHeader
+from wavetank.model.semantic_types import LeaseId
 from wavetank.model.values import frozen
 
 
@@ -25,11 +26,16 @@ class LeaseGrant:
         return f"grant lease {self.id} with TTL {self.ttl} s"
 
 
-@frozen(cache_hash=True)
-class LeaseRevoke:
-    """Request to revoke the lease ``id``, which deletes its keys in a single revision."""
+@frozen
+class OfLease:
+    """A request about the existing lease ``id``."""
 
     id: LeaseId
+
+
+@frozen(cache_hash=True)
+class LeaseRevoke(OfLease):
+    """Request to revoke the lease ``id``, which deletes its keys in a single revision."""
 
     def sentence(self) -> str:
         """Describe the request, for example ``revoke lease 7``."""
@@ -37,10 +43,9 @@ class LeaseRevoke:
 
 
 @frozen(cache_hash=True)
-class LeaseTimeToLive:
+class LeaseTimeToLive(OfLease):
     """Request for the remaining TTL of the lease ``id`` and, if ``keys`` is set, its keys."""
 
-    id: LeaseId
     keys: bool = False
 
     def sentence(self) -> str:
@@ -58,10 +63,8 @@ class LeaseLeases:
 
 
 @frozen(cache_hash=True)
-class LeaseKeepAlive:
+class LeaseKeepAlive(OfLease):
     """Request to renew the lease ``id`` for its full TTL."""
-
-    id: LeaseId
 
     def sentence(self) -> str:
         """Describe the request, for example ``keep lease 7 alive``."""
@@ -69,10 +72,9 @@ class LeaseKeepAlive:
 
 
 @frozen(cache_hash=True)
-class LeaseCheckpoint:
+class LeaseCheckpoint(OfLease):
     """A leader's request to record that the lease ``id`` has ``remaining_ttl`` seconds left."""
 
-    id: LeaseId
     remaining_ttl: int
 
     def sentence(self) -> str:
@@ -87,23 +89,25 @@ LeaseRequest = (
 
 
 @frozen
-class LeaseGrantReply:
-    """Response: the lease ``id`` was granted for ``ttl`` seconds, at store ``revision``."""
+class LeaseStatusReply(ReplyHeader):
+    """A response with the ``ttl`` of the lease ``id``, in seconds."""
 
-    revision: Revision
     id: LeaseId
     ttl: int
 
 
 @frozen
-class LeaseRevokeReply:
-    """Response to a revoke. ``revision``: the store's revision, one higher if keys were deleted."""
-
-    revision: Revision
+class LeaseGrantReply(LeaseStatusReply):
+    """Response: the lease ``id`` was granted for ``ttl`` seconds, at store ``revision``."""
 
 
 @frozen
-class LeaseTimeToLiveReply:
+class LeaseRevokeReply(ReplyHeader):
+    """Response to a revoke. ``revision``: the store's revision, one higher if keys were deleted."""
+
+
+@frozen
+class LeaseTimeToLiveReply(LeaseStatusReply):
     """Response with the status of a lease.
 
     - ``revision``: the store's revision.
@@ -113,32 +117,24 @@ class LeaseTimeToLiveReply:
     - ``keys``: the attached keys, sorted, if they were requested.
     """
 
-    revision: Revision
-    id: LeaseId
-    ttl: int
     granted_ttl: int = 0
     keys: tuple[str, ...] = ()
 
 
 @frozen
-class LeaseLeasesReply:
+class LeaseLeasesReply(ReplyHeader):
     """Response with the ids of all ``leases``, sorted, at store ``revision``."""
 
-    revision: Revision
     leases: tuple[LeaseId, ...] = ()
 
 
 @frozen
-class LeaseKeepAliveReply:
+class LeaseKeepAliveReply(LeaseStatusReply):
     """Response to a keepalive for the lease ``id``.
 
     ``ttl``: the renewed TTL in seconds, or 0 if the lease does not exist. ``revision``: the store's
     revision.
     """
-
-    revision: Revision
-    id: LeaseId
-    ttl: int
 
 
 LeaseReply = (

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from wavetank.model.etcd.member_requests import MemberList
+from wavetank.model.etcd.replies import ReplyHeader
 from wavetank.model.semantic_types import Ascending, Index, MemberId, Revision, Term
 from wavetank.model.values import frozen
 
@@ -78,15 +79,14 @@ LocalRequest = HashKV | Status | Defragment | MoveLeader | MemberList
 
 
 @frozen
-class AlarmReply:
+class AlarmReply(ReplyHeader):
     """Response with the ``alarms`` that were listed, raised or cleared, at store ``revision``."""
 
-    revision: Revision
     alarms: Alarms = ()
 
 
 @frozen
-class HashKVReply:
+class HashKVReply(ReplyHeader):
     """Response to a HashKV request.
 
     - ``revision``: the store's revision.
@@ -94,13 +94,12 @@ class HashKVReply:
     - ``compact_revision``: the revision of the last compaction, or -1.
     """
 
-    revision: Revision
     hash: int
     compact_revision: Revision
 
 
 @frozen
-class StatusReply:
+class StatusReply(ReplyHeader):
     """Response with a server's status.
 
     - ``revision``, ``alarms``: the store's revision and active alarms.
@@ -112,7 +111,6 @@ class StatusReply:
       defragmentation would free.
     """
 
-    revision: Revision
     leader: MemberId
     is_learner: bool = False
     alarms: Alarms = ()

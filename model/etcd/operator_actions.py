@@ -46,8 +46,9 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import GaveUp
 from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.requests import Compact, Request, prefix_range
+from wavetank.model.etcd.subjects import OfServer
 from wavetank.model.evolve import evolve
-from wavetank.model.interface import Action, Rule, Transition
+from wavetank.model.interface import Rule, Transition
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
@@ -148,13 +149,12 @@ _TASK_DESCRIPTIONS = {
 
 
 @frozen
-class Operate(Action):
+class Operate(OfServer):
     """An operator sends the request for ``task`` to ``server``.
 
     ``target``: the member that the task concerns, or ``server`` itself if it concerns none.
     """
 
-    server: MemberId
     task: str
     target: MemberId
 

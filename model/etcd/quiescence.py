@@ -10,6 +10,7 @@ from collections.abc import Generator
 from typing import Any
 
 from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.subjects import OfServer
 from wavetank.model.interface import Action, Schedule
 from wavetank.model.raft.group.background_work import (
     MAX_QUIESCENCE_PASSES,
@@ -17,7 +18,6 @@ from wavetank.model.raft.group.background_work import (
     raft_background_actions,
 )
 from wavetank.model.raft.group.rules import Apply
-from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 
@@ -33,12 +33,10 @@ class Replicate(Action):
 
 
 @frozen
-class ReplicateAround(Action):
+class ReplicateAround(OfServer):
     """Replication runs to quiescence, but ``server`` only receives and syncs; it applies
     nothing.
     """
-
-    server: MemberId
 
     def sentence(self) -> str:
         return f"etcd replicates all pending entries, but server {self.server} does not apply them"

@@ -22,6 +22,7 @@ from wavetank.model.etcd.lease_requests import (
 )
 from wavetank.model.etcd.maintenance_requests import Alarm, LocalRequest, MaintenanceReply
 from wavetank.model.etcd.member_requests import MemberChange, MembersReply
+from wavetank.model.etcd.replies import ReplyHeader
 from wavetank.model.semantic_types import LeaseId, Revision, Version
 from wavetank.model.stored_names import stored_name
 from wavetank.model.type_structure import TYPE_METADATA_KEY
@@ -292,7 +293,7 @@ def is_serializable(request: Request) -> bool:
 
 
 @frozen(cache_hash=True)
-class RangeReply:
+class RangeReply(ReplyHeader):
     """Response to a range request.
 
     - ``revision``: the store's current revision, even for a read at an earlier one.
@@ -301,7 +302,6 @@ class RangeReply:
     - ``more``: whether the limit cut off any keys.
     """
 
-    revision: Revision
     kvs: tuple[KeyValue, ...] = ()
     left_out: int = 0
     more: bool = False
@@ -313,18 +313,17 @@ class RangeReply:
 
 
 @frozen
-class PutReply:
+class PutReply(ReplyHeader):
     """Response to a put, which was written at ``revision``.
 
     ``prev_kv``: the key's previous version; None if there was none or it was not requested.
     """
 
-    revision: Revision
     prev_kv: KeyValue | None = None
 
 
 @frozen
-class DeleteRangeReply:
+class DeleteRangeReply(ReplyHeader):
     """Response to a delete.
 
     - ``revision``: the store's revision after the delete.
@@ -332,13 +331,12 @@ class DeleteRangeReply:
     - ``prev_kvs``: the deleted keys, if they were requested.
     """
 
-    revision: Revision
     deleted: int = 0
     prev_kvs: tuple[KeyValue, ...] = ()
 
 
 @frozen(cache_hash=True)
-class TxnReply:
+class TxnReply(ReplyHeader):
     """Response to a transaction.
 
     - ``revision``: the store's revision after the transaction; 0 for a nested transaction.
@@ -346,27 +344,23 @@ class TxnReply:
     - ``replies``: the responses to the operations of the executed branch.
     """
 
-    revision: Revision
     succeeded: bool
     replies: tuple[Reply, ...] = ()
 
 
 @frozen
-class CompactReply:
+class CompactReply(ReplyHeader):
     """Response to a compaction. ``revision`` is the store's revision."""
-
-    revision: Revision
 
 
 @frozen
-class Refused:
+class Refused(ReplyHeader):
     """An error response: the request had no effect.
 
     ``error``: etcd's error message (``errors.py``). ``revision``: the store's revision, or 0 if the
     request did not reach the store.
     """
 
-    revision: Revision
     error: str
 
 

@@ -6,34 +6,30 @@ from wavetank.model.etcd.cluster import EtcdState, apply_raft_transition
 from wavetank.model.etcd.quiescence import replicate_until_quiescent
 from wavetank.model.etcd.raft_adapter import with_server_state
 from wavetank.model.etcd.server import apply_received_snapshots
-from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
+from wavetank.model.etcd.subjects import OfServer
+from wavetank.model.interface import Rule, Schedule, Steps, Transition
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.clocks import TICK_RULE
 from wavetank.model.raft.group.links import DROP_RULE, HEAL_RULE
 from wavetank.model.raft.group.storage_actions import COMPACT_LOG_RULE
-from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 
 @frozen
-class OpenSnapshot(Action):
+class OpenSnapshot(OfServer):
     """The apply loop of ``server`` opens the snapshots that its member has received."""
-
-    server: MemberId
 
     def sentence(self) -> str:
         return f"server {self.server} applies the snapshots that it has received"
 
 
 @frozen
-class HealLate(Action):
+class HealLate(OfServer):
     """Links heal only after the leader ``server`` has compacted entries that others still need.
 
     This compound action ends with a snapshot for each partitioned member. Messages queued on the
     cut links are lost, up to the limit of the ``drop`` fault.
     """
-
-    server: MemberId
 
     def sentence(self) -> str:
         return (

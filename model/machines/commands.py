@@ -46,17 +46,21 @@ class StartContainers:
 
 
 @frozen
-class StopPod:
-    """Command that begins a graceful stop of a pod's containers. ``uid``: the pod's UID."""
+class StopCommand:
+    """A command that stops containers of the pod with this ``uid``."""
 
     uid: Uid
 
 
 @frozen
-class KillPod:
+class StopPod(StopCommand):
+    """Command that begins a graceful stop of a pod's containers. ``uid``: the pod's UID."""
+
+
+@frozen
+class KillPod(StopCommand):
     """Command that kills and removes a pod's containers. ``uid``: its UID; ``why``: the reason."""
 
-    uid: Uid
     why: str = "stopped"
 
 
@@ -72,7 +76,7 @@ class SetForwardingRules:
 
 
 @frozen
-class StopContainer:
+class StopContainer(StopCommand):
     """Command that stops one container: preStop hook, then SIGTERM, then SIGKILL.
 
     - ``uid``, ``name``: the pod's UID and the container's name.
@@ -81,7 +85,6 @@ class StopContainer:
     - ``why``: the probe that failed, or "" if the whole pod is stopping.
     """
 
-    uid: Uid
     name: str
     hook: int
     grace: int
@@ -90,7 +93,7 @@ class StopContainer:
 
 
 @frozen
-class EvictPod:
+class EvictPod(StopCommand):
     """Command that kills all containers of a pod, which takes one second.
 
     - ``uid``: the pod's UID.
@@ -98,7 +101,6 @@ class EvictPod:
     - ``why``: the reason, for the pod's status.
     """
 
-    uid: Uid
     now: Moment
     why: str
 
