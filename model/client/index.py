@@ -1,4 +1,4 @@
-"""Informer cache with indexes by owner, node, label and selector.
+"""Informer cache with indexes by owner, node and selector.
 
 Models client-go's ``Indexer`` (tools/cache/thread_safe_store.go). A cache is a value. Its indexes
 are derived from its objects and updated on every change, so finding the pods of a ReplicaSet or a
@@ -47,7 +47,7 @@ class InformerCache(Mapping[str, CachedObject]):
       controller.
     - ``nodes``: the index by node name; "" for unbound pods.
     - ``others``: the index by the UIDs of owners other than the controller.
-    - ``labels``: the index by label (``default/app=web``), for the requested labels only.
+    - ``labels``: always None, since ``label_index.py`` keeps that index outside the state.
     - ``selectors``: the index of PodDisruptionBudgets by one label that their selector requires;
       ``default/`` if it requires none.
     """
@@ -85,38 +85,12 @@ class InformerCache(Mapping[str, CachedObject]):
         )
 
     def indexed_for(self, selectors: Iterable[tuple[str, LabelSelector | None]]) -> InformerCache:
-        """Return the cache with a label index for these (namespace, selector) pairs."""
-        keys_by_label: dict[str, list[str]] = {
-            label: []
-            for namespace, selector in selectors
-            for label in _label_index_values(namespace, selector.match_labels if selector else {})
-        }
-        for key, cached in self.objects.items() if keys_by_label else ():
-            for label in _object_label_index_values(cached):
-                if label in keys_by_label:
-                    keys_by_label[label].append(key)
-        labels = FrozenMap({label: tuple(keys) for label, keys in keys_by_label.items()})
-        return InformerCache(
-            self.objects, self.owners, self.nodes, self.others, labels, self.selectors
-        )
+        """Return the cache as it is: ``selected`` indexes all labels when it needs them."""
+        return self
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Any]:
         """Return the objects in the namespace that match the selector, sorted by key."""
-        candidates: Iterable[Any] | None = None
-        index = self.labels
-        if index is None and selector is not None:
-            candidates = with_labels(self.objects, namespace, selector.match_labels)
-        elif index is not None and selector is not None:
-            key_lists = [
-                index[label]
-                for label in _label_index_values(namespace, selector.match_labels)
-                if label in index
-            ]
-            # Scan only the objects that have the rarest of the indexed labels.
-            key_lists.sort(key=len)
-            candidates = self._found(key_lists[0]) if key_lists else None
-        if candidates is None:
-            candidates = self.in_namespace(namespace)
+        candidates = with_labels(self.objects, namespace, selector.match_labels if selector else {})
         return [obj for obj in candidates if matches(selector, obj.metadata.labels)]
 
     def selecting(self, namespace: str, labels: Mapping[str, str]) -> list[str]:
@@ -162,8 +136,7 @@ class InformerCache(Mapping[str, CachedObject]):
                     others = _move_index_key(others, key, uid, None)
                 for uid in new_values[2]:
                     others = _move_index_key(others, key, None, uid)
-        labels = self.labels and _update_label_index(self.labels, key, old, new)
-        return InformerCache(objects, owners, nodes, others, labels, selectors)
+        return InformerCache(objects, owners, nodes, others, None, selectors)
 
     def managed_by(self, uid: str) -> Iterator[Any]:
         """Iterate over the objects whose controller has this UID, in key order."""
@@ -269,28 +242,6 @@ def _has_same_index_values(old: CachedObject | None, new: CachedObject | None) -
 
 def _label_index_values(namespace: str, labels: Mapping[str, str]) -> list[str]:
     return [f"{namespace}/{key}={value}" for key, value in labels.items()]
-
-
-def _object_label_index_values(cached: CachedObject | None) -> list[str]:
-    return (
-        _label_index_values(cached.obj.metadata.namespace, cached.obj.metadata.labels)
-        if cached
-        else []
-    )
-
-
-def _update_label_index(
-    index: Index, key: str, old: CachedObject | None, new: CachedObject | None
-) -> Index:
-    """Update the label index for a changed object. A label with no objects left stays indexed."""
-    old_labels, new_labels = _object_label_index_values(old), _object_label_index_values(new)
-    for label in new_labels:
-        if label not in old_labels and label in index:
-            index = _move_index_key(index, key, None, label)
-    for label in old_labels:
-        if label not in new_labels and label in index:
-            index = index.set(label, _without_key(index[label], key))
-    return index
 
 
 def _without_key(keys: tuple[str, ...], key: str) -> tuple[str, ...]:

@@ -35,7 +35,6 @@ from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.processes import crash_process, with_process
-from wavetank.model.controllers.disruption import DISRUPTION_CONTROLLER
 from wavetank.model.controllers.revisions import (
     REVISION_HASH_LABEL,
     new_revision,
@@ -104,9 +103,6 @@ def import_running_cluster(
     informers: dict[str, dict[ProcessName, Informer]] = {}
     for name, stream in streams:
         objects = informer_cache(stream)
-        if (name, stream) == (DISRUPTION_CONTROLLER.name, Pod.kind):
-            budgets = watch_cache.some(PodDisruptionBudget.kind)
-            objects = objects.indexed_for((b.metadata.namespace, b.spec.selector) for b in budgets)
         informers.setdefault(stream, {})[name] = Informer(objects, REVISION, processes[name].up)
     plane = ControlPlane(
         config=config,
