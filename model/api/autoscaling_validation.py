@@ -18,7 +18,7 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.feature_gates import gate_hint
 from wavetank.model.api.json_mapping import UntypedFields
-from wavetank.model.api.label_validation import validate_required
+from wavetank.model.api.label_validation import validate_one_of, validate_range, validate_required
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.frozen_map import FrozenMap
 
@@ -30,8 +30,7 @@ def validate_autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
         hint = gate_hint("HPAScaleToZero") if spec.min_replicas == 0 else ""
         cause = FeatureGateCause if hint else Cause
         yield cause("spec.minReplicas", INVALID, f"must be greater than or equal to 1{hint}")
-    if spec.max_replicas < 1:
-        yield Cause("spec.maxReplicas", INVALID, "must be greater than 0")
+    yield from validate_range(spec.max_replicas, "spec.maxReplicas", 1)
     if spec.max_replicas < spec.min_replicas:
         message = f"must be greater than or equal to minReplicas, {spec.min_replicas}"
         yield Cause("spec.maxReplicas", INVALID, message)
@@ -63,8 +62,7 @@ def _validate_metric_spec(metric: UntypedFields, path: str) -> Causes:
     type = string_field(metric, "type")
     set_fields = [field for field in METRIC_SOURCE_FIELDS.values() if metric.get(field) is not None]
     source_field = METRIC_SOURCE_FIELDS.get(type)
-    if not type:
-        yield Cause(f"{path}.type", REQUIRED, "must specify a metric source type")
+    yield from validate_required(type, f"{path}.type")
     if source_field is None:
         message = f"expected one of {', '.join(METRIC_SOURCE_FIELDS)}, found {type!r}"
         # Kubernetes checks this twice.
@@ -88,20 +86,20 @@ def _validate_metric_source(source: UntypedFields, path: str) -> Causes:
     The last part of ``path``, such as ``resource`` or ``pods``, gives the source type.
     """
     is_resource = path.endswith(("resource", "Resource"))
-    if is_resource and not string_field(source, "name"):
-        yield Cause(f"{path}.name", REQUIRED, "must specify a resource name")
-    elif not is_resource and not string_field(nested_object(source, "metric"), "name"):
-        yield Cause(f"{path}.metric.name", REQUIRED, "must specify a metric name")
+    if is_resource:
+        yield from validate_required(string_field(source, "name"), f"{path}.name")
+    else:
+        yield from validate_required(
+            string_field(nested_object(source, "metric"), "name"), f"{path}.metric.name"
+        )
     target, target_path = nested_object(source, "target"), f"{path}.target"
     type, utilization = string_field(target, "type"), target.get("averageUtilization")
-    if not type:
-        yield Cause(f"{target_path}.type", REQUIRED, "must specify a metric target type")
+    yield from validate_required(type, f"{target_path}.type")
     if type not in ("Utilization", "Value", "AverageValue"):
         yield Cause(
             f"{target_path}.type", INVALID, "must be either Utilization, Value, or AverageValue"
         )
-    if utilization is not None and utilization < 1:
-        yield Cause(f"{target_path}.averageUtilization", INVALID, "must be greater than 0")
+    yield from validate_range(utilization, f"{target_path}.averageUtilization", 1)
     for key in ("value", "averageValue"):
         if target.get(key) == "0" or string_field(target, key).startswith("-"):
             yield Cause(f"{target_path}.{key}", INVALID, "must be greater than 0")
@@ -120,20 +118,16 @@ def _validate_metric_source(source: UntypedFields, path: str) -> Causes:
 def _validate_scaling_rules(rules: UntypedFields, path: str) -> Causes:
     """Validate the scaling rules for one direction (scaleUp or scaleDown)."""
     window, select_policy = rules.get("stabilizationWindowSeconds"), rules.get("selectPolicy")
-    if window is not None and not 0 <= window <= 3600:
-        message = "must be greater than or equal to 0 and at most 3600"
-        yield Cause(f"{path}.stabilizationWindowSeconds", INVALID, message)
-    if select_policy is not None and select_policy not in ("Max", "Min", "Disabled"):
-        yield Cause(f"{path}.selectPolicy", NOT_SUPPORTED, "expected Max, Min or Disabled")
+    yield from validate_range(window, f"{path}.stabilizationWindowSeconds", 0, 3600)
+    yield from validate_one_of(select_policy, ("Max", "Min", "Disabled"), f"{path}.selectPolicy")
     if not rules.get("policies"):
         yield Cause(f"{path}.policies", REQUIRED, "must specify at least one Policy")
     for index, policy in enumerate_list_field(rules, "policies"):
         policy_path = f"{path}.policies[{index}]"
-        if string_field(policy, "type") not in ("Pods", "Percent"):
-            yield Cause(f"{policy_path}.type", NOT_SUPPORTED, "expected Pods or Percent")
-        if (policy.get("value") or 0) <= 0:
-            yield Cause(f"{policy_path}.value", INVALID, "must be greater than zero")
-        if not 1 <= (policy.get("periodSeconds") or 0) <= 1800:
-            yield Cause(
-                f"{policy_path}.periodSeconds", INVALID, "must be greater than 0, at most 1800"
-            )
+        yield from validate_one_of(
+            string_field(policy, "type"), ("Pods", "Percent"), f"{policy_path}.type"
+        )
+        yield from validate_range(policy.get("value") or 0, f"{policy_path}.value", 1)
+        yield from validate_range(
+            policy.get("periodSeconds") or 0, f"{policy_path}.periodSeconds", 1, 1800
+        )

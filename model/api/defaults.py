@@ -49,8 +49,9 @@ Workload = TypeVar("Workload", Deployment, ReplicaSet, StatefulSet, DaemonSet, J
 
 
 def set_constant_defaults(obj: T) -> T:
-    """Apply only the constant defaults, for kinds that have no others."""
-    return _with_explicit_defaults(obj)
+    """Apply the constant defaults: the last step for every kind, and the only one for some."""
+    defaulted: T = with_explicit_defaults(obj)
+    return defaulted
 
 
 def set_pod_defaults(obj: Pod) -> Pod:
@@ -76,7 +77,7 @@ def set_pod_defaults(obj: Pod) -> Pod:
     if "qosClass" not in status.rest:
         qos = _QOS_STATUS_FIELDS[qos_class(spec)]
         status = evolve(status, rest=qos if not status.rest else status.rest.update(qos))
-    return _with_explicit_defaults(_evolve_if_changed(obj, spec=spec, status=status))
+    return set_constant_defaults(_evolve_if_changed(obj, spec=spec, status=status))
 
 
 def _default_host_network_ports(container: Container) -> Container:
@@ -166,7 +167,7 @@ def _default_requests_to_limits(container: Container) -> Container:
 def set_workload_defaults(obj: Workload) -> Workload:
     """Default a workload, applying the pod spec defaults to its template."""
     spec = _evolve_if_changed(obj.spec, template=_set_template_defaults(obj.spec.template))
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         _evolve_if_changed(
             obj, spec=_set_untyped_field_defaults(spec, _SPEC_STRUCT_BY_KIND[obj.kind])
         )
@@ -190,10 +191,10 @@ def set_stored_pod_template_defaults(obj: Any) -> Any:
     """Default a PodTemplate object, whose template is untyped."""
     with suppress(Undecodable):  # validation reports that
         template = decode(PodTemplate, thaw(obj.rest.get("template")))
-        data = encode(_with_explicit_defaults(_set_template_defaults(template)))
+        data = encode(set_constant_defaults(_set_template_defaults(template)))
         data.setdefault("metadata", {})
         obj = _evolve_if_changed(obj, rest=obj.rest.set("template", freeze(data)))
-    return _with_explicit_defaults(obj)
+    return set_constant_defaults(obj)
 
 
 def set_replication_controller_defaults(obj: ReplicationController) -> ReplicationController:
@@ -203,7 +204,7 @@ def set_replication_controller_defaults(obj: ReplicationController) -> Replicati
         obj.spec, template=template, labels=obj.spec.labels or template.labels
     )
     metadata = _evolve_if_changed(obj.metadata, labels=obj.metadata.labels or template.labels)
-    return _with_explicit_defaults(_evolve_if_changed(obj, metadata=metadata, spec=spec))
+    return set_constant_defaults(_evolve_if_changed(obj, metadata=metadata, spec=spec))
 
 
 def set_deployment_defaults(obj: Deployment) -> Deployment:
@@ -266,7 +267,7 @@ def set_cron_job_defaults(obj: CronJob) -> CronJob:
     spec = _evolve_if_changed(
         job_template.spec, template=_set_template_defaults(job_template.spec.template)
     )
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         _evolve_if_changed(
             obj,
             spec=_evolve_if_changed(
@@ -295,7 +296,7 @@ def set_service_defaults(obj: Service) -> Service:
         None,
     ):
         spec = evolve(spec, rest=spec.rest.discard("sessionAffinityConfig"))
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         _evolve_if_changed(
             obj, spec=spec, status=_set_untyped_field_defaults(obj.status, "core/v1/ServiceStatus")
         )
@@ -311,26 +312,26 @@ def set_namespace_defaults(obj: Namespace) -> Namespace:
     """Default a Namespace: label it with its name, so that namespace selectors can match it."""
     labels = obj.metadata.labels.set("kubernetes.io/metadata.name", obj.metadata.name)
     if not obj.metadata.name or labels == obj.metadata.labels:
-        return _with_explicit_defaults(obj)
-    return _with_explicit_defaults(evolve(obj, metadata=evolve(obj.metadata, labels=labels)))
+        return set_constant_defaults(obj)
+    return set_constant_defaults(evolve(obj, metadata=evolve(obj.metadata, labels=labels)))
 
 
 def set_secret_defaults(obj: Secret) -> Secret:
     """Default a Secret: move stringData into data, base64-encoded."""
     string_data = obj.rest.get("stringData", ABSENT)
     if string_data is ABSENT:
-        return _with_explicit_defaults(obj)
+        return set_constant_defaults(obj)
     entries = string_data if isinstance(string_data, FrozenMap) else NO_UNTYPED_FIELDS
     data = {key: b64encode(str(text).encode()).decode() for key, text in entries.items()}
     rest = obj.rest.discard("stringData")
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         evolve(obj, data=obj.data.update(data), rest=rest or NO_UNTYPED_FIELDS)
     )
 
 
 def set_limit_range_defaults(obj: LimitRange) -> LimitRange:
     """Default a LimitRange: container bounds also serve as default limits and requests."""
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         _evolve_if_changed(
             obj, spec=_set_untyped_field_defaults(obj.spec, "core/v1/LimitRangeSpec")
         )
@@ -339,7 +340,7 @@ def set_limit_range_defaults(obj: LimitRange) -> LimitRange:
 
 def set_ingress_class_defaults(obj: Any) -> Any:
     """Default an IngressClass: the scope of its parameters defaults to Cluster."""
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         _evolve_if_changed(
             obj, spec=_set_untyped_field_defaults(obj.spec, "networking/v1/IngressClassSpec")
         )
@@ -348,7 +349,7 @@ def set_ingress_class_defaults(obj: Any) -> Any:
 
 def set_webhook_defaults(obj: WebhookConfiguration) -> WebhookConfiguration:
     """Default a webhook configuration, including each webhook's failure policy and timeout."""
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         _set_untyped_field_defaults(obj, f"admissionregistration/v1/{obj.kind}")
     )
 
@@ -361,7 +362,7 @@ def set_crd_defaults(obj: CustomResourceDefinition) -> CustomResourceDefinition:
     spec = _evolve_if_changed(
         obj.spec, names=names, rest=with_missing_defaults(obj.spec.rest, _NO_CONVERSION)
     )
-    return _with_explicit_defaults(_evolve_if_changed(obj, spec=spec))
+    return set_constant_defaults(_evolve_if_changed(obj, spec=spec))
 
 
 _NO_CONVERSION: UntypedFields = FrozenMap({"conversion": FrozenMap({"strategy": "None"})})
@@ -379,12 +380,12 @@ def set_autoscaler_defaults(obj: HorizontalPodAutoscaler) -> HorizontalPodAutosc
     raw_spec: UntypedFields = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
     raw_spec = with_struct_defaults(raw_spec, "autoscaling/v2/HorizontalPodAutoscalerSpec")
     spec = _evolve_if_changed(spec, metrics=raw_spec["metrics"], behavior=raw_spec["behavior"])
-    return _with_explicit_defaults(_evolve_if_changed(obj, spec=spec))
+    return set_constant_defaults(_evolve_if_changed(obj, spec=spec))
 
 
 def set_pv_defaults(obj: PersistentVolume) -> PersistentVolume:
     """Default a PersistentVolume. Its source gets the same defaults as in a pod."""
-    return _with_explicit_defaults(
+    return set_constant_defaults(
         _evolve_if_changed(
             obj, spec=_set_untyped_field_defaults(obj.spec, "core/v1/PersistentVolumeSpec")
         )
@@ -401,13 +402,7 @@ def set_node_defaults(obj: Node) -> Node:
     status = obj.status
     if not status.allocatable and status.capacity:
         obj = evolve(obj, status=evolve(status, allocatable=status.capacity))
-    return _with_explicit_defaults(obj)
-
-
-def _with_explicit_defaults(obj: T) -> T:
-    """Call ``with_explicit_defaults``, preserving the argument's static type."""
-    defaulted: T = with_explicit_defaults(obj)
-    return defaulted
+    return set_constant_defaults(obj)
 
 
 def _evolve_if_changed(value: T, **changes: Any) -> T:

@@ -13,6 +13,7 @@ from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_range,
     validate_required,
     validate_schema_enum,
 )
@@ -73,8 +74,7 @@ def _validate_endpoint_address(address: UntypedFields, path: str) -> Iterator[Ca
 def _validate_endpoint_port(port: UntypedFields, path: str, *, is_alone: bool) -> Iterator[Cause]:
     if port.get("name") or not is_alone:
         yield from validate_required(string_field(port, "name"), f"{path}.name", dns_label_error)
-    if not 1 <= port.get("port", 0) <= 65535:
-        yield Cause(f"{path}.port", INVALID, "expected 1 to 65535")
+    yield from validate_range(port.get("port", 0), f"{path}.port", 1, 65535)
     yield from validate_schema_enum(
         string_field(port, "protocol"), "core/v1/EndpointPort", "protocol", f"{path}.protocol"
     )

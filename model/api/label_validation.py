@@ -30,6 +30,13 @@ def validate_non_negative(value: int | None, path: str) -> Causes:
         yield Cause(path, INVALID, f"expected at least 0, found {value}")
 
 
+def validate_range(value: int | None, path: str, least: int, most: int | None = None) -> Causes:
+    """Validate that a number is within inclusive bounds. None means unset and is accepted."""
+    if value is not None and (value < least or (most is not None and value > most)):
+        expected = f"at least {least}" if most is None else f"{least} to {most}"
+        yield Cause(path, INVALID, f"expected {expected}, found {value}")
+
+
 def validate_immutable(old: object, new: object, path: str) -> Causes:
     """Validate that an update keeps a field's value (``ValidateImmutableField``)."""
     if old != new:

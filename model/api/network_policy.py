@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
+from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import decode, with_explicit_defaults
 from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.label_validation import (
@@ -16,6 +16,7 @@ from wavetank.model.api.label_validation import (
     validate_immutable,
     validate_label_selector,
     validate_one_of,
+    validate_range,
     validate_required,
 )
 from wavetank.model.api.name_formats import dns_subdomain_error, parse_cidr, port_name_error
@@ -86,9 +87,7 @@ def validate_network_policy(obj: NetworkPolicy) -> Causes:
         yield Cause("spec.policyTypes", INVALID, "may not specify more than two policyTypes")
         return
     for number, each in enumerate(types):
-        if each not in ("Ingress", "Egress"):
-            message = f"expected Ingress or Egress, found {each!r}"
-            yield Cause(f"spec.policyTypes[{number}]", NOT_SUPPORTED, message)
+        yield from validate_one_of(str(each), ("Ingress", "Egress"), f"spec.policyTypes[{number}]")
 
 
 def _validate_selector_field(parent: UntypedFields, key: str, path: str) -> Causes:
@@ -99,18 +98,16 @@ def _validate_selector_field(parent: UntypedFields, key: str, path: str) -> Caus
 
 def _validate_policy_port(entry: UntypedFields, path: str) -> Causes:
     port, end_port = entry.get("port"), entry.get("endPort")
-    if entry.get("protocol") not in (None, "TCP", "UDP", "SCTP"):
-        yield Cause(f"{path}.protocol", NOT_SUPPORTED, "expected TCP, UDP or SCTP")
+    yield from validate_one_of(entry.get("protocol"), ("TCP", "UDP", "SCTP"), f"{path}.protocol")
     yield from validate_format(port, port_name_error, f"{path}.port")
-    if isinstance(port, int) and not 1 <= port <= 65535:
-        yield Cause(f"{path}.port", INVALID, "must be between 1 and 65535, inclusive")
+    if isinstance(port, int):
+        yield from validate_range(port, f"{path}.port", 1, 65535)
     if end_port is not None and not isinstance(port, int):
         yield Cause(f"{path}.endPort", INVALID, "may only be specified with a numeric `port`")
     elif end_port is not None:
         if end_port < port:
             yield Cause(f"{path}.endPort", INVALID, "must not be below `port`")
-        if not 1 <= end_port <= 65535:
-            yield Cause(f"{path}.endPort", INVALID, "must be between 1 and 65535, inclusive")
+        yield from validate_range(end_port, f"{path}.endPort", 1, 65535)
 
 
 def _validate_peer(peer: UntypedFields, path: str) -> Causes:

@@ -7,7 +7,7 @@ Models ``ValidateIngress`` (pkg/apis/networking/validation) and ``ValidateEndpoi
 from __future__ import annotations
 
 from wavetank.model.api.address import IPAddress
-from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
+from wavetank.model.api.causes import DUPLICATE, INVALID, REQUIRED, Cause, Causes
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.json_mapping import UntypedFields
@@ -77,9 +77,9 @@ def _validate_http_ingress_path(http_path: UntypedFields, path: str) -> Causes:
     if http_path.get("pathType") is None:
         yield Cause(f"{path}.pathType", REQUIRED, "pathType must be specified")
         return
-    if type not in ("Exact", "Prefix", "ImplementationSpecific"):
-        message = f"expected Exact, Prefix or ImplementationSpecific, found {type!r}"
-        yield Cause(f"{path}.pathType", NOT_SUPPORTED, message)
+    yield from validate_one_of(
+        type, ("Exact", "Prefix", "ImplementationSpecific"), f"{path}.pathType"
+    )
     is_standard_type = type in ("Exact", "Prefix")
     if not url_path.startswith("/") and (url_path or is_standard_type):
         yield Cause(f"{path}.path", INVALID, f"must be an absolute path, found {url_path!r}")

@@ -28,6 +28,8 @@ from wavetank.model.api.label_validation import (
     validate_format,
     validate_label_key,
     validate_label_selector,
+    validate_range,
+    validate_required,
     validate_schema_enum,
     validate_selector_requirements,
 )
@@ -77,15 +79,12 @@ def validate_topology_spread(constraints: Iterable[TopologySpreadConstraint], pa
 
 
 def _validate_spread_constraint(constraint: TopologySpreadConstraint, path: str) -> Causes:
-    if constraint.max_skew < 1:
-        yield Cause(f"{path}.maxSkew", INVALID, f"must be greater than zero: {constraint.max_skew}")
-    if constraint.min_domains is not None and constraint.min_domains < 1:
-        yield Cause(f"{path}.minDomains", INVALID, "must be greater than zero")
+    yield from validate_range(constraint.max_skew, f"{path}.maxSkew", 1)
+    yield from validate_range(constraint.min_domains, f"{path}.minDomains", 1)
     if constraint.min_domains is not None and constraint.when_unsatisfiable != "DoNotSchedule":
         what = "can only use minDomains if whenUnsatisfiable=DoNotSchedule"
         yield Cause(f"{path}.minDomains", INVALID, what)
-    if not constraint.topology_key:
-        yield Cause(f"{path}.topologyKey", REQUIRED, "can not be empty")
+    yield from validate_required(constraint.topology_key, f"{path}.topologyKey")
     for value, field in (
         (constraint.when_unsatisfiable, "whenUnsatisfiable"),
         (constraint.node_affinity_policy, "nodeAffinityPolicy"),
@@ -114,7 +113,7 @@ def validate_affinity(affinity: Affinity, path: str) -> Causes:
             )
     for number, preferred in enumerate(affinity.preferred_nodes):
         field_path = f"{path}.nodeAffinity.{PREFERRED_TERMS_FIELD}[{number}]"
-        yield from _validate_term_weight(preferred.weight, field_path)
+        yield from validate_range(preferred.weight, f"{field_path}.weight", 1, 100)
         yield from _validate_node_selector_term(preferred.preference, f"{field_path}.preference")
     for name, pod_affinity in (
         ("podAffinity", affinity.pod_affinity),
@@ -122,15 +121,10 @@ def validate_affinity(affinity: Affinity, path: str) -> Causes:
     ):
         for number, weighted in enumerate(() if pod_affinity is None else pod_affinity.preferred):
             field_path = f"{path}.{name}.{PREFERRED_TERMS_FIELD}[{number}]"
-            yield from _validate_term_weight(weighted.weight, field_path)
+            yield from validate_range(weighted.weight, f"{field_path}.weight", 1, 100)
             yield from _validate_pod_affinity_term(
                 weighted.pod_affinity_term, f"{field_path}.podAffinityTerm"
             )
-
-
-def _validate_term_weight(weight: int, path: str) -> Causes:
-    if not 1 <= weight <= 100:
-        yield Cause(f"{path}.weight", INVALID, "must be in the range 1-100")
 
 
 def _validate_node_selector_term(term: NodeSelectorTerm, path: str) -> Causes:
@@ -162,6 +156,5 @@ def _validate_pod_affinity_term(term: PodAffinityTerm, path: str) -> Causes:
         yield from validate_label_selector(term.label_selector, f"{path}.labelSelector")
     for name in term.namespaces:
         yield from validate_format(name, dns_label_error, f"{path}.namespace")
-    if not term.topology_key:
-        yield Cause(f"{path}.topologyKey", REQUIRED, "can not be empty")
+    yield from validate_required(term.topology_key, f"{path}.topologyKey")
     yield from validate_label_key(term.topology_key, f"{path}.topologyKey")

@@ -16,6 +16,7 @@ from wavetank.model.api.label_validation import (
     validate_format,
     validate_label_key,
     validate_labels,
+    validate_range,
     validate_schema_enum,
     validate_unique,
     validate_unique_name,
@@ -154,9 +155,8 @@ def _validate_untyped_spec_fields(untyped: UntypedFields, path: str) -> Causes:
         if untyped.get(key):
             yield from validate_format(untyped[key], check_format, f"{path}.{key}")
     deadline = untyped.get("activeDeadlineSeconds")
-    if isinstance(deadline, int) and not 1 <= deadline < 2**31:
-        message = f"must be between 1 and {2**31 - 1}, inclusive"
-        yield Cause(f"{path}.activeDeadlineSeconds", INVALID, message)
+    if isinstance(deadline, int):
+        yield from validate_range(deadline, f"{path}.activeDeadlineSeconds", 1, 2**31 - 1)
     if untyped.get("dnsPolicy") == "None":
         dns = untyped.get("dnsConfig")
         field_path = f"{path}.dnsConfig" if dns is None else f"{path}.dnsConfig.nameservers"

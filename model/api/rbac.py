@@ -11,10 +11,11 @@ from typing import Any, ClassVar, TypeAlias
 from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import with_explicit_defaults
 from wavetank.model.api.json_mapping import UntypedFields
-from wavetank.model.api.label_validation import validate_format, validate_required
+from wavetank.model.api.label_validation import validate_format, validate_one_of, validate_required
 from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import dns_subdomain_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.validation import path_segment_name_error
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -142,15 +143,12 @@ def validate_role_binding(obj: AnyRoleBinding) -> Causes:
         nested_object(obj.rest, "roleRef"),
         string_field(nested_object(obj.rest, "roleRef"), "name"),
     )
-    if string_field(role_ref, "apiGroup") != RBAC_GROUP:
-        yield Cause("roleRef.apiGroup", NOT_SUPPORTED, f"expected {RBAC_GROUP}")
+    yield from validate_one_of(
+        string_field(role_ref, "apiGroup"), (RBAC_GROUP,), "roleRef.apiGroup"
+    )
     kinds = ("ClusterRole",) if isinstance(obj, ClusterRoleBinding) else ("Role", "ClusterRole")
-    if string_field(role_ref, "kind") not in kinds:
-        yield Cause("roleRef.kind", NOT_SUPPORTED, f"expected {' or '.join(kinds)}")
-    if not name:
-        yield Cause("roleRef.name", REQUIRED, "the field is missing")
-    elif name in (".", "..") or "/" in name or "%" in name:
-        yield Cause("roleRef.name", INVALID, "must not be '.' or '..', nor contain '/' or '%'")
+    yield from validate_one_of(string_field(role_ref, "kind"), kinds, "roleRef.kind")
+    yield from validate_required(name, "roleRef.name", path_segment_name_error)
     for number, subject in enumerate_list_field(obj.rest, "subjects"):
         yield from _validate_subject(subject, isinstance(obj, RoleBinding), f"subjects[{number}]")
 
@@ -168,8 +166,7 @@ def _validate_subject(subject: UntypedFields, is_namespaced: bool, path: str) ->
     elif kind in ("User", "Group"):
         if not name:
             yield Cause(f"{path}.name", INVALID, f"{kind.lower()} name cannot be empty")
-        if group != RBAC_GROUP:
-            yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, f"expected {RBAC_GROUP}")
+        yield from validate_one_of(group, (RBAC_GROUP,), f"{path}.apiGroup")
     else:
         yield Cause(f"{path}.kind", NOT_SUPPORTED, "expected ServiceAccount, User or Group")
 

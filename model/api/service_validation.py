@@ -14,7 +14,6 @@ from wavetank.model.api.causes import (
     DUPLICATE,
     FORBIDDEN,
     INVALID,
-    NOT_SUPPORTED,
     REQUIRED,
     Cause,
     Causes,
@@ -163,9 +162,7 @@ def validate_cluster_ips(spec: ServiceSpec) -> Causes:
     elif addresses and not spec.cluster_ip:
         yield Cause(path, INVALID, "must be empty when `clusterIP` is not specified")
     for number, family in enumerate(families):
-        if family not in IP_FAMILIES:
-            message = f"expected IPv4 or IPv6, found {family!r}"
-            yield Cause(f"spec.ipFamilies[{number}]", NOT_SUPPORTED, message)
+        yield from validate_one_of(str(family), IP_FAMILIES, f"spec.ipFamilies[{number}]")
         if family in families[:number]:
             yield Cause(f"spec.ipFamilies[{number}]", DUPLICATE, f"{family!r} is given twice")
     if addresses[:1] == ("None",):

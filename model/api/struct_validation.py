@@ -26,6 +26,8 @@ from wavetank.model.api.label_validation import (
     validate_format,
     validate_label_key,
     validate_labels,
+    validate_one_of,
+    validate_range,
     validate_required,
     validate_selector_requirements,
 )
@@ -132,9 +134,8 @@ def _range_validator(minimum: int, maximum: int, *keys: str) -> StructValidator:
     def rule(value: UntypedFields, path: str) -> Causes:
         for key in keys:
             number = value.get(key)
-            if isinstance(number, int) and not minimum <= number <= maximum:
-                message = f"expected {minimum} to {maximum}, found {number}"
-                yield Cause(join_field_path(path, key), INVALID, message)
+            if isinstance(number, int):
+                yield from validate_range(number, join_field_path(path, key), minimum, maximum)
 
     return rule
 
@@ -284,8 +285,7 @@ def _validate_host_path(value: UntypedFields, path: str) -> Causes:
     if ".." in string_field(value, "path").split("/"):
         yield Cause(f"{path}.path", INVALID, "must not contain '..'")
     type, known = string_field(value, "type"), (*_HOST_PATH_FILE_TYPES, *_HOST_PATH_DEVICE_TYPES)
-    if type and type not in known:
-        yield Cause(f"{path}.type", NOT_SUPPORTED, f"expected one of {', '.join(known)}: {type!r}")
+    yield from validate_one_of(type or None, known, f"{path}.type")
 
 
 def _validate_nfs_source(value: UntypedFields, path: str) -> Causes:
@@ -297,8 +297,7 @@ def _validate_nfs_source(value: UntypedFields, path: str) -> Causes:
 def _validate_seccomp_profile(value: UntypedFields, path: str) -> Causes:
     type, profile = string_field(value, "type"), value.get("localhostProfile")
     known = ("Localhost", "RuntimeDefault", "Unconfined")
-    if type and type not in known:
-        yield Cause(f"{path}.type", NOT_SUPPORTED, f"expected one of {', '.join(known)}: {type!r}")
+    yield from validate_one_of(type or None, known, f"{path}.type")
     if type == "Localhost" and profile is None:
         yield Cause(f"{path}.localhostProfile", REQUIRED, "must be set when type is Localhost")
     elif type != "Localhost" and profile is not None:
@@ -353,12 +352,7 @@ _REFERENCE_NAME_VALIDATOR = _format_validator(
 
 def _validate_supplemental_groups(value: UntypedFields, path: str) -> Causes:
     for number, group in enumerate(value.get("supplementalGroups") or ()):
-        if not 0 <= group <= _MAX_INT32:
-            yield Cause(
-                f"{path}.supplementalGroups[{number}]",
-                INVALID,
-                f"expected 0 to {_MAX_INT32}",
-            )
+        yield from validate_range(group, f"{path}.supplementalGroups[{number}]", 0, _MAX_INT32)
 
 
 def _validate_key_selector(value: UntypedFields, path: str) -> Causes:

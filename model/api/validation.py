@@ -16,7 +16,6 @@ from typing import Any
 from wavetank.model.api.causes import (
     FORBIDDEN,
     INVALID,
-    NOT_SUPPORTED,
     REQUIRED,
     Cause,
     Causes,
@@ -35,6 +34,8 @@ from wavetank.model.api.label_validation import (
     validate_label_selector,
     validate_labels,
     validate_non_negative,
+    validate_one_of,
+    validate_range,
     validate_required,
     validate_schema_enum,
     validate_unique,
@@ -194,8 +195,7 @@ def validate_pod(obj: Pod) -> Causes:
         if volume.get("image") is not None and not nested_object(volume, "image").get("reference"):
             yield Cause(f"spec.volumes[{number}].image.reference", REQUIRED, "the field is missing")
     os_name = nested_object(obj.spec.rest, "os").get("name")
-    if os_name not in (None, "linux", "windows"):
-        yield Cause("spec.os", NOT_SUPPORTED, f"expected linux or windows, found {os_name!r}")
+    yield from validate_one_of(os_name, ("linux", "windows"), "spec.os")
     for number, container in enumerate(obj.spec.containers):
         if container.image != container.image.strip():
             message = "must not have leading or trailing whitespace"
@@ -340,10 +340,7 @@ def validate_namespace(obj: Namespace) -> Causes:
 def validate_lease(obj: Lease) -> Causes:
     """Validate a Lease."""
     seconds = obj.spec.lease_duration_seconds
-    if seconds is not None and seconds <= 0:
-        yield Cause(
-            "spec.leaseDurationSeconds", INVALID, f"must be greater than 0, found {seconds}"
-        )
+    yield from validate_range(seconds, "spec.leaseDurationSeconds", 1)
     yield from validate_non_negative(obj.spec.lease_transitions, "spec.leaseTransitions")
 
 

@@ -24,6 +24,7 @@ from wavetank.model.api.label_validation import (
     validate_format,
     validate_label_selector,
     validate_non_negative,
+    validate_one_of,
     validate_required,
 )
 from wavetank.model.api.name_formats import dns_label_error
@@ -167,9 +168,8 @@ def validate_stateful_set(obj: StatefulSet) -> Causes:
     yield from _validate_stateful_set_strategy(spec.update_strategy, "spec.updateStrategy")
     policy = spec.persistent_volume_claim_retention_policy
     for key, value in (("whenDeleted", policy.when_deleted), ("whenScaled", policy.when_scaled)):
-        if value not in ("Retain", "Delete"):
-            path = f"spec.persistentVolumeClaimRetentionPolicy.{key}"
-            yield Cause(path, NOT_SUPPORTED, f"expected Retain or Delete, found {value!r}")
+        path = f"spec.persistentVolumeClaimRetentionPolicy.{key}"
+        yield from validate_one_of(value, ("Retain", "Delete"), path)
     yield from validate_non_negative(spec.replicas, "spec.replicas")
     yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     yield from validate_non_negative(spec.start, "spec.ordinals.start")
@@ -266,12 +266,7 @@ def validate_daemon_set(obj: DaemonSet) -> Causes:
     spec, strategy_path = obj.spec, "spec.updateStrategy"
     yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     strategy = spec.update_strategy
-    if strategy.type not in ("RollingUpdate", "OnDelete"):
-        yield Cause(
-            strategy_path,
-            NOT_SUPPORTED,
-            f"expected RollingUpdate or OnDelete, found {strategy.type!r}",
-        )
+    yield from validate_one_of(strategy.type, ("RollingUpdate", "OnDelete"), strategy_path)
     if strategy.type == "RollingUpdate" and strategy.rolling_update is not None:
         yield from _validate_daemon_rolling_update(
             strategy.rolling_update, f"{strategy_path}.rollingUpdate"
