@@ -56,7 +56,7 @@ def default_rbac_objects() -> tuple[Any, ...]:
             else:
                 fields["rules"].append(_build_policy_rule(first, *others))
         meta = ObjectMeta(name, namespace, labels=FrozenMap(labels))
-        objects.append((Role if namespace else ClusterRole)(meta, freeze(fields)))
+        objects.append((Role if namespace else ClusterRole)(meta, rest=freeze(fields)))
     return tuple(objects)
 
 
@@ -86,7 +86,7 @@ def _build_role_binding(namespace: str, role: str, name: str, *subjects: str) ->
         ],
     }
     meta = ObjectMeta(role if name == "." else name, namespace)
-    return (RoleBinding if namespace else ClusterRoleBinding)(meta, freeze(fields))
+    return (RoleBinding if namespace else ClusterRoleBinding)(meta, rest=freeze(fields))
 
 
 _DEFAULT_ROLES_TABLE = """

@@ -48,7 +48,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         subsets = freeze([*_repack_subsets(service, view.list(Pod, meta.namespace))])
         base = existing or Endpoints(ObjectMeta(meta.name, meta.namespace))
         rest = base.rest.set("subsets", subsets) if subsets else base.rest.discard("subsets")
-        wanted = Endpoints(evolve(base.metadata, labels=labels), rest)
+        wanted = Endpoints(evolve(base.metadata, labels=labels), rest=rest)
         if wanted != existing:
             yield Create(wanted) if existing is None else view.update(wanted)
     return None

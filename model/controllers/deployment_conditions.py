@@ -169,7 +169,7 @@ def _set_condition(
     """
     value, reason, message = update
     updated = Condition(
-        type, value, now, reason, message, FrozenMap({_LAST_UPDATE_TIME: format_time(now)})
+        type, value, now, reason, message, rest=FrozenMap({_LAST_UPDATE_TIME: format_time(now)})
     )
     existing = condition(status.conditions, type)
     if existing is not None and existing.status == value:

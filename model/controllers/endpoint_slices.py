@@ -121,7 +121,7 @@ def resolve_endpoint_ports(service: Service, pod: Pod) -> EndpointPorts:
     """Return the Service's ports as resolved on the pod."""
     resolved = ((port, resolve_target_port(port, pod)) for port in service.spec.ports)
     return tuple(
-        EndpointPort(port.name, number, port.protocol, _app_protocol_field(port))
+        EndpointPort(port.name, number, port.protocol, rest=_app_protocol_field(port))
         for port, number in resolved
         if number is not None
     )

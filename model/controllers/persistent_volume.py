@@ -114,7 +114,7 @@ def reconcile(view: View, key: str) -> Reconciling:
             evolve(
                 claim,
                 status=VolumeStatus(
-                    BOUND, claim.status.rest.update(bound_claim_status_fields(volume))
+                    BOUND, rest=claim.status.rest.update(bound_claim_status_fields(volume))
                 ),
             ),
             version,
@@ -215,7 +215,7 @@ def build_provisioned_volume(
     spec = PersistentVolumeSpec(
         FrozenMap({"storage": requested_storage_bytes(claim)}),
         of.metadata.name,
-        UntypedFields(rest),
+        rest=UntypedFields(rest),
     )
     is_marked = any(NO_ATTACH_ANNOTATION in each.metadata.annotations for each in (of, claim))
     annotations = FrozenMap({NO_ATTACH_ANNOTATION: "true"} if is_marked else {})

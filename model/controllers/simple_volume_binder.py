@@ -26,7 +26,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None or is_deleting(claim) or claim.status.phase == BOUND:
         return None
-    status = VolumeStatus(BOUND, claim.status.rest)
+    status = VolumeStatus(BOUND, rest=claim.status.rest)
     response: Response = yield view.update_status(evolve(claim, status=status))
     return Reconciled(note="the claim is bound") if response.ok else try_again(response.reason)
 

@@ -31,10 +31,7 @@ from wavetank.model.values import frozen
 
 @frozen
 class CommitBackend(OfServer):
-    """A server commits its backend, making everything it has applied durable.
-
-    ``server``: the server's member id.
-    """
+    """A server commits its backend, making everything it has applied durable."""
 
     def sentence(self) -> str:
         return f"server {self.server} commits its backend"

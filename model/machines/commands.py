@@ -54,7 +54,7 @@ class StopCommand:
 
 @frozen
 class StopPod(StopCommand):
-    """Command that begins a graceful stop of a pod's containers. ``uid``: the pod's UID."""
+    """Command that begins a graceful stop of a pod's containers."""
 
 
 @frozen

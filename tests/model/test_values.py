@@ -107,6 +107,24 @@ def test_inherited_fields_are_those_of_attrs():
     assert (attrs.fields(ours).zone.default, ours.limit) == ("a", 3)
 
 
+@pytest.mark.parametrize("decorator", [frozen, attrs.frozen])
+def test_a_trailing_field_follows_those_of_subclasses(decorator):
+    @frozen
+    class Base:
+        rest: str = field(default="", kw_only=True, metadata={"trailing": True})
+
+    @frozen
+    class Child(Base):
+        size: int
+
+    @decorator
+    class Grandchild(Child):
+        pass
+
+    assert [each.name for each in attrs.fields(Grandchild)] == ["size", "rest"]
+    assert Grandchild(1, "more") == evolve(Grandchild(1), rest="more")
+
+
 def test_a_required_field_cannot_follow_a_default():
     with pytest.raises(ValueError, match="No mandatory attributes"):
 

@@ -170,7 +170,7 @@ def _sync_active_jobs(
 def _job_reference(job: Job) -> ObjectReference:
     metadata = job.metadata
     version = FrozenMap({"apiVersion": "batch/v1"})
-    return ObjectReference(Job.kind, metadata.namespace, metadata.name, metadata.uid, version)
+    return ObjectReference(Job.kind, metadata.namespace, metadata.name, metadata.uid, rest=version)
 
 
 def new_job(cron: CronJob, due: int) -> Job:

@@ -314,7 +314,7 @@ def _second_pod_experiment(
             PersistentVolumeClaimSpec(
                 each.spec.resources,
                 DEFAULT_STORAGE_CLASS.metadata.name,
-                each.spec.rest.discard("volumeName"),
+                rest=each.spec.rest.discard("volumeName"),
             ),
         )
         for each in claims

@@ -83,7 +83,7 @@ def _claim(name: str, size: int, storage_class: str | None) -> PersistentVolumeC
     resources = ResourceRequirements(FrozenMap({"storage": size}))
     rest = UntypedFields({"accessModes": READ_WRITE_ONCE})
     return PersistentVolumeClaim(
-        ObjectMeta(name), PersistentVolumeClaimSpec(resources, storage_class, rest)
+        ObjectMeta(name), PersistentVolumeClaimSpec(resources, storage_class, rest=rest)
     )
 
 
@@ -92,7 +92,7 @@ def _persistent_volume(
 ) -> PersistentVolume:
     capacity = FrozenMap({"storage": size})
     rest = UntypedFields({"accessModes": modes, "hostPath": FrozenMap({"path": f"/disks/{name}"})})
-    return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(capacity, "", rest))
+    return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(capacity, "", rest=rest))
 
 
 def _storage_class(name: str, mode: str) -> StorageClass:
@@ -101,7 +101,7 @@ def _storage_class(name: str, mode: str) -> StorageClass:
         ObjectMeta(name, "", annotations=FrozenMap(is_default)),
         "disks.example.com",
         # Defaults are implied.
-        UntypedFields({} if mode == "Immediate" else {"volumeBindingMode": mode}),
+        rest=UntypedFields({} if mode == "Immediate" else {"volumeBindingMode": mode}),
     )
 
 
