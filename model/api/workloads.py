@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
-from wavetank.model.api.meta import Condition, ObjectMeta, condition
+from wavetank.model.api.json_mapping import ApiStruct, json_field
+from wavetank.model.api.meta import ApiObject, Condition, condition
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.frozen_map import FrozenMap
@@ -18,22 +18,29 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class ReplicaSetSpec:
-    """The desired state of a ReplicaSet.
+class ReplicatedSpec(ApiStruct):
+    """The desired state of a workload that runs a given number of pods.
 
-    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
-    - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
+    ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
     """
 
     replicas: int = 1
     selector: LabelSelector = json_field(LabelSelector(), filled=False)
     template: PodTemplate = PodTemplate()
-    min_ready_seconds: Steady = 0
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ReplicaSetStatus:
+class ReplicaSetSpec(ReplicatedSpec):
+    """The desired state of a ReplicaSet.
+
+    ``min_ready_seconds``: how long a pod must be ready before it counts as available.
+    """
+
+    min_ready_seconds: Steady = 0
+
+
+@frozen
+class ReplicaSetStatus(ApiStruct):
     """The state of a ReplicaSet, as its controller observed it in its informer cache.
 
     - ``replicas``, ``ready_replicas``, ``available_replicas``: total, ready and available pods.
@@ -48,23 +55,20 @@ class ReplicaSetStatus:
     observed_generation: Generation = 0
     fully_labeled_replicas: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ReplicaSet:
+class ReplicaSet(ApiObject):
     """A ReplicaSet: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ReplicaSet"
 
-    metadata: ObjectMeta
     spec: ReplicaSetSpec = ReplicaSetSpec()
     status: ReplicaSetStatus = ReplicaSetStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ReplicationControllerSpec:
+class ReplicationControllerSpec(ApiStruct):
     """The desired state of a ReplicationController.
 
     ``replicas``, ``template``, ``min_ready_seconds``: as for a ReplicaSet. ``labels``: the
@@ -75,7 +79,6 @@ class ReplicationControllerSpec:
     labels: FrozenMap[str, str] = json_field(FrozenMap(), key="selector")
     template: PodTemplate = json_field(PodTemplate(), filled=False)
     min_ready_seconds: Steady = 0
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def selector(self) -> LabelSelector:
@@ -84,19 +87,17 @@ class ReplicationControllerSpec:
 
 
 @frozen
-class ReplicationController:
+class ReplicationController(ApiObject):
     """A ReplicationController, the legacy ReplicaSet: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ReplicationController"
 
-    metadata: ObjectMeta
     spec: ReplicationControllerSpec = json_field(ReplicationControllerSpec(), filled=False)
     status: ReplicaSetStatus = ReplicaSetStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class RollingUpdateDeployment:
+class RollingUpdateDeployment(ApiStruct):
     """The limits of a rolling update, relative to the desired replica count.
 
     ``max_surge``: additional pods allowed. ``max_unavailable``: unavailable pods allowed.
@@ -104,11 +105,10 @@ class RollingUpdateDeployment:
 
     max_surge: int | str = "25%"
     max_unavailable: int | str = "25%"
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DeploymentStrategy:
+class DeploymentStrategy(ApiStruct):
     """The update strategy of a Deployment.
 
     ``type``: RollingUpdate or Recreate. ``rolling_update``: its limits, or None for the defaults.
@@ -116,7 +116,6 @@ class DeploymentStrategy:
 
     type: str = "RollingUpdate"
     rolling_update: RollingUpdateDeployment | None = None
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def max_surge(self) -> int | str:
@@ -130,10 +129,9 @@ class DeploymentStrategy:
 
 
 @frozen
-class DeploymentSpec:
+class DeploymentSpec(ReplicatedSpec):
     """The desired state of a Deployment.
 
-    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
     - ``strategy``: how pods are replaced when the template changes.
     - ``paused``: if true, nothing is rolled out.
     - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
@@ -141,19 +139,15 @@ class DeploymentSpec:
     - ``progress_deadline_seconds``: the time without progress after which a rollout has failed.
     """
 
-    replicas: int = 1
-    selector: LabelSelector = json_field(LabelSelector(), filled=False)
-    template: PodTemplate = PodTemplate()
     strategy: DeploymentStrategy = DeploymentStrategy()
     paused: bool = False
     min_ready_seconds: Steady = 0
     revision_history_limit: int = 10
     progress_deadline_seconds: int = 600
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class DeploymentStatus:
+class DeploymentStatus(ApiStruct):
     """The observed state of a Deployment, aggregated from the statuses of its ReplicaSets.
 
     - ``replicas``, ``updated_replicas``: all pods, and those with the current template.
@@ -171,7 +165,6 @@ class DeploymentStatus:
     observed_generation: Generation = 0
     collision_count: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def progressing(self) -> str:
@@ -181,12 +174,10 @@ class DeploymentStatus:
 
 
 @frozen
-class Deployment:
+class Deployment(ApiObject):
     """A Deployment: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "Deployment"
 
-    metadata: ObjectMeta
     spec: DeploymentSpec = DeploymentSpec()
     status: DeploymentStatus = DeploymentStatus()
-    rest: UntypedFields = NO_UNTYPED_FIELDS
