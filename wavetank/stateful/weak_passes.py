@@ -257,7 +257,7 @@ def _option_gaps(execution: Execution[Any], plane: ControlPlane) -> Iterator[tup
             before, after = (_containers_of(each, name) for each in (start, plane))
             cause = (
                 f"durations: the start-up of {name} has no effect, because its first pods start "
-                "at once, and no other did"
+                "at once, and no pod started later; add a rollout, or set start_converged = False"
             )
             yield f"startup {name}", cause if before and after <= before else ""
 
