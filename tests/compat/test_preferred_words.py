@@ -89,6 +89,7 @@ def test_manual_and_examples_have_no_former_word():
     allowed = re.compile(
         r"Stored field names and JSON keys keep older words.*"
         r"|\| `layer`, `config` \|"  # the keys of a trace file
+        r"|`EtcdWorld\.backends`"  # the upgrade steps name it as release 07ac9cd9 did
         r"|worlds/\S*|model/world\.py"
     )
     files = [*PAGES, *ROOT.glob("examples/**/*.py")]

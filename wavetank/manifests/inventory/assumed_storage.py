@@ -121,7 +121,9 @@ def _missing_claims(
         spec = PersistentVolumeClaimSpec(
             ResourceRequirements(FrozenMap({"storage": 1})),
             "",
-            UntypedFields({"accessModes": ("ReadWriteMany",), "volumeName": _volume_name(key)}),
+            rest=UntypedFields(
+                {"accessModes": ("ReadWriteMany",), "volumeName": _volume_name(key)}
+            ),
         )
         yield as_placeholder(PersistentVolumeClaim(ObjectMeta(name, namespace), spec))
 
@@ -146,7 +148,7 @@ def _missing_volumes(given: Manifests, claims: Sequence[Any]) -> Iterator[Persis
             "volumeMode": claim.spec.rest.get("volumeMode", "Filesystem"),
         }
         capacity = FrozenMap({"storage": requested_storage_bytes(claim)})
-        spec = PersistentVolumeSpec(capacity, class_name or "", UntypedFields(fields))
+        spec = PersistentVolumeSpec(capacity, class_name or "", rest=UntypedFields(fields))
         volume = as_placeholder(PersistentVolume(ObjectMeta(name, ""), spec))
         volume = with_claim_ref(volume, PersistentVolumeClaim(evolve(claim.metadata, uid=Uid(""))))
         yield volume if class_name and needs_attachment(given, claim) else as_unattached(volume)
