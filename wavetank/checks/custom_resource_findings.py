@@ -20,6 +20,7 @@ from wavetank.checks.findings import (
 )
 from wavetank.checks.locations import object_index
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import scale_target_of
 from wavetank.manifests.read import InputCompleteness
 from wavetank.manifests.resource import AdaptedObject
 from wavetank.manifests.unmodelled_kinds import KARPENTER_NODE_POOL_KIND
@@ -78,8 +79,7 @@ def _stand_in_and_scale_target(stand_in: AdaptedObject, manifests: Manifests) ->
     if stand_in.kind == "HorizontalPodAutoscaler" and (
         autoscaler := object_index(manifests).named(stand_in.title)
     ):
-        target = autoscaler.spec.scale_target_ref
-        yield f"{target.kind} {stand_in.resource.namespace}/{target.name}"
+        yield scale_target_of(autoscaler)
 
 
 def _replace_whole_names(text: str, glossary: Mapping[str, str], *, is_field: bool = False) -> str:

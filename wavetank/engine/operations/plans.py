@@ -10,12 +10,12 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.support.relations import group_by, group_pairs
-from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_selector_of
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import ZONE_LABEL, Node
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
@@ -217,7 +217,7 @@ def find_single_pod_services(plane: ControlPlane) -> set[str]:
 
 
 def _selected_pods(service: Any, pods: Sequence[Pod]) -> list[Pod]:
-    selector = LabelSelector(service.spec.selector) if service.spec.selector else None
+    selector = pod_selector_of(service)
     return [
         pod
         for pod in pods

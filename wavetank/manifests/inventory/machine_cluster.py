@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_warnings import report_warning
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import is_ignorable_in_dump
@@ -31,6 +31,7 @@ from wavetank.manifests.inventory.unread_objects import (
 from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
     representative_pod,
+    resolve_workload_name,
     with_annotation,
 )
 from wavetank.manifests.origins import record_origins
@@ -177,20 +178,15 @@ def resolve_quorums(config: KubeConfig, quorums: Any) -> FrozenMap[str, int]:
         type(name) is not str or type(size) is not int or size < 1 for name, size in quorums.items()
     ):
         raise BadInput('quorums: expected the members that each workload needs, as in {"db": 2}')
-    by_name: dict[str, list[Any]] = {}
-    for obj in config.objects:
-        if obj.kind in ("StatefulSet", "Deployment", "DaemonSet", "ReplicaSet"):
-            for name in (obj.metadata.name, key_of(obj), kind_and_key_of(obj)):
-                by_name.setdefault(name, []).append(obj)
+    workloads: dict[str, Any] = {
+        kind_and_key_of(obj): obj
+        for obj in config.objects
+        if obj.kind in ("StatefulSet", "Deployment", "DaemonSet", "ReplicaSet")
+    }
     resolved = config.quorums
     for name, size in quorums.items():
-        if name not in by_name:
-            raise BadInput(f"quorums: no workload is named {name!r}{did_you_mean(name, by_name)}")
-        workload, *others = by_name[name]
-        title = kind_and_key_of(workload)
-        if others:
-            choices = " or ".join(repr(kind_and_key_of(each)) for each in by_name[name])
-            raise BadInput(f"quorums: {name!r} is ambiguous; write {choices}")
+        title = resolve_workload_name("quorums", name, workloads)
+        workload = workloads[title]
         if size > (replicas := getattr(workload.spec, "replicas", size)):
             raise BadInput(f"quorums: {title} has replicas: {replicas}, so it cannot have {size}")
         spec = workload.spec.template.spec

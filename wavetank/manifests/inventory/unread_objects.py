@@ -13,10 +13,10 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import Document
 from wavetank.manifests.dump_gaps import GAP_FIX_HINT, MASK
-from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.manifests.inventory.workloads import pod_selector_of, representative_pod
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import Service
 from wavetank.model.services.gateway import ROUTE_KINDS
 
@@ -92,18 +92,16 @@ def cluster_wide_gaps(manifests: Manifests) -> Iterator[UnreadInput]:
 
 def gaps_concerning(manifests: Manifests, obj: Any) -> list[UnreadInput]:
     """Return the unread parts that may affect a Service, a workload or a pod."""
-    namespace, selector = obj.metadata.namespace, getattr(getattr(obj, "spec", 0), "selector", None)
+    namespace, selector = obj.metadata.namespace, pod_selector_of(obj)
     gaps = [each for each in relevant_gaps(manifests) if namespace_of(each) in ("", namespace)]
-    if isinstance(obj, Service):
-        selector = LabelSelector(selector) if selector else None
     pods = [obj] if isinstance(obj, Pod) else []
-    if gaps and isinstance(selector, LabelSelector):
+    if gaps and selector is not None:
         pods += (
             pod
             for pod in filter(None, map(representative_pod, manifests.objects))
             if pod.metadata.namespace == namespace and matches(selector, pod.metadata.labels)
         )
-    wanted = selector.match_labels if isinstance(selector, LabelSelector) else None
+    wanted = selector.match_labels if selector is not None else None
     return [each for each in gaps if _concerns(each, obj, wanted, pods)]
 
 

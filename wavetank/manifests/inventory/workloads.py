@@ -7,10 +7,12 @@ Nothing is checked here.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
 from wavetank.manifests import Manifests
@@ -243,11 +245,17 @@ def _index_by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Wo
     return found
 
 
+def pod_selector_of(obj: Any) -> LabelSelector | None:
+    """Return the selector of a Service, a budget or a workload; None if it has none."""
+    selector = getattr(getattr(obj, "spec", None), "selector", None)
+    if isinstance(obj, Service):
+        return LabelSelector(selector) if selector else None
+    return selector if isinstance(selector, LabelSelector) else None
+
+
 def selected_workloads(manifests: Manifests, obj: Any) -> tuple[Workload, ...]:
     """Return the workloads whose pods a Service, a PodDisruptionBudget or a workload selects."""
-    selector = obj.spec.selector
-    if isinstance(obj, Service):
-        selector = LabelSelector(selector) if selector else None
+    selector = pod_selector_of(obj)
     if selector is None:
         return ()
     index, namespace = _index_by_label(manifests), obj.metadata.namespace
@@ -264,6 +272,29 @@ def autoscaler_of(manifests: Manifests, workload: Workload) -> HorizontalPodAuto
     """Return the HorizontalPodAutoscaler of a workload that has one."""
     scalers: tuple[HorizontalPodAutoscaler, ...] = manifests.of_kind("HorizontalPodAutoscaler")
     return next(s for s in scalers if key_of(s) == f"{workload.namespace}/{workload.scaled_by}")
+
+
+def scale_target_of(scaler: HorizontalPodAutoscaler) -> str:
+    """Return the kind and key of what an autoscaler scales, such as ``Deployment default/web``."""
+    target = scaler.spec.scale_target_ref
+    return f"{target.kind} {scaler.metadata.namespace}/{target.name}"
+
+
+def resolve_workload_name(
+    option: str, name: Any, known: Collection[str], noun: str = "workload", advice: str = ""
+) -> str:
+    """Return the one of the ``known`` workloads that an option names. Raises ``BadInput``.
+
+    Each is given as ``Kind namespace/name`` or as ``namespace/name``, and the option may leave out
+    the kind, or both it and the namespace. ``advice`` ends the error for an unknown name.
+    """
+    found = [e for e in known if name in (e, e.rpartition(" ")[2], e.rpartition("/")[2])]
+    if len(found) > 1:
+        raise BadInput(f"{option}: {name!r} is ambiguous; write {' or '.join(map(repr, found))}")
+    if not found:
+        hint = did_you_mean(str(name), [each.rpartition("/")[2] for each in known])
+        raise BadInput(f"{option}: no {noun} is named {name!r}{hint}{advice}")
+    return found[0]
 
 
 def with_capped_replicas(obj: Any, replicas: int) -> Any:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any
 
-from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of, scale_target_of
 from wavetank.model.api.meta import condition
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.controllers.autoscaling.metrics import resource_requests_by_pod
@@ -16,8 +16,7 @@ from wavetank.report.explanation.causes import Cause, CauseKind, display_name, o
 def autoscaler_of(plane: ControlPlane, workload: str) -> Any:
     """Return the autoscaler of a workload such as ``Deployment default/web``, or None."""
     for each in plane.stored_objects("HorizontalPodAutoscaler"):
-        target = each.spec.scale_target_ref
-        if f"{target.kind} {each.metadata.namespace}/{target.name}" == workload:
+        if scale_target_of(each) == workload:
             return each
     return None
 

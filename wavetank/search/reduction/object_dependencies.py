@@ -15,6 +15,7 @@ from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
     representative_pod,
+    scale_target_of,
     selected_workloads,
 )
 from wavetank.model.api.devices import DRA_KINDS
@@ -42,8 +43,7 @@ def _dependency_edges(manifests: Manifests) -> Iterator[tuple[str, str]]:
             yield each.kind_and_key, kind_and_key_of(obj)
             yield kind_and_key_of(obj), each.kind_and_key
     for obj in manifests.of_kind("HorizontalPodAutoscaler"):
-        target_ref = obj.spec.scale_target_ref
-        target = f"{target_ref.kind} {obj.metadata.namespace}/{target_ref.name}"
+        target = scale_target_of(obj)
         yield from ((target, kind_and_key_of(obj)), (kind_and_key_of(obj), target))
     workloads = all_pod_sources(manifests)
     for each in workloads:
