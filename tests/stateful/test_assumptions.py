@@ -158,7 +158,7 @@ def test_a_declared_behaviour_wins(app):
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"durations": {"wbe": {"startup": 1}}}, "no workload 'wbe'"),
+        ({"durations": {"wbe": {"startup": 1}}}, "no workload is named 'wbe'"),
         ({"durations": {"web": {"startpu": 1}}}, "did you mean 'startup'"),
         ({"durations": {"web": 30}}, "expected a dict of durations"),
         ({"durations": {"web": {"startup": (9, 1)}}}, "or a range such as"),

@@ -71,7 +71,7 @@ def test_a_mistake_in_an_option_that_is_also_read_is_reported(app):
         def is_declared(self):
             assert self.durations
 
-    with pytest.raises(BadInput, match="no workload 'wbe'"):
+    with pytest.raises(BadInput, match="no workload is named 'wbe'"):
         run_test(Slow)
 
 

@@ -133,7 +133,7 @@ class AssumptionSpace:
         self.vary, self._unplaced = _parse_vary(vary), config
         cluster = cluster_config(config)
         assert cluster is not None
-        self._has_proxies = cluster.endpoint_lag is not None
+        self._cluster = cluster
         observed = observed_startup_seconds(cluster.running) if cluster.running else {}
         longest = {"/".join(workload): most for workload, (_, most) in observed.items()}
         self.ranges = duration_ranges(cluster, durations, longest, is_plain=is_plain)
@@ -219,8 +219,7 @@ class AssumptionSpace:
 
     def undeclared_servers(self) -> tuple[list[str], list[str]]:
         """Return the workloads and the images that outlive SIGTERM, and may or may not accept."""
-        ranges, cluster = self.ranges, cluster_config(self.config)
-        assert cluster is not None
+        ranges, cluster = self.ranges, self._cluster
         workloads = [
             key
             for key, name, possible in ranges
@@ -228,7 +227,7 @@ class AssumptionSpace:
             and possible.most
             and (possible.is_declared or DURATIONS in self.vary)
             if STARTUP in ranges.by_workload[key] and key not in ranges.scripted
-            if ranges.setting(key, ACCEPTS_AFTER_SIGTERM) is None
+            if ranges.accepts_after_sigterm(key) is None
         ]
         return workloads, [image for image, each in cluster.behaviours.items() if may_close(each)]
 
@@ -246,15 +245,7 @@ class AssumptionSpace:
 
     def assumed_seconds(self, assumptions: Assumptions) -> dict[str, dict[str, int]]:
         """Return the seconds of one run, by duration and workload."""
-        found: dict[str, dict[str, int]] = {}
-        for key, name, possible in self.ranges:
-            own = {
-                e: self.seconds(assumptions, e, name, possible)
-                for e in self.ranges.keys_of(key, name)
-            }
-            is_uniform = len(set(own.values())) == 1
-            found.setdefault(name, {}).update({key: max(own.values())} if is_uniform else own)
-        return found
+        return self.ranges.values_by_duration(partial(self.seconds, assumptions))
 
     def config_under(self, assumptions: Assumptions) -> Any:
         """Return the configuration to start from. Raises ``BadInput`` if it cannot converge.
@@ -287,7 +278,7 @@ class AssumptionSpace:
         if assumptions.load_percent != 100:
             scaled = with_scaled_loads(cluster, assumptions.load_percent)
             fields |= {"objects": scaled.objects, "edits": scaled.edits, "running": scaled.running}
-        if self._has_proxies:
+        if self._cluster.endpoint_lag is not None:
             fields.setdefault("endpoint_lag", 0)
         if "durations" not in fields:
             return self._restrict(with_cluster_config(config, **fields) if fields else config)

@@ -5,15 +5,20 @@ A range comes from the ``durations`` option, or else from the cluster's objects,
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, NamedTuple
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from typing import Any, NamedTuple, TypeVar
 
 from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.kube.oracle.pods import all_containers
-from wavetank.manifests.inventory.workloads import POD_SOURCE_KINDS, job_spec_of
+from wavetank.manifests.inventory.workloads import (
+    POD_SOURCE_KINDS,
+    job_spec_of,
+    resolve_workload_name,
+)
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.cluster.config import MAX_ENDPOINT_LAG, KubeConfig
@@ -41,6 +46,8 @@ from wavetank.model.services.load_balancer import (
     has_load_balancer,
 )
 
+T = TypeVar("T")
+
 STARTUP, SHUTDOWN, RUN, ENDPOINTS = "startup", "shutdown", "run", "endpoints"
 LOAD_BALANCER, CREATION = "load_balancer", "creation"
 
@@ -67,11 +74,9 @@ DEFAULT_MAX_SECONDS = {
 MAX_SECONDS = 7 * 86_400
 
 ACCEPTS_AFTER_SIGTERM = "accepts_after_sigterm"
+"""The one entry of the option that is not in seconds."""
 
-SETTINGS: dict[str, tuple[Any, ...]] = {ACCEPTS_AFTER_SIGTERM: (True, False)}
-"""The entries of the option that are not seconds, with their possible values."""
-
-OPTION_ENTRIES = (*DEFAULT_MAX_SECONDS, *SETTINGS)
+OPTION_ENTRIES = (*DEFAULT_MAX_SECONDS, ACCEPTS_AFTER_SIGTERM)
 
 _EXAMPLE = '{"web": {"startup": (5, 60)}, "endpoints": 5}'
 
@@ -97,7 +102,7 @@ class DurationRanges:
     - ``scripted``: the workloads whose ranges apply only once they run an image without a
       ``Behaviour``.
     - ``load_balancer``: the range of its health checks, or None if no Service has one.
-    - ``settings``: the declared :data:`SETTINGS`, with the keys of ``by_workload``.
+    - ``accepting``: the declared ``accepts_after_sigterm``, with the keys of ``by_workload``.
     - ``containers``: the names of the containers of each workload that has several. Each has its
       own start-up and shutdown within the workload's ranges, under ``namespace/workload/name``.
     """
@@ -106,7 +111,7 @@ class DurationRanges:
     endpoints: Range | None
     scripted: tuple[str, ...] = ()
     load_balancer: Range | None = None
-    settings: Mapping[str, Mapping[str, Any]] = field(factory=dict, kw_only=True)
+    accepting: Mapping[str, bool] = field(factory=dict, kw_only=True)
     containers: Mapping[str, tuple[str, ...]] = field(factory=dict, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
@@ -123,10 +128,23 @@ class DurationRanges:
         names = self.containers.get(key, ()) if name in (STARTUP, SHUTDOWN) else ()
         return [f"{key}/{each}" for each in names] or [key]
 
-    def setting(self, key: str, name: str, default: Any = None) -> Any:
+    def accepts_after_sigterm(self, key: str, default: bool | None = None) -> bool | None:
         """Return what is declared for a workload, or else for all of them, or else ``default``."""
-        shared = self.settings.get(ANY_WORKLOAD, {})
-        return self.settings.get(key, {}).get(name, shared.get(name, default))
+        return self.accepting.get(key, self.accepting.get(ANY_WORKLOAD, default))
+
+    def values_by_duration(
+        self, value_of: Callable[[str, str, Range], T]
+    ) -> dict[str, dict[str, T]]:
+        """Return ``value_of(key, name, range)`` by duration, and then by workload.
+
+        A workload whose containers have different values has an entry for each of them instead.
+        """
+        found: dict[str, dict[str, T]] = {}
+        for key, name, possible in self:
+            own = {part: value_of(part, name, possible) for part in self.keys_of(key, name)}
+            value, *others = set(own.values())
+            found.setdefault(name, {}).update(own if others else {key: value})
+        return found
 
     def varying(self) -> tuple[str, ...]:
         """Return the names of the durations whose range has more than one value."""
@@ -157,7 +175,7 @@ class DurationRanges:
                 probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
                 fits_probes=STARTUP in own and not own[STARTUP].is_declared,
                 obeys_probe_delays=STARTUP in own and (is_varied or own[STARTUP].is_declared),
-                accepts_after_sigterm=self.setting(key, ACCEPTS_AFTER_SIGTERM, accepts),
+                accepts_after_sigterm=self.accepts_after_sigterm(key, accepts),
             )
             for key, own in self.by_workload.items()
         }
@@ -186,30 +204,24 @@ class DurationRanges:
 
     def describe(self, show: Callable[[str, str, Range], Range]) -> Iterator[str]:
         """Yield a phrase for each duration, such as ``start-up 0 to 30 s (web 60 s)``."""
-
-        def shown(name: str) -> dict[str, Range]:
-            found: dict[str, Range] = {}
-            for key, own in self._of_present_workloads().items():
-                parts = {
-                    e: show(e, name, own[name]) for e in self.keys_of(key, name) if name in own
-                }
-                found |= {key: min(parts.values())} if len(set(parts.values())) == 1 else parts
-            return found
+        shown = defaultdict(dict, self.values_by_duration(show))
 
         def is_above_zero(name: str) -> bool:
-            return any(each.most for each in shown(name).values())
+            return any(each.most for each in shown[name].values())
 
-        titles = {STARTUP: "start-up", SHUTDOWN: "shutdown", RUN: "a Job's run"}
+        titles = {
+            STARTUP: "start-up",
+            SHUTDOWN: "shutdown",
+            RUN: "a Job's run",
+            ENDPOINTS: "endpoint propagation",
+            LOAD_BALANCER: "load balancer",
+        }
         for name, title in titles.items():
-            yield from _phrase(title, shown(name))
-        if self.endpoints is not None:
-            yield f"endpoint propagation {show(ANY_WORKLOAD, ENDPOINTS, self.endpoints)}"
-        if self.load_balancer is not None:
-            yield f"load balancer {show(ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer)}"
+            yield from _phrase(title, shown[name])
         if is_above_zero(CREATION):
-            yield from _phrase("container creation", shown(CREATION))
+            yield from _phrase("container creation", shown[CREATION])
         if is_above_zero(PROBE_PHASE) or is_above_zero(STARTUP) or self.scripted:
-            yield from _phrase("probe phase", shown(PROBE_PHASE), _phase_names)
+            yield from _phrase("probe phase", shown[PROBE_PHASE], _phase_names)
         if names := ", ".join(map(short_name, self.scripted)):
             yield f"except that a Behaviour decides for the first image of {names}"
 
@@ -263,9 +275,8 @@ def duration_ranges(
         if each.kind in POD_SOURCE_KINDS and not _is_owned_by_workload(each):
             workloads.setdefault(key_of(each), {}).setdefault(each.kind, each)
             probed |= {key_of(each)} if _has_probes(each) else set()
-    declared, of_cluster = _parse_option(option, workloads)
+    declared, of_cluster, accepting = _parse_option(option, workloads)
     endpoints, load_balancer = map(of_cluster.get, CLUSTER_DURATIONS)
-    settings = _parse_settings(option, workloads)
     shared = declared.get(ANY_WORKLOAD, {})
     defaults = {
         name: Range(0, DEFAULT_MAX_SECONDS[name])
@@ -285,7 +296,7 @@ def duration_ranges(
                 own[name] = max(possible, own.get(name, possible))
         if is_scripted := all(_has_behaviour(config, each) for each in by_kind.values()):
             scripted.append(key)
-        if is_scripted and ACCEPTS_AFTER_SIGTERM in settings.get(key, {}):
+        if is_scripted and key in accepting:
             raise BadInput(
                 f"durations: the image of {short_name(key)} has a Behaviour; "
                 f"set {ACCEPTS_AFTER_SIGTERM} there"
@@ -318,7 +329,12 @@ def duration_ranges(
         if STARTUP in ranges[key] and len(names := _server_names(config, by_kind.values())) > 1
     }
     return DurationRanges(
-        ranges, endpoints, tuple(scripted), load_balancer, settings=settings, containers=containers
+        ranges,
+        endpoints,
+        tuple(scripted),
+        load_balancer,
+        accepting=accepting,
+        containers=containers,
     )
 
 
@@ -412,62 +428,50 @@ def _default_ranges(config: KubeConfig, workload: Any, observed: int | None) -> 
 
 
 def _parse_option(
-    option: Any, workloads: Mapping[str, Any]
-) -> tuple[dict[str, dict[str, Range]], dict[str, Range]]:
-    """Return the declared ranges by workload, and those of the cluster."""
+    option: Any, workloads: Collection[str]
+) -> tuple[dict[str, dict[str, Range]], dict[str, Range], dict[str, bool]]:
+    """Return the ranges by workload, those of the cluster, and ``accepts_after_sigterm``."""
     if not isinstance(option, Mapping):
         raise BadInput(f"durations: expected a dict such as {_EXAMPLE}, found {option!r:.60}")
-    declared: dict[str, dict[str, Range]] = {}
-    of_cluster = {}
-    for name, value in _without_settings(option):
-        if isinstance(value, Mapping):
-            own = declared.setdefault(_workload_key(name, workloads), {})
-            own |= {key: _parse_range(key, n, f"{name}: ") for key, n in _without_settings(value)}
+    declared: dict[str, dict[str, Range]] = defaultdict(dict)
+    of_cluster, accepting = {}, {}
+    for name, value in option.items():
+        if name == ACCEPTS_AFTER_SIGTERM:
+            accepting[ANY_WORKLOAD] = _parse_acceptance(value)
+        elif isinstance(value, Mapping):
+            key = _workload_key(name, workloads)
+            for entry, given in value.items():
+                if entry == ACCEPTS_AFTER_SIGTERM:
+                    accepting[key] = _parse_acceptance(given, f"{name}: ")
+                else:
+                    declared[key][entry] = _parse_range(entry, given, f"{name}: ")
         elif name in CLUSTER_DURATIONS:
             of_cluster[name] = _parse_range(name, value)
         elif name in DEFAULT_MAX_SECONDS:
-            declared.setdefault(ANY_WORKLOAD, {})[name] = _parse_range(name, value)
+            declared[ANY_WORKLOAD][name] = _parse_range(name, value)
         else:
             raise BadInput(
                 f"durations: {name}: expected a dict of durations, as in {_EXAMPLE}"
                 f"{did_you_mean(str(name), OPTION_ENTRIES)}"
             )
-    return declared, of_cluster
+    return declared, of_cluster, accepting
 
 
-def _without_settings(entries: Mapping[Any, Any]) -> Iterator[tuple[Any, Any]]:
-    return (each for each in entries.items() if each[0] not in SETTINGS)
+def _parse_acceptance(value: Any, workload: str = "") -> bool:
+    if not isinstance(value, bool):
+        raise BadInput(
+            f"durations: {workload}{ACCEPTS_AFTER_SIGTERM}: expected True or False, "
+            f"found {value!r:.60}"
+        )
+    return value
 
 
-def _parse_settings(option: Any, workloads: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-    """Return the declared :data:`SETTINGS` by workload."""
-    found: dict[str, dict[str, Any]] = {}
-    nested = (each for each in _without_settings(option) if isinstance(each[1], Mapping))
-    for workload, entries in ((ANY_WORKLOAD, option), *nested):
-        for name in (each for each in SETTINGS if each in entries):
-            value, choices = entries[name], SETTINGS[name]
-            if type(value) is not type(choices[0]) or value not in choices:
-                raise BadInput(
-                    f"durations: {'' if entries is option else f'{workload}: '}{name}: "
-                    f"expected {' or '.join(map(repr, choices))}, found {value!r:.60}"
-                )
-            found.setdefault(_workload_key(workload, workloads), {})[name] = value
-    return found
-
-
-def _workload_key(name: Any, workloads: Mapping[str, Any]) -> str:
+def _workload_key(name: Any, workloads: Collection[str]) -> str:
     if name == ANY_WORKLOAD:
         return ANY_WORKLOAD
-    found = [key for key in workloads if name in (key, key.partition("/")[2])]
-    if len(found) > 1:
-        raise BadInput(f"durations: {name!r} is ambiguous; write one of {', '.join(sorted(found))}")
-    if not found:
-        names = [key.partition("/")[2] for key in workloads]
-        raise BadInput(
-            f"durations: the cluster has no workload {name!r}{did_you_mean(str(name), names)}; "
-            'for one that a rule creates, use "*"'
-        )
-    return found[0]
+    return resolve_workload_name(
+        "durations", name, sorted(workloads), advice='; for one that a rule creates, use "*"'
+    )
 
 
 def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
