@@ -6,7 +6,7 @@ A CSIDriver's ``attachRequired`` decides. Without one, the driver's or the class
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import Any
 
 from wavetank.manifests import Manifests
@@ -14,6 +14,7 @@ from wavetank.manifests.inventory.placeholders import PLACEHOLDER_PROVISIONER
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, with_annotation
 from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, is_attachable
@@ -150,9 +151,7 @@ def mounted_claim_names(workload: Workload) -> Iterator[str]:
         for field in ("volumeMounts", "volumeDevices")
         for each in container.rest.get(field) or ()
     }
-    for volume in spec.rest.get("volumes") or ():
-        if volume.get("name") in used and (claim := volume.get("persistentVolumeClaim")):
-            yield claim.get("claimName")
+    return claim_names(workload, used)
 
 
 @memoize_last_call
@@ -171,9 +170,9 @@ def single_node_claims(manifests: Manifests, workload: Workload) -> list[Persist
     return [single[key] for key in keys if key in single]
 
 
-def claim_names(workload: Workload) -> Iterator[str]:
-    """Yield the names of the claims in the workload's volumes."""
+def claim_names(workload: Workload | Pod, only: Container[str] | None = None) -> Iterator[str]:
+    """Yield the names of the claims in its volumes, or ``only`` in the volumes of these names."""
     for volume in workload.spec.rest.get("volumes") or ():
         claim = volume.get("persistentVolumeClaim") or {}
-        if claim.get("claimName"):
+        if claim.get("claimName") and (only is None or volume.get("name") in only):
             yield claim["claimName"]

@@ -15,6 +15,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.secret_annotations import REDACTED, is_public_annotation
 from wavetank.invariants.statements import attach_facts
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.placeholders import RequiredEntries, required_entries_of
 from wavetank.manifests.inventory.runtime_objects import is_filled_at_runtime
 from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
@@ -25,7 +26,7 @@ from wavetank.manifests.located_yaml import InputErrorType, LocatedError
 from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
-from wavetank.model.api.meta import controller_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
@@ -56,27 +57,22 @@ def without_finished_and_hooks(manifests: Manifests) -> Manifests:
     for _, error in node_port_conflicts(manifests):
         raise error
     present = set(map(kind_and_key_of, manifests.objects))
-    objects: list[Any] = []
-    places, passed_over = [], list(manifests.passed_over)
-    for obj, location in zip(manifests.objects, manifests.places, strict=True):
-        if remark := _describe_non_install_hook(obj):
-            passed_over.append(remark)
-        elif not _is_finished(obj):
-            owner = controller_of(obj)
-            is_recreated = isinstance(obj, Pod) or (
-                owner is not None
-                and owner.kind in WORKLOAD_OWNER_KINDS
-                and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in present
-            )
-            obj = _adapt_to_new_cluster(obj, present, len(objects))
-            obj = _with_runtime_filled_keys(manifests, obj)
-            objects.append(
-                obj if is_recreated or representative_pod(obj) is None else _without_owners(obj)
-            )
-            places.append(location)
-    return evolve(
-        manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
-    )
+    hooks = filter(None, map(_describe_non_install_hook, manifests.objects))
+    kept = manifests.only(lambda obj: not (_describe_non_install_hook(obj) or _is_finished(obj)))
+    objects = []
+    for number, obj in enumerate(kept.objects):
+        owner = controller_of(obj)
+        is_recreated = isinstance(obj, Pod) or (
+            owner is not None
+            and owner.kind in WORKLOAD_OWNER_KINDS
+            and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in present
+        )
+        obj = _adapt_to_new_cluster(obj, present, number)
+        obj = _with_runtime_filled_keys(manifests, obj)
+        objects.append(
+            obj if is_recreated or representative_pod(obj) is None else _without_owners(obj)
+        )
+    return evolve(kept, objects=tuple(objects), passed_over=(*manifests.passed_over, *hooks))
 
 
 def without_non_install_hooks(manifests: Manifests) -> tuple[Manifests, tuple[str, ...]]:
@@ -86,8 +82,6 @@ def without_non_install_hooks(manifests: Manifests) -> tuple[Manifests, tuple[st
         for obj in manifests.objects
         if not obj.metadata.uid and (remark := _describe_non_install_hook(obj))
     }
-    if not remarks:
-        return manifests, ()
     return manifests.only(lambda obj: id(obj) not in remarks), tuple(remarks.values())
 
 
@@ -117,7 +111,7 @@ def _with_runtime_filled_keys(manifests: Manifests, obj: Any) -> Any:
     """Add the keys that pods need to a Secret or ConfigMap that a program fills in."""
     if obj.kind not in ("Secret", "ConfigMap"):
         return obj
-    wanted = _required_keys(manifests).get(kind_and_key_of(obj), set())
+    wanted = _required_keys(manifests).get((obj.kind, key_of(obj)), set())
     missing_keys = wanted - {*obj.data, *(obj.rest.get("binaryData") or ())}
     if not missing_keys or not is_filled_at_runtime(manifests, obj):
         return obj
@@ -125,12 +119,9 @@ def _with_runtime_filled_keys(manifests: Manifests, obj: Any) -> Any:
 
 
 @memoize_last_call
-def _required_keys(manifests: Manifests) -> dict[str, set[str]]:
-    found: dict[str, set[str]] = {}
-    for pod in filter(None, map(representative_pod, manifests.objects)):
-        for each in config_references(pod):
-            found.setdefault(each.name, set()).update(() if each.optional else each.entries)
-    return found
+def _required_keys(manifests: Manifests) -> RequiredEntries:
+    pods = filter(None, map(representative_pod, manifests.objects))
+    return required_entries_of(each for pod in pods for each in config_references(pod))
 
 
 def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.manifests import Manifests
@@ -112,6 +112,19 @@ def find_external_dependencies(objects: Sequence[Any]) -> tuple[str, ...]:
     needed = {each.name for pod in pods for each in config_references(pod)}
     needed |= {f"ReadinessGate {each}" for pod in pods for each in readiness_gate_types(pod)}
     return tuple(sorted(needed - set(map(kind_and_key_of, objects))))
+
+
+RequiredEntries = dict[tuple[str, str], set[str]]
+"""The keys that a Secret or ConfigMap must have, by its kind, and its namespace and name."""
+
+
+def required_entries_of(references: Iterable[ConfigReference]) -> RequiredEntries:
+    """Return the objects and keys that these references require. Optional ones are left out."""
+    required: RequiredEntries = {}
+    for each in references:
+        if not each.optional:
+            required.setdefault((each.kind, each.key), set()).update(each.entries)
+    return required
 
 
 def generate_pod_classes(manifests: Manifests) -> tuple[Any, ...]:

@@ -14,6 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.manifests.field_values import FieldPath, walk_fields
+from wavetank.manifests.inventory.placeholders import RequiredEntries, required_entries_of
 from wavetank.manifests.inventory.workloads import representative_pod
 from wavetank.manifests.placeholder_values import placeholder_value
 from wavetank.model.api.config import ConfigMap, Secret
@@ -29,9 +30,6 @@ from wavetank.model.kubelet.references import (
     env_references,
     volume_references,
 )
-
-RequiredEntries = dict[tuple[str, str], set[str]]
-"""The keys that a Secret or ConfigMap must have, by its kind, and its namespace and name."""
 
 _NAME_OR_KEY = re.compile(r"[\w.-]+", re.ASCII)
 
@@ -81,13 +79,12 @@ def missing_sample_secrets(plane: ControlPlane) -> RequiredEntries:
             references += _key_references(fields, resource.metadata.namespace)
             texts = {value for _, value in fields if isinstance(value, str)}
             references += (e for e in used if e.key.partition("/")[2] in texts)
-    required: RequiredEntries = {}
-    for each in references:
-        is_missing = each.kind == Secret.kind and plane.stored_object(each.kind, each.key) is None
-        has_namespace = plane.stored_object("Namespace", each.key.partition("/")[0]) is not None
-        if is_missing and has_namespace and not each.optional:
-            required.setdefault((each.kind, each.key), set()).update(each.entries)
-    return required
+    return {
+        (kind, key): entries
+        for (kind, key), entries in required_entries_of(references).items()
+        if kind == Secret.kind and plane.stored_object(kind, key) is None
+        if plane.stored_object("Namespace", key.partition("/")[0]) is not None
+    }
 
 
 def _key_references(
@@ -113,11 +110,7 @@ def _required_entries(workload: dict[str, Any], container: dict[str, Any]) -> Re
     (own,) = (each for each in pod.spec.containers if each.name == container["name"])
     pod = evolve(pod, spec=evolve(pod.spec, containers=(own,), init_containers=()))
     mounted = (each for each in volume_references(pod) if each.entries or each.kind != Secret.kind)
-    required: RequiredEntries = {}
-    for each in (*env_references(pod, own), *mounted, *_named_files(pod, container)):
-        if not each.optional:
-            required.setdefault((each.kind, each.key), set()).update(each.entries)
-    return required
+    return required_entries_of((*env_references(pod, own), *mounted, *_named_files(pod, container)))
 
 
 def _named_files(pod: Pod, container: dict[str, Any]) -> Iterator[ConfigReference]:

@@ -7,7 +7,7 @@ ReplicaSets and pods become ``running``. Controllers recreate the rest, such as 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, TypeVar
 
 from attrs import evolve
@@ -15,6 +15,7 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import claim_names
 from wavetank.manifests.inventory.configuration import ManifestModel, load_manifest_model
 from wavetank.manifests.inventory.dumped_objects import (
     complete_nodes,
@@ -221,7 +222,7 @@ class _DumpedCluster:
         dump, objects, places = self._dump, [], []
         place_of = dict(zip(map(id, dump.objects), dump.places, strict=True))
         pairs = [(obj, obj) for obj in dump.objects] + self._reconstructed
-        claim_nodes = dict(self._claim_nodes())
+        claim_nodes = {key: node for key, node in claims_of_pods(self.running) if node}
         for obj, source in (*pairs, *self._missing_priority_classes()):
             if isinstance(obj, Node):
                 obj = self._nodes.get(obj.metadata.name)
@@ -234,14 +235,6 @@ class _DumpedCluster:
                 places.append(place_of[id(source)])
         self._require_claims(claim_nodes)
         return evolve(dump, objects=tuple(objects), places=tuple(places))
-
-    def _claim_nodes(self) -> Iterator[tuple[str, str]]:
-        """Yield the key of each claim that a bound pod mounts, with the pod's node."""
-        for pod in self.running:
-            if isinstance(pod, Pod) and pod.spec.node_name:
-                for volume in pod.spec.rest.get("volumes") or ():
-                    if source := volume.get("persistentVolumeClaim"):
-                        yield f"{pod.metadata.namespace}/{source['claimName']}", pod.spec.node_name
 
     def _require_claims(self, mounted: dict[str, str]) -> None:
         """Raise ``BadInput`` if storage is simulated, and a pod would wait for a missing claim."""
@@ -290,6 +283,13 @@ def owned_by(obj: Adopted, owner: Any) -> Adopted:
         reference = OwnerReference(owner.kind, owner.metadata.name, Uid(""), api_version="apps/v1")
         meta = evolve(meta, owner_references=(reference,))
     return evolve(obj, metadata=meta)
+
+
+def claims_of_pods(objects: Iterable[Any]) -> Iterator[tuple[str, str]]:
+    """Yield the key of each claim that a pod among the objects names, with its node or ""."""
+    for pod in (each for each in objects if isinstance(each, Pod)):
+        for name in claim_names(pod):
+            yield f"{pod.metadata.namespace}/{name}", pod.spec.node_name
 
 
 def as_provisionable(claim: Any, node: str | None) -> Any:

@@ -7,11 +7,10 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.manifests.inventory.running_cluster import as_provisionable, owned_by
+from wavetank.manifests.inventory.running_cluster import as_provisionable, claims_of_pods, owned_by
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.initial_state import is_pvc_binding_enabled
@@ -43,13 +42,10 @@ def for_adoption(plane: ControlPlane, obj: Any) -> Any:
 
 def _claims(plane: ControlPlane, running: list[Any], configured: dict[str, Any]) -> Iterator[Any]:
     """Yield the claims that adopted pods mount, to be bound on their nodes again."""
-    for pod in (each for each in running if isinstance(each, Pod)):
-        for volume in pod.spec.rest.get("volumes") or ():
-            name = string_field(nested_object(volume, "persistentVolumeClaim"), "claimName")
-            key = f"{pod.metadata.namespace}/{name}"
-            if (claim := plane.stored_object("PersistentVolumeClaim", key)) is not None:
-                spec = claim.spec
-                if f"PersistentVolume {spec.rest.get('volumeName')}" not in configured:
-                    spec = evolve(spec, rest=spec.rest.discard("volumeName"))
-                fresh = type(claim)(owned_by(claim, None).metadata, spec)
-                yield as_provisionable(fresh, pod.spec.node_name or None)
+    for key, node in claims_of_pods(running):
+        if (claim := plane.stored_object("PersistentVolumeClaim", key)) is not None:
+            spec = claim.spec
+            if f"PersistentVolume {spec.rest.get('volumeName')}" not in configured:
+                spec = evolve(spec, rest=spec.rest.discard("volumeName"))
+            fresh = type(claim)(owned_by(claim, None).metadata, spec)
+            yield as_provisionable(fresh, node or None)
