@@ -27,6 +27,7 @@ from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.problems import (
     find_newly_pending_pods,
     find_problems,
+    find_same_problem,
     find_unmanaged_evictions,
     has_succeeded,
 )
@@ -59,8 +60,7 @@ def evaluate_drain(
     after = inquiry.run(event, inquiry.play(event))
     answer.figures = _format_drain_stats(after.steps, after)
     inquiry.judge(base, after, event)
-    inquiry.conclude(after.steps, after.outages)
-    inquiry.has_run(after)
+    inquiry.conclude(after.steps, after.outages, after)
     if find_newly_pending_pods(base, after):
         _find_working_order(inquiry, names, after, removes=removes)
         inquiry.with_more_nodes(after, event, names)
@@ -245,36 +245,23 @@ def _preview_waves(inquiry: WhatIfEvaluation, waves: Sequence[list[str]], surge:
     )
 
 
-def _plan_upgrade(
-    inquiry: WhatIfEvaluation, names: Sequence[str], size: int, surge: int
+def _upgrade_in_some_order(
+    start: PlannedCluster,
+    waves: list[list[str]],
+    surge: int,
+    report: Callable[[_UpgradeProgress], None],
+    other_orders: Iterable[Sequence[str]],
 ) -> tuple[_UpgradeProgress, int]:
-    """Plan in name order, or else in the first other order that succeeds.
+    """Apply the waves, or if they are blocked, the first other order of nodes that succeeds.
 
     Also return the number of orders that were tried.
     """
-    base, orders = inquiry.base, 0
-    first = _apply_waves(
-        base, _split_into_waves(names, size), surge, _progress_reporter(inquiry, names, "planned")
-    )
-    for order in _candidate_orders(names, 6 * len(base.facts.pods)) if first.blocked else ():
-        other, orders = _apply_waves(base, _split_into_waves(order, size), surge), orders + 1
+    first, tried = _apply_waves(start, waves, surge, report), 1
+    for tried, order in enumerate(other_orders if first.blocked else (), 1):
+        other = _apply_waves(start, _split_into_waves(order, max(map(len, waves))), surge)
         if not other.blocked:
-            return evolve(other, put_off=first.put_off), orders
-    return first, orders or 1
-
-
-def _simulate_upgrade(
-    inquiry: WhatIfEvaluation, names: Sequence[str], waves: list[list[str]], surge: int
-) -> _UpgradeProgress:
-    """Simulate these waves. If they fail although the plan succeeded, try a few other orders."""
-    answer, start = inquiry.answer, inquiry.running()
-    first = _apply_waves(start, waves, surge, _progress_reporter(inquiry, names, "simulated"))
-    if first.blocked and answer.plan == "works":
-        for order in _candidate_orders(names, 60 * len(start.facts.pods)):
-            other = _apply_waves(start, _split_into_waves(order, max(map(len, waves))), surge)
-            if not other.blocked:
-                return evolve(other, put_off=first.put_off)
-    return first
+            return evolve(other, put_off=first.put_off), tried
+    return first, tried
 
 
 def _format_progress(progress: _UpgradeProgress, names: Sequence[str]) -> str:
@@ -287,14 +274,23 @@ def evaluate_upgrade(
 ) -> None:
     """Drain these nodes ``size`` at a time. ``surge`` nodes of each wave get a new node first."""
     base, answer = inquiry.base, inquiry.answer
-    if cordoned := [name for name in names if base.node(name).node.spec.unschedulable]:
-        base.facts.assume("cordoned nodes are uncordoned after their upgrade", *cordoned)
+    base.facts.assume_of(
+        "cordoned nodes are uncordoned after their upgrade",
+        (name for name in names if base.node(name).node.spec.unschedulable),
+    )
     if _report_unevictable_pods(inquiry, names, surge) or _report_unmanaged_pods(inquiry, names):
         return
     moves = _count_pods_on_nodes(base, names)
+    in_name_order = _split_into_waves(names, size)
     if moves > 2 * PREVIEW_PODS and size < len(names):
-        _preview_waves(inquiry, _split_into_waves(names, size), surge)
-    progress, orders = _plan_upgrade(inquiry, names, size, surge)
+        _preview_waves(inquiry, in_name_order, surge)
+    progress, orders = _upgrade_in_some_order(
+        base,
+        in_name_order,
+        surge,
+        _progress_reporter(inquiry, names, "planned"),
+        _candidate_orders(names, 6 * len(base.facts.pods)),
+    )
     answer.plan = "fails" if progress.blocked else "works"
     answer.figures, answer.seconds_lacking = f"{_format_progress(progress, names)} planned", 0
     if inquiry.runs and moves > SLOW_RUN_POD_THRESHOLD:
@@ -308,7 +304,14 @@ def evaluate_upgrade(
         return
     postponed = progress.put_off
     if inquiry.runs:
-        progress = _simulate_upgrade(inquiry, names, [*progress.waves, *progress.blocked], surge)
+        # A few other orders are worth simulating only if the plan has succeeded.
+        progress, _ = _upgrade_in_some_order(
+            inquiry.running(),
+            [*progress.waves, *progress.blocked],
+            surge,
+            _progress_reporter(inquiry, names, "simulated"),
+            () if progress.blocked else _candidate_orders(names, 60 * len(base.facts.pods)),
+        )
         postponed += progress.put_off
     answer.waves = progress.waves
     answer.figures = (
@@ -316,18 +319,16 @@ def evaluate_upgrade(
         f"{_format_drain_stats(progress.steps, progress.cluster)}"
     )
     if not progress.blocked:
-        if postponed and progress.waves != _split_into_waves(names, size):
+        if postponed and progress.waves != in_name_order:
             answer.warnings.append(
                 f"node order matters: in name order, the upgrade is blocked at {postponed[0]}"
             )
-        inquiry.conclude(progress.steps, progress.outages)
-        inquiry.has_run(progress.cluster)
+        inquiry.conclude(progress.steps, progress.outages, progress.cluster)
         return
     last, *_ = [
         _report_wave_failure(inquiry, progress, wave, surge) for wave in progress.blocked[:50]
     ]
-    inquiry.conclude([*progress.steps, *last.steps], progress.outages)
-    inquiry.has_run(last)
+    inquiry.conclude([*progress.steps, *last.steps], progress.outages, last)
     remaining = abbreviate_names(name for wave in progress.blocked for name in wave)
     answer.remarks.append(f"not upgraded: {remaining}; tried {format_count(orders, 'node order')}")
     if find_newly_pending_pods(base, last):
@@ -359,8 +360,7 @@ def _report_blocked_wave(inquiry: WhatIfEvaluation, plan: _UpgradeProgress, surg
     remaining = [name for wave in plan.blocked for name in wave]
     answer.figures = f"{format_count(len(plan.blocked), 'wave')} blocked"
     inquiry.judge(base, after, event)
-    inquiry.conclude(after.steps, after.outages)
-    inquiry.has_run(after)
+    inquiry.conclude(after.steps, after.outages, after)
     answer.remarks.append(
         "simulated as the first wave; in the plan, these nodes are also blocked later: "
         f"{abbreviate_names(remaining)}"
@@ -380,10 +380,7 @@ def _smallest_blocked_operation(
     name = base.facts.pods[problem.pods[0]].spec.node_name
     if name in wave:
         single_node = partial(node_operations.upgrade_wave, [name], int(name in wave[:surge]))
-        found = (
-            (each.about, each.why) for each in find_problems(base, apply_to_fork(base, single_node))
-        )
-        if (problem.about, problem.why) in found:
+        if find_same_problem(base, apply_to_fork(base, single_node), problem):
             return single_node
     return partial(node_operations.upgrade_wave, wave, surge)
 
@@ -449,8 +446,7 @@ def _report_unevictable_pods(inquiry: WhatIfEvaluation, names: Sequence[str], su
         )
         inquiry.judge(base, after, event)
         if inquiry.answer.problems and not inquiry.answer.schedule:
-            inquiry.conclude(after.steps, ())
-            inquiry.has_run(after)
+            inquiry.conclude(after.steps, (), after)
             inquiry.record(after)
     blocked = sorted({name for nodes in nodes_by_budgets.values() for name in nodes})
     if inquiry.answer.problems:

@@ -14,6 +14,7 @@ from wavetank.checks.whatif.planner import POD_ORDERS, PlannedCluster
 from wavetank.checks.whatif.problems import (
     find_newly_pending_pods,
     find_problems,
+    find_same_problem,
     find_unmanaged_evictions,
     find_warnings,
     has_succeeded,
@@ -128,7 +129,7 @@ class WhatIfEvaluation:
             not self.runs or has_succeeded(base, apply_to_fork(self.running(), event))
         )
 
-    def has_run(self, after: PlannedCluster) -> None:
+    def has_run(self, after: PlannedCluster | None) -> None:
         """Record the simulation that gave the verdict, and warn if the plan disagrees."""
         answer = self.answer
         if isinstance(after, SimulatedCluster):
@@ -186,18 +187,26 @@ class WhatIfEvaluation:
                 problems[index], schedule=(ScheduleStep("before", why=lead),) * bool(lead) + steps
             )
 
-    def conclude(self, steps: Sequence[ScheduleStep], outages: Iterable[Owner]) -> None:
-        """Complete the result of an operation that ended after these steps."""
+    def conclude(
+        self,
+        steps: Sequence[ScheduleStep],
+        outages: Iterable[Owner],
+        after: PlannedCluster | None = None,
+    ) -> None:
+        """Complete the result of an operation that ended after these steps.
+
+        ``after`` is the cluster at the end of a drain, which may have been simulated.
+        """
         answer, facts = self.answer, self.base.facts
         answer.schedule = list(steps)
         answer.warnings += find_warnings(facts, steps, outages)
         answer.warnings += find_disruption_warnings(self.base, steps, answer.waves)
         if not self.force:
             answer.problems += find_unmanaged_evictions(facts, steps)
-        if bare_pods := [
-            s.pod for s in steps if s.verb == "vanish" and facts.owners[s.pod].kind == "Pod"
-        ]:
-            facts.assume(ASSUME_BARE_PODS_RESCHEDULED, *bare_pods)
+        facts.assume_of(
+            ASSUME_BARE_PODS_RESCHEDULED,
+            (s.pod for s in steps if s.verb == "vanish" and facts.owners[s.pod].kind == "Pod"),
+        )
         placed = (each.pod for each in steps if each.verb in ("move", "bind"))
         manifests = facts.admission.manifests
         unknown = abbreviate_names(
@@ -216,6 +225,7 @@ class WhatIfEvaluation:
                 f"its PodDisruptionBudget, which is not simulated"
             )
             answer.undecided = "; ".join(filter(None, (answer.undecided, reason)))
+        self.has_run(after)
 
     def with_more_nodes(
         self, after: PlannedCluster, event: NodeOperation, likes: Sequence[str]
@@ -253,15 +263,13 @@ def _shrink_schedule(
     """Return the operation's steps without the pods that are not needed to reproduce the
     problem.
     """
-    smallest_failure = [after, problem]
+    failures = [(after, problem)]
 
     def shows(keys: Collection[str]) -> bool:
         rerun = apply_to_fork(before, event, after.order, frozenset(keys))
-        for each in find_problems(before, rerun):
-            if (each.about, each.why) == (problem.about, problem.why):
-                smallest_failure[:] = rerun, each
-                return True
-        return False
+        if same := find_same_problem(before, rerun, problem):
+            failures.append((rerun, same))
+        return same is not None
 
     owners = after.facts.owners
     keys = list(
@@ -275,6 +283,5 @@ def _shrink_schedule(
     for key in reversed(keys) if 1 < len(keys) <= MAX_PODS_TO_SHRINK else ():
         fewer = [each for each in keys if each != key]
         keys = fewer if shows(fewer) else keys
-    cluster, shrunk_problem = smallest_failure
-    assert isinstance(cluster, PlannedCluster) and isinstance(shrunk_problem, Blocker)
+    cluster, shrunk_problem = failures[-1]
     return (*(each for each in cluster.steps if each.verb != "drain"), *shrunk_problem.schedule)

@@ -36,8 +36,7 @@ def _build_placement_problem(
 
     Pods that are pending in ``base`` are omitted.
     """
-    facts, storage, infos = base.facts, base.snapshot.storage, cluster.snapshot.nodes
-    assert storage is not None
+    facts, storage, infos = base.facts, base.storage, cluster.snapshot.nodes
     pods = []
     for pod in (*(pod for info in infos for pod in info.pods), *cluster.pending.values()):
         key = key_of(pod)

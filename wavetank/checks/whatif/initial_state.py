@@ -105,10 +105,9 @@ class InitialStateBuilder:
         self._classes: dict[str, PriorityClass] = {}
         self._runtimes: dict[FrozenMap[str, int], RuntimeClass] = {}
         self._rejecting_namespaces = self._find_rejecting_namespaces()
-        self._admission_namespaces = {
-            each.metadata.namespace for each in self.facts.objects["ResourceQuota"]
-        }
-        self._admission_namespaces |= self._rejecting_namespaces
+        self._has_admission = bool(
+            self._rejecting_namespaces or self.facts.objects["ResourceQuota"]
+        )
 
     def _find_rejecting_namespaces(self) -> set[str]:
         """Return the namespaces in which admission rejects a replacement, regardless of quotas.
@@ -133,8 +132,7 @@ class InitialStateBuilder:
 
     def config(self) -> KubeConfig:
         """Return the configuration for the ``operations`` model."""
-        base, facts, storage = self.base, self.facts, self.base.snapshot.storage
-        assert storage is not None
+        base, facts, storage = self.base, self.facts, self.base.storage
         pods = {
             key_of(pod): pod for info in base.snapshot.nodes for pod in info.pods
         } | base.pending
@@ -201,8 +199,7 @@ class InitialStateBuilder:
         """Yield claims, volumes and classes. A bound claim with an unknown volume gets an
         unrestricted one.
         """
-        storage = self.base.snapshot.storage
-        assert storage is not None
+        storage = self.base.storage
         volumes = dict(storage.volumes)
         for claim in map(self._with_new_metadata, storage.claims.values()):
             if claim.status.phase == BOUND:
@@ -228,12 +225,14 @@ class InitialStateBuilder:
         """
         facts = self.facts
         scales = {o: facts.replicas.get(o, len(keys)) for o, keys in facts.members.items()}
-        owners_by_budget: dict[str, dict[Owner, None]] = defaultdict(dict)
-        for owner, keys in facts.members.items():
-            for budget in facts.guards.get(keys[0], ()) if owner.kind != Pod.kind else ():
-                owners_by_budget[budget][owner] = None
+        owners_by_budget = group_pairs(
+            (budget, owner)
+            for owner, keys in facts.members.items()
+            if owner.kind != Pod.kind
+            for budget in facts.guards.get(keys[0], ())
+        )
         for pdb in facts.objects["PodDisruptionBudget"]:
-            owners = owners_by_budget[key_of(pdb)]
+            owners = owners_by_budget.get(key_of(pdb), [])
             unknown = next((each for each in owners if each not in facts.replicas), None)
             is_scale = pdb.status.expected_pods and not isinstance(pdb.spec.min_available, int)
             if unknown and is_scale:
@@ -302,7 +301,7 @@ class InitialStateBuilder:
         priority.
         """
         spec = minimal_spec_of(pod, self.facts.profile_of(pod).config.scheduler_name)
-        if not self._admission_namespaces:
+        if not self._has_admission:
             return spec
         policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
         class_name, rest = (

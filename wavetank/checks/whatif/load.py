@@ -49,7 +49,6 @@ from wavetank.manifests.inventory.new_pods import (
     admitted_spec_of,
     create_missing_daemon_pods,
     create_replicas,
-    daemon_pod_node,
 )
 from wavetank.manifests.inventory.nodes import (
     describe_generated_nodes,
@@ -75,6 +74,7 @@ from wavetank.model.api.resize_resources import with_effective_resources
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.cluster.cluster_import import is_node_unreachable
+from wavetank.model.controllers.daemon_set.nodes import target_node_name
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.memory import DEFAULT_SCHEDULER_CONFIG
@@ -113,19 +113,21 @@ def load_cluster(
         objects,
         AdmissionPolicy(manifests),
     )
-    if hooks:
-        facts.assume("Helm hooks that do not run during installation are skipped", *hooks)
-    if unknown := sorted(manifests.skipped.keys() - {KARPENTER_NODE_POOL_KIND}):
-        facts.assume("objects of unknown kinds are ignored", *unknown)
+    facts.assume_of("Helm hooks that do not run during installation are skipped", hooks)
+    facts.assume_of(
+        "objects of unknown kinds are ignored",
+        sorted(manifests.skipped.keys() - {KARPENTER_NODE_POOL_KIND}),
+    )
     invalid = {each.title for each, problem in manifests.problems if problem.severity == "error"}
-    if invalid := invalid - {each.resource.title for each in manifests.stand_ins}:
-        facts.assume("custom resources that `wavetank check` rejects are ignored", *sorted(invalid))
+    facts.assume_of(
+        "custom resources that `wavetank check` rejects are ignored",
+        sorted(invalid - {each.resource.title for each in manifests.stand_ins}),
+    )
     for each in manifests.stand_ins:
         facts.assume(f"a {each.resource.kind} acts as a {each.kind}", each.resource.title)
     for line in describe_gaps(manifests.unread):
         facts.assume(f"not read: {line}")
-    if manifests.passed_over:
-        facts.assume("files that are not manifests are ignored", *manifests.passed_over)
+    facts.assume_of("files that are not manifests are ignored", manifests.passed_over)
     facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
     others = _non_pod_non_node_objects(manifests, facts)
     workloads = [each for each in all_workloads(manifests) if _is_top_level_workload(each)]
@@ -152,7 +154,7 @@ def load_cluster(
         cluster.pending.update({key_of(pod): pod for pod in pods})
         cluster.settle()
     for key in filter(facts.stays, cluster.pending):
-        facts.unserved.setdefault(daemon_pod_node(cluster.pending[key]), []).append(key)
+        facts.unserved.setdefault(target_node_name(cluster.pending[key]), []).append(key)
     _record_assumptions(cluster)
     preempted = (cluster.pending[key] for key in cluster.replaced)
     cluster.quota_change.update(facts.creator.quotas.total_of(preempted))
@@ -316,8 +318,9 @@ def _record_assumptions(cluster: PlannedCluster) -> None:
                 "during planning, the Reserve, Permit, PreBind and Bind steps of plugins succeed",
                 plugin.name,
             )
-    if cron_jobs := facts.objects["CronJob"]:
-        facts.assume("CronJobs start no Jobs during the operation", *map(key_of, cron_jobs))
+    facts.assume_of(
+        "CronJobs start no Jobs during the operation", map(key_of, facts.objects["CronJob"])
+    )
     if not facts.pods:
         facts.assume("the nodes are empty, because the input has no pods or workloads")
     for kind, names in facts.admission.missing.items():
@@ -328,13 +331,14 @@ def _record_assumptions(cluster: PlannedCluster) -> None:
             "pods that the API server rejects are not created",
             f"{owner if owner.kind == Pod.kind else lacking} ({creation.rejections[0].message})",
         )
-    if victims := [each.pod for each in cluster.steps if each.verb == "preempt"]:
-        facts.assume("pending pods preempt these pods before the operation starts", *victims)
-    if cluster.pending:
-        facts.assume(
-            "pods that are already unschedulable stay Pending until capacity is available",
-            *cluster.pending,
-        )
+    facts.assume_of(
+        "pending pods preempt these pods before the operation starts",
+        (each.pod for each in cluster.steps if each.verb == "preempt"),
+    )
+    facts.assume_of(
+        "pods that are already unschedulable stay Pending until capacity is available",
+        cluster.pending,
+    )
     if not (facts.budgets or facts.operated):
         facts.assume("no PodDisruptionBudget applies, because the input has none")
     for budget in facts.objects["PodDisruptionBudget"]:

@@ -83,8 +83,8 @@ def evaluate_failure_domain_loss(inquiry: WhatIfEvaluation, label: str) -> None:
         (next(filter(None, map(info.node.metadata.labels.get, keys)), ""), info.name)
         for info in inquiry.base.snapshot.nodes
     )
-    if unlabelled := domains.pop("", None):
-        inquiry.base.facts.assume(f"a node without the label {keys[0]} is never lost", *unlabelled)
+    unlabelled = domains.pop("", [])
+    inquiry.base.facts.assume_of(f"a node without the label {keys[0]} is never lost", unlabelled)
     if not domains:
         raise BadInput(f"lose {label}: no node has the label {keys[0]}")
     largest_first = sorted(domains.items(), key=lambda each: -len(each[1]))

@@ -49,6 +49,7 @@ from wavetank.model.scheduler.snapshot import (
     with_pods,
     without_pod,
 )
+from wavetank.model.scheduler.storage import CachedStorage
 from wavetank.report.explanation.unschedulable import explain_unschedulable
 
 READY_STATUS, UNREADY_STATUS, PENDING_STATUS = (
@@ -129,9 +130,17 @@ class PlannedCluster:
     def fork(self) -> Self:
         """Return an independent copy with an empty history."""
         other = copy(self)
-        for name in ("pending", "healthy", "ready", "replaced", "fresh", "_failed_on"):
+        for name in (
+            "pending",
+            "healthy",
+            "ready",
+            "replaced",
+            "rejected",
+            "quota_change",
+            "fresh",
+            "_failed_on",
+        ):
             setattr(other, name, getattr(self, name).copy())
-        other.rejected, other.quota_change = dict(self.rejected), self.quota_change.copy()
         other.steps, other.outages, other.refused = [], [], {}
         return other
 
@@ -157,6 +166,12 @@ class PlannedCluster:
             self.settle()  # a cordon alone can unblock a pod whose spread honours taints
             if (len(self.refused), len(self.steps)) == before:
                 return
+
+    @property
+    def storage(self) -> CachedStorage:
+        """The claims, volumes and classes, which the snapshot of a loaded cluster always has."""
+        assert self.snapshot.storage is not None
+        return self.snapshot.storage
 
     def node(self, name: str) -> NodeInfo:
         """Return the node of this name, which must exist."""
@@ -355,9 +370,8 @@ class PlannedCluster:
         pod = Pod(pod.metadata, evolve(pod.spec, node_name=node), status)
         self.snapshot = with_node(self.snapshot, with_pods(info, (pod,)))
         for claim in pod_claim_keys(pod):
-            assert self.snapshot.storage is not None
             self.snapshot = evolve(
-                self.snapshot, storage=bind_claim(self.snapshot.storage, claim, info.node)
+                self.snapshot, storage=bind_claim(self.storage, claim, info.node)
             )
         del self.pending[key]
         self._update_ready_counts(pod, 1)

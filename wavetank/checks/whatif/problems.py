@@ -108,6 +108,14 @@ def find_problems(before: PlannedCluster, after: PlannedCluster) -> Iterator[Blo
     yield from describe_unschedulable(after, reported)
 
 
+def find_same_problem(
+    before: PlannedCluster, after: PlannedCluster, problem: Blocker
+) -> Blocker | None:
+    """Return the problem of ``after`` that has the subject and the reason of this one, or None."""
+    found = find_problems(before, after)
+    return next((e for e in found if (e.about, e.why) == (problem.about, problem.why)), None)
+
+
 def describe_unschedulable(cluster: PlannedCluster, pending: Iterable[str]) -> Iterator[Blocker]:
     """Yield a problem for each owner's pending pods. Unmanaged pods are grouped by their needs."""
     groups: dict[Any, list[str]] = defaultdict(list)

@@ -15,12 +15,13 @@ from wavetank.manifests.inventory.budgets import OwnedPods, blocks_drains, descr
 from wavetank.manifests.inventory.new_pods import create_missing_daemon_pods, create_replicas
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.manifests.inventory.volumes import with_pod_claims
+from wavetank.manifests.inventory.workloads import scale_target_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.cluster.node_copies import clone_node
+from wavetank.model.cluster.node_copies import clone_node, fits_new_node
 from wavetank.model.controllers.deletion_ranking import pods_in_deletion_order
 from wavetank.model.controllers.stateful_set.members import ordinal_of
-from wavetank.model.scheduler.snapshot import NodeInfo, with_node
+from wavetank.model.scheduler.snapshot import NodeInfo
 
 
 def evaluate_scale(inquiry: WhatIfEvaluation, wanted: Mapping[Owner, int]) -> None:
@@ -98,8 +99,7 @@ def _find_scale_warnings(cluster: PlannedCluster, owner: Owner, replicas: int) -
     """Warn if an autoscaler would undo this replica count, or a budget would then block drains."""
     facts, found = cluster.facts, []
     for scaler in facts.objects["HorizontalPodAutoscaler"]:
-        spec, target = scaler.spec, scaler.spec.scale_target_ref
-        is_target = Owner(target.kind, scaler.metadata.namespace, target.name) == owner
+        spec, is_target = scaler.spec, scale_target_of(scaler) == str(owner)
         if is_target and replicas and not spec.min_replicas <= replicas <= spec.max_replicas:
             bounds = f"{spec.min_replicas} to {spec.max_replicas}"
             found.append(
@@ -124,8 +124,7 @@ def _choose_node_to_copy(cluster: PlannedCluster, pods: Sequence[Pod]) -> str:
     for pod in {cluster.facts.owners[key_of(each)]: each for each in pods[:20]}.values():
         for info in nodes:
             empty = NodeInfo(clone_node(info.node, f"{info.name}-new"))
-            profile, snapshot = cluster.facts.profile_of(pod), with_node(cluster.snapshot, empty)
-            if profile.refuses(pod, empty, snapshot) is None:
+            if fits_new_node(pod, empty, cluster.snapshot, cluster.facts.profile_of(pod)):
                 return info.name
     return nodes[0].name
 

@@ -13,7 +13,7 @@ from attrs import evolve
 from wavetank.checks.whatif import node_operations
 from wavetank.checks.whatif.driver import MAX_TRACE_STEPS
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.checks.whatif.problems import find_problems
+from wavetank.checks.whatif.problems import find_same_problem
 from wavetank.checks.whatif.result import Blocker, WhatIfResult
 from wavetank.checks.whatif.simulation import SimulatedCluster
 from wavetank.core.extensions import lookup_invariant
@@ -51,11 +51,8 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
         node_operations.drain_nodes(
             [each.node for each in problem.schedule if each.verb == "cordon"], after
         )
-        is_same = any(
-            (p.about, p.why) == (problem.about, problem.why) for p in find_problems(base, after)
-        )
         if (
-            not is_same
+            not find_same_problem(base, after, problem)
             or after.driver.count > MAX_TRACE_STEPS
             or _lacks_pods_without_drain(base, after)
         ):
@@ -97,8 +94,7 @@ def _reduce_cluster(base: PlannedCluster, problem: Blocker) -> PlannedCluster:
     Other pods are subtracted from their nodes' capacity. If no pod needs scheduling, unrelated
     nodes are dropped too.
     """
-    facts, storage = base.facts, base.snapshot.storage
-    assert storage is not None
+    facts, storage = base.facts, base.storage
     related_pods = {
         problem.pods[0],
         *(each.pod for each in problem.schedule if each.pod in facts.owners),

@@ -27,7 +27,6 @@ from wavetank.invariants.feasibility.problem import (
     format_object_name,
     hard_spread_constraints,
     matches_node_selection,
-    node_affinity_terms,
     selector_index_labels,
 )
 from wavetank.invariants.feasibility.transforms import apply_steps
@@ -49,7 +48,7 @@ from wavetank.model.api.pod import READY, Pod, PodStatus, is_active, is_terminal
 from wavetank.model.api.resize_resources import with_effective_resources
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.cluster_import import is_node_unreachable
-from wavetank.model.controllers.daemon_set.nodes import DAEMON_POD_TOLERATIONS
+from wavetank.model.controllers.daemon_set.nodes import DAEMON_POD_TOLERATIONS, target_node_name
 
 REVISION_LABELS = {
     "Deployment": "pod-template-hash",
@@ -171,13 +170,7 @@ class PodDemand:
         """Create ``count`` more pods of the workload from its template, charging ``creator``."""
         obj, existing = workload.template_of, self.pods_of(workload)
         pod, rejection = self.new_pod(workload)
-        ordinals: list[int] = []
-        if workload.kind == "StatefulSet":
-            names = {each.metadata.name for each in existing}
-            all_ordinals = range(
-                obj.spec.start, obj.spec.start + min(workload.replicas, MAX_STATEFUL_SET_REPLICAS)
-            )
-            ordinals = [n for n in all_ordinals if f"{workload.name}-{n}" not in names]
+        ordinals = list(_missing_ordinals(workload, existing, MAX_STATEFUL_SET_REPLICAS))
         return creator.create_pods(
             obj, pod, rejection, count, existing=len(existing), ordinals=ordinals
         )
@@ -316,12 +309,9 @@ class PodDemand:
         label = REVISION_LABELS.get(workload.kind, "")
         revision = "current" if newest is None else newest.metadata.labels.get(label, "")
         if templates := _claim_templates(workload):
-            start, names = workload.template_of.spec.start, {pod.metadata.name for pod in existing}
-            all_names = (f"{workload.name}-{n}" for n in range(start, start + workload.replicas))
+            ordinals = _missing_ordinals(workload, existing, workload.replicas)
             # A missing member whose claims already exist gets a group of its own.
-            for pod in islice(
-                (each for each in all_names if each not in names), min(missing, 10_000)
-            ):
+            for pod in (f"{workload.name}-{n}" for n in islice(ordinals, min(missing, 10_000))):
                 if any(f"{workload.namespace}/{t}-{pod}" in self.storage.claims for t in templates):
                     missing -= 1
                     yield self._written(workload, 1, revision, pod)
@@ -332,11 +322,8 @@ class PodDemand:
         """Yield a placement for each eligible node that has no running or pending pod of the
         DaemonSet.
         """
-        group, served = self.template(workload, 1, "current"), set()
-        for pod in self.pods_of(workload):
-            served.add(pod.spec.node_name)
-            for term in node_affinity_terms(pod.spec) or ():
-                served.update(name for each in term.match_fields for name in each.values)
+        group = self.template(workload, 1, "current")
+        served = set(map(target_node_name, self.pods_of(workload)))
         for node in self.nodes:
             name = node.metadata.name
             if (
@@ -387,6 +374,14 @@ def _with_hostname(node: Node) -> Node:
     if HOSTNAME_LABEL in meta.labels:
         return node
     return evolve(node, metadata=evolve(meta, labels=meta.labels.set(HOSTNAME_LABEL, meta.name)))
+
+
+def _missing_ordinals(workload: Workload, existing: Iterable[Pod], most: int) -> Iterator[int]:
+    """Yield those of a StatefulSet's first ``most`` ordinals that have no pod."""
+    if workload.kind == "StatefulSet":
+        start, names = workload.template_of.spec.start, {pod.metadata.name for pod in existing}
+        ordinals = range(start, start + min(workload.replicas, most))
+        yield from (n for n in ordinals if f"{workload.name}-{n}" not in names)
 
 
 def _claim_templates(workload: Workload) -> dict[str, Any]:

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, islice
 
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.feasibility.problem import node_affinity_terms
 from wavetank.manifests.inventory.admission import AdmissionReview
 from wavetank.manifests.inventory.assumptions import has_stricter_replacement, is_more_demanding
 from wavetank.manifests.inventory.pod_index import Owner, PodIndex
@@ -16,6 +15,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.controllers.daemon_set.nodes import (
     node_should_run_daemon_pod,
+    target_node_name,
     with_daemon_tolerations,
 )
 from wavetank.model.controllers.stateful_set import claims, members
@@ -157,7 +157,7 @@ def create_daemon_pods(facts: PodIndex, owner: Owner, nodes: Sequence[Node]) -> 
 
 def create_missing_daemon_pods(facts: PodIndex, owner: Owner, nodes: Iterable[Node]) -> list[Pod]:
     """Create a DaemonSet's pods for those of the nodes that have none."""
-    nodes_with_pod = {daemon_pod_node(facts.pods[key]) for key in facts.members.get(owner, ())}
+    nodes_with_pod = {target_node_name(facts.pods[key]) for key in facts.members.get(owner, ())}
     return create_daemon_pods(
         facts, owner, [node for node in nodes if node.metadata.name not in nodes_with_pod]
     )
@@ -188,10 +188,3 @@ def admit_replacement_pod(facts: PodIndex, pod: Pod, *, is_made: bool = True) ->
         )
     spec, rejection = _admit_template(facts, owner)
     return AdmissionReview(evolve(spec, rest=pod.spec.rest), rejection)
-
-
-def daemon_pod_node(pod: Pod) -> str:
-    """Return the node that a DaemonSet's pod runs on or is pending for."""
-    terms = node_affinity_terms(pod.spec) or ()
-    names = (name for term in terms for each in term.match_fields for name in each.values)
-    return pod.spec.node_name or next(names, "")

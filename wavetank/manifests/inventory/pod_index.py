@@ -107,6 +107,11 @@ class PodIndex:
         """Record an assumption about these objects. Each sentence is reported once."""
         self.assumptions.setdefault(sentence, []).extend(about)
 
+    def assume_of(self, sentence: str, subjects: Iterable[str]) -> None:
+        """Record an assumption about these objects, if there are any."""
+        for subject in subjects:
+            self.assume(sentence, subject)
+
     def enrol(self, pod: Pod, owner: Owner) -> None:
         """Add a pod to the index."""
         key = key_of(pod)
