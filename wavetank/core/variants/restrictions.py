@@ -129,6 +129,12 @@ def cluster_config(config: Any) -> KubeConfig | None:
     return part if isinstance(part, KubeConfig) else None
 
 
+def allowed_scales(config: KubeConfig) -> tuple[int, ...]:
+    """Return the replica counts that users may scale a workload to; () if they may not scale."""
+    is_listed = config.user_operations is None or "scale" in config.user_operations
+    return config.scales if is_listed and config.max_user_operations > 0 else ()
+
+
 def with_cluster_config(config: Any, **changes: Any) -> Any:
     """Return the configuration with fields of its Kubernetes part changed."""
     if isinstance(config, KubeConfig):

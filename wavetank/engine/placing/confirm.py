@@ -7,7 +7,6 @@ are left to that checker, since many do not exist yet.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import count
 
 from wavetank.invariants.feasibility import PlacementProblem, PlacementStep, PodGroup
 from wavetank.invariants.feasibility.deadline import TimeLeft
@@ -30,11 +29,10 @@ def confirm_placement(
     ``AssertionError`` if the filters reject a step, which means that the solver or the scheduler
     has a bug.
     """
-    numbers = count()
     groups: dict[str, PodGroup] = {}
 
     def pod_of(group: PodGroup, node: str) -> Pod:
-        name, deleted_at = f"pod-{next(numbers)}", 0 if group.stopping else None
+        name, deleted_at = f"pod-{len(groups)}", 0 if group.stopping else None
         groups[name] = group
         meta = ObjectMeta(name, group.namespace, labels=group.labels, deletion_timestamp=deleted_at)
         return Pod(meta, evolve(group.spec, node_name=node))

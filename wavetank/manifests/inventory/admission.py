@@ -170,8 +170,6 @@ class AdmissionPolicy:
 
         ``is_copy``: the spec comes from an existing pod, so its classes are already applied.
         """
-        if is_copy and pod.metadata.namespace not in self.restricted:
-            return AdmissionReview(pod.spec)
         key = self.shape_of(pod), is_copy
         if key not in self._reviews:
             self._reviews[key] = self._review(pod, is_copy)

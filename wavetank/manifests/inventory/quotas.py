@@ -12,10 +12,12 @@ from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from copy import copy
+from itertools import chain
 from typing import Any, Self, TypeAlias
 
 from attrs import frozen
 
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.statements import (
     FailureReason,
     facts_of,
@@ -65,16 +67,13 @@ class QuotaLedger:
 
     def __init__(self, admission: AdmissionPolicy, quotas: Iterable[Any] | None = None) -> None:
         self._admission = admission
-        by_namespace: dict[str, list[Any]] = defaultdict(list)
-        self._hard: dict[str, dict[str, int]] = {}
         if quotas is None:
             quotas = admission.manifests.of_kind("ResourceQuota") if admission.has_policy else ()
-        for quota in quotas:
-            by_namespace[quota.metadata.namespace].append(quota)
-            self._hard[key_of(quota)] = quota_usage.parse_quota_entries(
-                nested_object(quota.spec.rest, "hard")
-            )
-        self.by_namespace = dict(by_namespace)
+        self.by_namespace = group_by(quotas, lambda quota: quota.metadata.namespace)
+        self._hard = {
+            key_of(quota): quota_usage.parse_quota_entries(nested_object(quota.spec.rest, "hard"))
+            for quota in chain.from_iterable(self.by_namespace.values())
+        }
         self._names = {name for hard in self._hard.values() for name in hard}
         self._used: Counter[tuple[str, str]] = Counter()
         self._usage_by_shape: dict[tuple[int, bool], QuotaUsage] = {}
@@ -134,13 +133,10 @@ class QuotaLedger:
 
     def total_of(self, objects: Iterable[Any], times: int = 1) -> dict[tuple[str, str], int]:
         """Return the combined usage of the objects, multiplied by ``times``."""
-        counts: dict[int, list[Any]] = {}
-        for amounts in map(self.usage_of, objects) if self.by_namespace else ():
-            counts.setdefault(id(amounts), [amounts, 0])[1] += times
         total: dict[tuple[str, str], int] = defaultdict(int)
-        for amounts, count in counts.values():
+        for amounts in map(self.usage_of, objects) if self.by_namespace else ():
             for entry, amount in amounts.items():
-                total[entry] += count * amount
+                total[entry] += times * amount
         return dict(total)
 
     def charge(self, objects: Iterable[Any], times: int = 1) -> None:
@@ -166,8 +162,7 @@ class QuotaLedger:
     ) -> AdmissionRejection | None:
         def reason_after(copies: int) -> str:
             pending = Counter(change)
-            if copies:
-                pending.update(self.total_of(objects, copies))
+            pending.update(self.total_of(objects, copies))
             for obj in objects:
                 if reason := self._evaluate(quota, obj, pending):
                     return reason

@@ -33,6 +33,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.volume_binding import waits_for_first_consumer
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 from wavetank.model.frozen_map import FrozenMap
@@ -279,16 +280,12 @@ def _storage_before_scheduling(start: ControlPlane, settled: ControlPlane) -> St
     initial_volumes = {key_of(each): each for each in start.objects("PersistentVolume")}
     claims: list[Any] = []
     for claim in settled.objects("PersistentVolumeClaim"):
-        storage_class = before.classes.get(claim.spec.storage_class_name)
-        mode = storage_class and storage_class.rest.get("volumeBindingMode")
+        is_delayed = waits_for_first_consumer(before.classes.get(claim.spec.storage_class_name))
         was_bound = before.claims.get(key_of(claim), None)
-        if mode == "WaitForFirstConsumer" and not (
-            was_bound and "volumeName" in was_bound.spec.rest
-        ):
-            for key, volume in list(volumes.items()):
-                if volume.metadata.name == claim.spec.rest.get("volumeName"):
-                    del volumes[key]
-                    volumes.update({key: initial_volumes[key]} if key in initial_volumes else {})
+        if is_delayed and not (was_bound and "volumeName" in was_bound.spec.rest):
+            name = claim.spec.rest.get("volumeName", "")
+            if volumes.pop(name, None) and name in initial_volumes:
+                volumes[name] = initial_volumes[name]
             spec = evolve(claim.spec, rest=claim.spec.rest.discard("volumeName"))
             meta = evolve(claim.metadata, annotations=FrozenMap())
             claim = type(claim)(meta, spec)

@@ -28,7 +28,7 @@ from typing import Any
 from attrs import field, frozen
 
 from wavetank.core.variants.convergence import MAX_IDLE_ROUNDS, MAX_ROUNDS, pending_work
-from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.core.variants.restrictions import allowed_scales, cluster_config, with_cluster_config
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.grouping import is_tied_to_node
@@ -447,12 +447,7 @@ class _Search:
 
     def _later_replicas(self) -> dict[str, int]:
         """Return each workload's replicas, counting a single one as two if it may be scaled up."""
-        cluster, operations = self.cluster, self.cluster.user_operations
-        users_scale = (
-            cluster.max_user_operations > 0
-            and (operations is None or "scale" in operations)
-            and max(cluster.scales, default=0) > 1
-        )
+        users_scale = max(allowed_scales(self.cluster), default=0) > 1
         autoscaled = {
             (each.metadata.namespace, each.spec.scale_target_ref.name)
             for each in self.default.plane.objects("HorizontalPodAutoscaler")

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from functools import cache
 from typing import Any
 
 from attrs import frozen
 
 from wavetank.core.models import model_named
-from wavetank.core.variants.restrictions import USER_OPERATIONS
+from wavetank.core.variants.restrictions import USER_OPERATIONS, allowed_scales
 from wavetank.invariants.feasibility import ZONE_LABEL
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import key_of
@@ -23,7 +24,6 @@ from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import find_untolerated_taint
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.quota_usage import parse_quota_entries, quota_usage_of
-from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.load import cpu_limit, cpu_load
 from wavetank.model.cluster.memory_exhaustion import EXHAUST_MEMORY
 from wavetank.model.cluster.node_operation import RECLAIM_SPOT_NODES
@@ -98,7 +98,7 @@ class Room:
                 self.used[pod.spec.node_name].update(pod_requests(pod))
         self._requests = {unit: _largest(map(pod_requests, unit.pods)) for unit in graph.workloads}
         self._growth = {unit: self._growth_of(unit) for unit in graph.workloads}
-        self._influx: dict[tuple[str, int], int] = {}
+        self._most_influx = cache(self._compute_influx)
 
     def eligible_nodes(self, unit: Unit) -> list[Node]:
         """Return the nodes whose labels and taints admit every version of a workload's pods."""
@@ -204,15 +204,13 @@ class Room:
             count = min(count, *domains.values())
         return max(count - self._lost_by(faults), 1)
 
-    def _most_influx(self, resource: str, faults: int) -> int:
+    def _compute_influx(self, resource: str, faults: int) -> int:
         """Return the most that needs a node, if so many disturbances take nodes away."""
-        if (resource, faults) not in self._influx:
-            loads = sorted((use[resource] for node, use in self.used.items() if node), reverse=True)
-            amounts = {unit: requests[resource] for unit, requests in self._requests.items()}
-            displaced = sum(loads[: self._lost_by(faults)]) + self.used[""][resource]
-            growth = self._most_growth(amounts, self._disturbances - faults)
-            self._influx[resource, faults] = displaced + growth
-        return self._influx[resource, faults]
+        loads = sorted((use[resource] for node, use in self.used.items() if node), reverse=True)
+        amounts = {unit: requests[resource] for unit, requests in self._requests.items()}
+        displaced = sum(loads[: self._lost_by(faults)]) + self.used[""][resource]
+        growth = self._most_growth(amounts, self._disturbances - faults)
+        return displaced + growth
 
     def _most_growth(self, amounts: Mapping[Unit, int], operations: int) -> int:
         """Return the most by which the use of a resource grows, given its amount for each pod."""
@@ -239,8 +237,7 @@ class Room:
         size = max((present, *(each.spec.max_replicas for each in scalers)))
         targets = [getattr(each.spec, "replicas", 1) for each in unit.versions]
         targets.append(self._replicas.get(unit.name, 0))
-        if _is_allowed(self._config, "scale"):
-            targets += self._config.scales
+        targets += allowed_scales(self._config)
         # A new version may change the template and the replicas at once.
         first = max(size, max(targets) - present * (len(unit.versions) == 1))
         return Growth(first, max(size, *targets), size - present)
@@ -344,11 +341,6 @@ def _largest(amounts: Iterable[Mapping[str, int]]) -> Counter[str]:
 
 def _room_name(resource: str) -> str:
     return "pod slot" if resource == "pods" else resource
-
-
-def _is_allowed(config: KubeConfig, operation: str) -> bool:
-    is_listed = config.user_operations is None or _is_named(config, operation)
-    return is_listed and config.max_user_operations > 0
 
 
 def _is_named(config: Any, operation: str) -> bool:
