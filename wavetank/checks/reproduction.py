@@ -54,8 +54,7 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
     for step in experiment.steps:
         if run.follow(step(run.state)):
             break
-    if not run.findings:
-        run.settle()
+    run.play(recovers=True)
     if not run.findings or run.findings[0].invariant is not invariant:
         return cause
     if not any(_message_mentions(each, experiment.says) for each in run.findings[0].evidence):

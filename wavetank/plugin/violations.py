@@ -135,10 +135,8 @@ def shrink_to_trace(run: Run[Any]) -> Trace | None:
     except BadInput:
         return None
     replayed = Run(model, run.config, run.checker)
+    replayed.play(run.actions, recovers=run.recovery is not None)
     violated = {finding.invariant.name for finding in run.findings}
-    replayed.follow(run.actions)
-    if not replayed.findings and run.recovery is not None:
-        replayed.settle()
     if violated.isdisjoint(finding.invariant.name for finding in replayed.findings):
         return None
     shrunk = shrink(replayed, canonical=True).run

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from itertools import filterfalse
-from typing import Any, Generic
+from typing import Any, Generic, Self
 
 from attrs import fields, frozen
 
@@ -217,6 +217,11 @@ class Run(Generic[W]):
         """From now on, check with ``checker``, whose state is ``readings``."""
         self.checker, self.readings = checker, readings
 
+    def start_checking(self, checker: Checker[W]) -> None:
+        """From now on, check with ``checker``, as if the run began in the present state."""
+        self.readings, self.findings = checker.start(self.state)
+        self.checker, self.recovery = checker, None
+
     def reconfigure(self, config: Any, state: W) -> None:
         """Continue in ``state``, to which the same actions lead under ``config``."""
         self.config, self.state = config, state
@@ -347,6 +352,10 @@ class Run(Generic[W]):
         self.take(row, action)
         return True
 
+    def attempt(self, action: Action) -> bool:
+        """Take a step if it is enabled and no invariant is violated, and return whether it was."""
+        return not self.findings and self.try_step(action)
+
     def follow(self, actions: Iterable[Action]) -> tuple[Finding, ...]:
         """Take the actions in order, skipping disabled ones, until the first violation."""
         for action in actions:
@@ -368,6 +377,19 @@ class Run(Generic[W]):
         else:
             self.recovery = recovery
         return self.findings
+
+    def play(
+        self, actions: Iterable[Action] = (), *, recovers: bool, loop: tuple[Action, ...] = ()
+    ) -> Self:
+        """Follow the actions, and then settle if ``recovers``. Any violation ends the run."""
+        if not self.findings and not self.follow(actions) and recovers:
+            self.settle(loop)
+        return self
+
+    @property
+    def is_undecided(self) -> bool:
+        """Whether the recovery phase has exceeded a bound, which proves no violation."""
+        return self.recovery is not None and self.recovery.verdict == "not_reached"
 
 
 def why_not_enabled(model: Model[Any], state: Any, action: Action) -> str | None:

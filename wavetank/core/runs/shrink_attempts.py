@@ -67,7 +67,7 @@ class ShrinkAttempts(Generic[W]):
             run.state, run.readings = self._prefix_states[known - 1]
             run.actions = self.best.actions[:known]
         for action in self.best.actions[known:position]:
-            if run.findings or not run.try_step(action) or run.findings:
+            if not run.attempt(action) or run.findings:
                 break
             self._prefix_states.append((run.state, run.readings))
         return run
@@ -119,6 +119,5 @@ class ShrinkAttempts(Generic[W]):
 
     def _ends_in_violation(self, run: Run[W], actions: Sequence[Action]) -> bool:
         self.count += 1
-        if not run.findings and not run.follow(actions) and self.recovery:
-            run.settle()
+        run.play(actions, recovers=self.recovery)
         return any(finding.invariant.name == self.invariant.name for finding in run.findings)

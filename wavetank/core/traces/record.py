@@ -96,6 +96,4 @@ def repeat_with_reads(
         return None
     with recording_reads(code_name(check, invariant.name)) as reads:
         rerun = Run(model, config, Checker.of(model, (invariant,)))
-        if not rerun.findings and not rerun.follow(actions) and recovers:
-            rerun.settle()
-    return rerun, reads
+        return rerun.play(actions, recovers=recovers), reads

@@ -203,9 +203,7 @@ def run_enabled_steps(trace: Trace, config: Any, asked: Sequence[Invariant]) -> 
     """Run a trace's enabled steps and its recovery phase in ``config``, until a violation."""
     model = model_named(trace.model)
     run = Run(model, config, Checker.of(model, asked))
-    if not run.findings and not run.follow(trace.actions) and _is_liveness_trace(trace, model):
-        run.settle(trace.loop)
-    return run
+    return run.play(trace.actions, recovers=_is_liveness_trace(trace, model), loop=trace.loop)
 
 
 def _replay(trace: Trace, *, only: bool) -> ReplayResult:
@@ -226,8 +224,7 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
             drifted = number if detector.differs(number, full_state) else None
         if run.findings:
             break
-    if not run.findings and _is_liveness_trace(trace, model):
-        run.settle(trace.loop)
+    run.play(recovers=_is_liveness_trace(trace, model), loop=trace.loop)
     return _classify_findings(trace, run.findings, len(run.actions), drifted)
 
 
@@ -330,13 +327,9 @@ def _run_full_recovery_phase(trace: Trace, model: Model[Any]) -> RecoveryResult[
     """Return the recovery phase that waits for all invariants, if it ends with the trace's
     unsatisfied.
     """
-    run = Run(
-        model, trace.config, Checker.of(model, _invariants_to_check(trace, model, only=False))
-    )
-    findings = run.follow(trace.actions) or run.settle(trace.loop)
-    return (
-        run.recovery if any(each.invariant.name == trace.invariant for each in findings) else None
-    )
+    run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, model, only=False))
+    is_unsatisfied = any(each.invariant.name == trace.invariant for each in run.findings)
+    return run.recovery if is_unsatisfied else None
 
 
 def reject_machine_trace(trace: Trace, operation: str) -> None:
@@ -382,8 +375,7 @@ def rebase_trace(trace: Trace) -> Trace | None:
                     run.follow(_fault_free_steps(model, run.state))
                 if run.findings or run.follow((action,)):
                     break
-            if not run.findings and _is_liveness_trace(trace, model):
-                run.settle(trace.loop)
+            run.play(recovers=_is_liveness_trace(trace, model), loop=trace.loop)
             if run.findings and trace.loop:
                 return attrs.evolve(build_trace(run, defect, trace.driver, None), loop=trace.loop)
             if run.findings:

@@ -36,9 +36,7 @@ def shrink_model_trace(
     model, defect = model_named(trace.model), defect_of(trace)
     checker = Checker.of(model, (lookup_invariant(model, trace.invariant, trace.defect or ""),))
     with put_back(defect):
-        run = Run(model, trace.config, checker)
-        if not run.follow(trace.actions):
-            run.settle()
+        run = Run(model, trace.config, checker).play(trace.actions, recovers=True)
         shrunk = shrink(run, enough=enough, canonical=canonical)
         short = build_trace(shrunk.run, defect, trace.driver, trace.seed)
     short = evolve(short, manifests=trace.manifests)

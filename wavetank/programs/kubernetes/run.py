@@ -140,10 +140,6 @@ class RealRun(Run[ControlPlane]):
             self._mirror(action)
         return self.findings
 
-    def attempt(self, action: Action) -> bool:
-        """Take a step if it is enabled and no invariant is violated, and return whether it was."""
-        return not self.findings and self.try_step(action)
-
     def fold(self, length: int, compound: Action) -> None:
         """Replace small steps by their compound action, unless a program acted among them."""
         if not any(isinstance(e, IssueRequest | FailByItself) for e in self.actions[length:]):

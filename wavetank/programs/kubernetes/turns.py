@@ -43,9 +43,7 @@ class TurnBasedRealRun(RealRun):
         """Take the model's warm-up rounds, and then begin to check with ``checker``."""
         for _ in range(rounds):
             self.follow(self.model.recovery(self.state))
-        readings, findings = checker.start(self.state)
-        self.use_checker(checker, readings)
-        self.set_outcome(findings)
+        self.start_checking(checker)
 
     def take(self, row: Row[ControlPlane], action: Action) -> tuple[Finding, ...]:
         """Take a step. The turn of a real process need not be enabled."""

@@ -130,7 +130,7 @@ def _search_for_violation(deviation: Trace) -> DeviationImpact:
     start, prefix = _replay_with_guarantees(deviation)
     began, undecided = small_steps_checked(), set[str]()
     for run in _continuation_runs(start, prefix, Random(deviation.seed or 0)):
-        if _is_violated(run):
+        if run.findings and not run.is_undecided:
             steps = small_steps_checked() - began
             driver = f"search for the harm of {deviation.invariant}"
             trace = build_trace(
@@ -151,7 +151,7 @@ def _replay_with_guarantees(trace: Trace) -> tuple[Run[Any], StateTransitions]:
     run, steps = Run(model, trace.config, Checker.of(model, guarantees)), []
     for action in trace.actions:
         before = run.state
-        if not run.findings and run.try_step(action):
+        if run.attempt(action):
             steps.append((before, action, run.state))
     return run, steps
 
@@ -159,23 +159,13 @@ def _replay_with_guarantees(trace: Trace) -> tuple[Run[Any], StateTransitions]:
 def _continuation_runs(
     start: Run[Any], prefix: StateTransitions, random: Random
 ) -> Iterator[Run[Any]]:
-    yield _run_recovery_phase(Run.resume(start))
+    yield Run.resume(start).play(recovers=True)
     if cluster_config(start.config) is not None:
         # Imported here because it is slow to import.
         from wavetank.search.timelines.continuations import continue_with_timelines
 
         yield from continue_with_timelines(start, prefix, TIMELINE_STEPS)
     yield from _random_runs(start, random)
-
-
-def _is_violated(run: Run[Any]) -> bool:
-    return bool(run.findings) and (run.recovery is None or run.recovery.verdict != "not_reached")
-
-
-def _run_recovery_phase(run: Run[Any]) -> Run[Any]:
-    if not run.findings:
-        run.settle()
-    return run
 
 
 def _step_budget_check(steps: int) -> Callable[[], bool]:
@@ -191,7 +181,7 @@ def _random_runs(start: Run[Any], random: Random) -> Iterator[Run[Any]]:
             return
         sampler = ActionSampler(model, draw_swarm_weights(model, random, start.state))
         length = random.choice(RESUMED_EPISODE_LENGTHS)
-        yield _run_recovery_phase(run_episode(Run.resume(start), sampler, random, length))
+        yield run_episode(Run.resume(start), sampler, random, length).play(recovers=True)
 
 
 def _shrink_violating_run(run: Run[Any]) -> Run[Any]:
@@ -199,4 +189,4 @@ def _shrink_violating_run(run: Run[Any]) -> Run[Any]:
     if run.findings[0].invariant is NO_STEP_HANGS:  # every attempt would hang for seconds
         return run
     shrunk = shrink(run, enough=_step_budget_check(SHRINK_STEPS)).run
-    return shrunk if _is_violated(shrunk) else run
+    return run if shrunk.is_undecided else shrunk

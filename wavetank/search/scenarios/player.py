@@ -236,7 +236,7 @@ class ScenarioPlayer:
     def _take_and_send_requests(self, actions: Iterable[Action]) -> None:
         """Take actions. A user's requests are complete before anything else happens."""
         for action in actions:
-            self._step_if_enabled(action)
+            self.run.attempt(action)
             self._steps_left = MAX_WORK_STEPS
             while self._try(Send(KUBECTL)):
                 pass
@@ -244,7 +244,7 @@ class ScenarioPlayer:
     def _send_requests(self) -> None:
         for action in configured_requests(self.run.state):
             store = self.run.state.store
-            self._step_if_enabled(action)
+            self.run.attempt(action)
             if self.run.state.store is not store:
                 self._settle()
 
@@ -276,9 +276,9 @@ class ScenarioPlayer:
         rule, plane = self._rules_by_name.get(name), self.run.state
         program = self._program_of(send)
         if rule and issubclass(rule.action, OfProcess) and stops(rule.action, "process"):
-            self._step_if_enabled(rule.action(send.process))
+            self.run.attempt(rule.action(send.process))
         elif rule and issubclass(rule.action, OfProgram):
-            self._step_if_enabled(rule.action(send.process, send.key))
+            self.run.attempt(rule.action(send.process, send.key))
         elif name != "delay":
             return False
         if name == "send":
@@ -297,7 +297,7 @@ class ScenarioPlayer:
         return self._steps_left <= 0 or bool(self.run.findings)
 
     def _advance_and_settle(self, action: Action) -> None:
-        self._step_if_enabled(action)
+        self.run.attempt(action)
         self._settle()
 
     def _give_turn(self, action: CatchUp) -> None:
@@ -364,13 +364,8 @@ class ScenarioPlayer:
         request = process, next(each.request for each in programs if each.name == name)
         if request not in failed and fnmatchcase(self._site_of(send), site):
             failed.add(request)
-            self._step_if_enabled(fault.action(send.process, send.key))
+            self.run.attempt(fault.action(send.process, send.key))
         return self.run.state is not plane or bool(self.run.findings)
-
-    def _step_if_enabled(self, action: Action) -> None:
-        """Take an action if it is enabled and no invariant is violated, regardless of holds."""
-        if not self.run.findings:
-            self.run.try_step(action)
 
     def _is_held(self, action: Action) -> bool:
         if self._delayed and isinstance(action, OfProgram):  # noqa: SIM102

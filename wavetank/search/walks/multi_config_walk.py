@@ -175,10 +175,7 @@ class MultiConfigWalk(Generic[W]):
         start = None
         for path in corpus_sequences(self._corpus, self._model, config):
             start = start or Run(self._model, config, self._checker)
-            run = pool.follow(Run.resume(start), path)
-            if not run.findings:
-                run.settle()
-            yield run
+            yield pool.follow(Run.resume(start), path).play(recovers=True)
             yield from islice(runs, RUNS_BETWEEN_CORPUS_PATHS)
         yield from runs
 

@@ -28,8 +28,8 @@ def add_model_violation(setup: MachineSetup, failure: MachineFailure) -> None:
 def _describe_violation(checker: Checker[object], failed: Run[object]) -> Iterator[str]:
     if set(checker.invariants) <= set(failed.checker.invariants):
         return
-    run = Run(failed.model, failed.config, checker)
-    if not run.findings and not run.follow(failed.actions):
+    run = Run(failed.model, failed.config, checker).play(failed.actions, recovers=False)
+    if not run.findings:
         return
     invariant, evidence = run.findings[0].invariant, run.findings[0].evidence
     if invariant in checker.invariants:  # a step that raises is the failure itself

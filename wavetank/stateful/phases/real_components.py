@@ -50,10 +50,7 @@ class _RecordedStepRunner(UncachedStepRunner):
         if manifests_digest(setup) != self._trace.made_by.get("objects"):
             raise InvalidScript("the manifests have changed")
         self.recover(run := Run(setup.start.model, self._trace.config, setup.unchecked))
-        checker = checker_for_real_programs(setup)
-        readings, findings = checker.start(run.state)
-        run.use_checker(checker, readings)
-        run.set_outcome(findings)
+        run.start_checking(checker_for_real_programs(setup))
         return run
 
     def take(self, run: Run[Any], row: Row[Any], action: Action) -> None:

@@ -30,18 +30,11 @@ def shrink_schedule(run: Run[ControlPlane], seconds: float) -> Run[ControlPlane]
         merged = run
     shrunk = shrink(merged, enough=lambda: monotonic() > deadline).run
     # A livelock is a violation, whereas an exceeded bound is undecided.
-    return run if _is_undecided(shrunk) and not _is_undecided(run) else shrunk
-
-
-def _is_undecided(run: Run[ControlPlane]) -> bool:
-    return run.recovery is not None and run.recovery.verdict == "not_reached"
+    return run if shrunk.is_undecided and not run.is_undecided else shrunk
 
 
 def _replay(run: Run[ControlPlane], actions: list[Action]) -> Run[ControlPlane]:
-    replayed = Run(run.model, run.config, run.checker)
-    if not (replayed.findings or replayed.follow(actions)) and run.recovery is not None:
-        replayed.settle()
-    return replayed
+    return Run(run.model, run.config, run.checker).play(actions, recovers=run.recovery is not None)
 
 
 def _merge_steps_into_catch_ups(run: Run[ControlPlane]) -> list[Action]:
