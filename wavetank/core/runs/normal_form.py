@@ -21,6 +21,7 @@ import attrs
 from wavetank.core.runs.run import Run, describe_unknown_value, why_not_enabled
 from wavetank.core.runs.shrink_attempts import ShrinkAttempts
 from wavetank.core.runs.step_failures import InvariantRaised
+from wavetank.core.support.chunks import halvings, without_chunks
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model
 from wavetank.model.renaming import apply_renaming
@@ -299,10 +300,6 @@ def _reduce_config(
 
 def _reduce_tuple(items: tuple[Any, ...], accepts: Callable[[tuple[Any, ...]], bool]) -> None:
     """Remove ever smaller chunks of items, keeping each removal that ``accepts`` allows."""
-    size = len(items)
-    while size:
-        for end in range(len(items), 0, -size):
-            smaller = items[: max(end - size, 0)] + items[end:]
-            if accepts(smaller):
-                items = smaller
-        size //= 2
+    for smaller in without_chunks(lambda: items, halvings(len(items))):
+        if accepts(smaller):
+            items = smaller

@@ -32,6 +32,7 @@ from wavetank.core.runs.normal_form import (
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink_attempts import ShrinkAttempts, ShrinkTimeout
+from wavetank.core.support.chunks import halvings, without_chunks
 from wavetank.model.interface import Action, Model, Schedule, W
 from wavetank.model.values import frozen
 
@@ -136,16 +137,9 @@ def _minimize_config_safely(attempts: ShrinkAttempts[W]) -> None:
 
 
 def _delete_chunks(attempts: ShrinkAttempts[W]) -> None:
-    size = max(len(attempts.best.actions) // 2, 1)
-    while size:
-        position = len(attempts.best.actions)
-        while position > 0:
-            actions = attempts.best.actions
-            position = min(position, len(actions))
-            start = max(position - size, 0)
-            attempts.shortens(actions[:start] + actions[position:])
-            position = start
-        size //= 2
+    sizes = halvings(max(len(attempts.best.actions) // 2, 1))
+    for shorter in without_chunks(lambda: attempts.best.actions, sizes):
+        attempts.shortens(shorter)
 
 
 def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:

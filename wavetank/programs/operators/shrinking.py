@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from wavetank.core.support.chunks import halvings
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.serve.fault_schedule import FAULT_TYPES, USER_CATEGORY, InjectedFault
 
@@ -17,11 +18,9 @@ def shrink_candidates(plan: OperatorPlan) -> Iterator[OperatorPlan]:
     for length in range(1, len(plan.operations)):
         yield evolve(plan, operations=plan.operations[:length], faults=first)
         yield evolve(plan, operations=plan.operations[:length])
-    size = len(faults)
-    while size:
+    for size in halvings(len(faults)):
         for start in range(0, len(faults), size):
             yield evolve(plan, faults=faults[:start] + faults[start + size :])
-        size //= 2
     for index in reversed(range(len(plan.operations))):
         remaining = plan.operations[:index] + plan.operations[index + 1 :]
         if remaining:

@@ -14,6 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.runs.run import Run
+from wavetank.core.support.chunks import halvings
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.search.causes import Cause
@@ -78,8 +79,7 @@ def _with_fewer_cases(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
     """Yield the snapshot without each half of its cases, then each quarter, and so on."""
     data = json.loads(str(scenario.recipe["manifests"]))
     cases = data.get("cases") or [*range(len(snapshot_cases(data["snapshot"])))]
-    size = len(cases)
-    while size := size // 2:
+    for size in halvings(len(cases) // 2):
         for index in range(0, len(cases), size):
             text = json.dumps(data | {"cases": cases[:index] + cases[index + size :]})
             yield evolve(scenario, recipe={"manifests": text}), str(cases[index : index + size])

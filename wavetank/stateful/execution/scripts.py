@@ -19,6 +19,7 @@ from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
 
 from wavetank.core.runs.run import Run
+from wavetank.core.support.chunks import without_chunks
 from wavetank.core.support.errors import BadInput
 from wavetank.engine.acceptance.outages import RunOutages
 from wavetank.model.interface import Action
@@ -214,11 +215,9 @@ def shrink_entries(
         keep_if_failing(tuple(entry for entry in best if group not in _deletion_groups(entry)))
     size = max(len(best) // 4, 1)
     while has_budget():
-        length = end = len(best)
-        while end > 0:
-            start = max(end - size, 0)
-            keep_if_failing(best[:start] + best[end:])
-            end = min(start, len(best))
+        length = len(best)
+        for shorter in without_chunks(lambda: best, (size,)):
+            keep_if_failing(shorter)
         if size == 1 and len(best) == length:
             pairs = ((i, j) for i in range(length) for j in range(i + 1, length))
             if length > 12 or not any(

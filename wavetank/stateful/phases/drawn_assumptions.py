@@ -7,6 +7,7 @@ from collections.abc import Callable
 from attrs import evolve
 from hypothesis import strategies as st
 
+from wavetank.core.support.bisection import first_where
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.drawn_placement import draw_label
@@ -42,13 +43,11 @@ def plainest(assumptions: Assumptions, fails: Callable[[Assumptions], bool]) -> 
     """Return the assumptions without those that a failure does not need, and with short times."""
     while simpler := next(filter(fails, assumptions.simpler()), None):
         assumptions = simpler
+
+    def with_time(name: str, seconds: int) -> Assumptions:
+        return evolve(assumptions, chosen=assumptions.chosen.set(name, seconds))
+
     for name, failing in assumptions.chosen.items():
-        passing = 0
-        while failing - passing > 1:
-            middle = (passing + failing) // 2
-            shorter = evolve(assumptions, chosen=assumptions.chosen.set(name, middle))
-            if fails(shorter):
-                assumptions, failing = shorter, middle
-            else:
-                passing = middle
+        shortest = first_where(lambda seconds: fails(with_time(name, seconds)), 0, failing)  # noqa: B023
+        assumptions = with_time(name, shortest)
     return assumptions

@@ -14,6 +14,7 @@ from typing import Any
 from attrs import NOTHING, evolve, fields
 from hypothesis import strategies as st
 
+from wavetank.core.support.chunks import halvings
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseKeepAlive,
@@ -237,12 +238,10 @@ def shrink_candidates(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
     """Yield shrink candidates: without some steps, large chunks first; then with one step
     simplified.
     """
-    size = len(steps)
-    while size:
+    for size in halvings(len(steps)):
         yield from (
             (*steps[:index], *steps[index + size :]) for index in range(0, len(steps), size)
         )
-        size //= 2
     for index, step in enumerate(steps):
         yield from (
             (*steps[:index], simpler, *steps[index + 1 :]) for simpler in _simplify_step(step)
