@@ -19,7 +19,7 @@ from attrs import evolve
 from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.fair_schedule import DEFAULT_STEP_ORDER
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.runs.step_failures import small_steps_checked
+from wavetank.core.runs.step_failures import small_step_limit
 from wavetank.core.support.relations import group_by
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.core.variants.restrictions import MAX_COUNT, Restrictions
@@ -130,7 +130,7 @@ class ServiceSurvey:
             config, objects=tuple(map(partial(_with_used_ports, manifests), config.objects))
         )
         self._config = as_default_cluster(with_in_cluster_webhooks(config)[0], with_cascades=True)
-        self._questions, self._end = [each for each in Question if each in questions], inf
+        self._questions = [each for each in Question if each in questions]
         ranked = sorted(manifests.of_kind("Service"), key=partial(service_role, manifests))
         self._backends: dict[str, list[Workload]] = {}
         for each in (e for e in ranked if services is None or kind_and_key_of(e) in services):
@@ -154,7 +154,7 @@ class ServiceSurvey:
 
     def play(self, steps: float, on_progress: Callable[[str], None] = lambda text: None) -> None:
         """Play all timelines, or as many as this number of small steps allows, rollouts first."""
-        self._end = small_steps_checked() + steps
+        self._is_spent = small_step_limit(steps)
         groups = group_by(self._found, lambda e: tuple(w.kind_and_key for w in self._backends[e]))
         whole = self._start(self._config) if groups and not is_large_cluster(self._config) else None
         prepared: list[_Subject] = []
@@ -171,9 +171,6 @@ class ServiceSurvey:
                 self._play_questions(
                     subject, [e for e in self._questions if e is not Question.ROLLOUT]
                 )
-
-    def _is_spent(self, length: int = 0) -> bool:
-        return small_steps_checked() >= self._end
 
     def _start(self, config: KubeConfig) -> ClusterClient | None:
         with suppress(NotConverged):

@@ -8,7 +8,7 @@ busy machine withholds the CPU, or the process is suspended, counts as neither.
 from __future__ import annotations
 
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import NoReturn
@@ -133,6 +133,15 @@ def small_steps_checked() -> int:
     Unchecked warm-up is not counted. Subtract two readings to measure the work between them.
     """
     return _watchdog.small_steps
+
+
+def small_step_limit(steps: float) -> Callable[..., bool]:
+    """Return a function that tells whether that many small steps have been checked since now.
+
+    It ignores its arguments, so that it can be the ``is_too_long`` of a timeline's target.
+    """
+    end = small_steps_checked() + steps
+    return lambda *_: small_steps_checked() >= end
 
 
 def end_step() -> None:

@@ -15,7 +15,7 @@ from attrs import frozen
 from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.runs.step_failures import small_steps_checked
+from wavetank.core.runs.step_failures import small_step_limit, small_steps_checked
 from wavetank.engine.operations.cron_jobs import JobPeak, counts_finished_pods, play_to_peak
 from wavetank.engine.operations.scope import Omission, TimelineScope
 from wavetank.engine.operations.subjects import Neighbourhood, Subject, SubjectPlanner
@@ -141,8 +141,7 @@ class PairSearch:
             Run(self._model, config, self._checker), StepCache(), self._is_spent
         )
         with suppress(Violated):
-            for action in target.schedule.play_out():
-                target.take(action)
+            target.take_all(target.schedule.play_out())
             target.wait_until_available()
         return None if target.run.findings or lacks_pods(target.run.state) else target.run
 
@@ -172,9 +171,8 @@ class PairSearch:
         start = self._converge(self._planner.with_cron_jobs(neighbourhood.config, cron_jobs))
         if start is None:
             return None
-        now = small_steps_checked()
-        end = now + (self._end - now) * CRON_JOB_STEP_SHARE
-        target = OperationsTarget(start, StepCache(), lambda _: small_steps_checked() >= end)
+        steps = (self._end - small_steps_checked()) * CRON_JOB_STEP_SHARE
+        target = OperationsTarget(start, StepCache(), small_step_limit(steps))
         try:
             return play_to_peak(target, cron_jobs, self._planner.run_times)
         except Violated:  # Jobs have preempted the last pod of a Service
@@ -192,8 +190,7 @@ class PairSearch:
         target = OperationsTarget(start, StepCache(), self._is_spent)
         with suppress(Violated):
             target.take(failed.operations[0])
-            for action in target.schedule.play_out():
-                target.take(action)
+            target.take_all(target.schedule.play_out())
         return bool(target.run.findings) or lacks_pods(target.run.state)
 
     def _failures(self, start: Run[Any], chooser: OperationChooser) -> Iterable[OperationsTarget]:

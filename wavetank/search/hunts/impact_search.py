@@ -7,7 +7,7 @@ continuations. Its limits count small steps, so the result depends only on the t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -19,7 +19,12 @@ from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
-from wavetank.core.runs.step_failures import NO_STEP_HANGS, hang_watchdog, small_steps_checked
+from wavetank.core.runs.step_failures import (
+    NO_STEP_HANGS,
+    hang_watchdog,
+    small_step_limit,
+    small_steps_checked,
+)
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.replay import (
     defect_of,
@@ -168,14 +173,8 @@ def _continuation_runs(
     yield from _random_runs(start, random)
 
 
-def _step_budget_check(steps: int) -> Callable[[], bool]:
-    """Return a function that tells whether that many small steps have been checked since now."""
-    end = small_steps_checked() + steps
-    return lambda: small_steps_checked() >= end
-
-
 def _random_runs(start: Run[Any], random: Random) -> Iterator[Run[Any]]:
-    model, is_spent = start.model, _step_budget_check(RANDOM_STEPS)
+    model, is_spent = start.model, small_step_limit(RANDOM_STEPS)
     for _ in range(MAX_RANDOM_CONTINUATIONS):
         if is_spent():
             return
@@ -188,5 +187,5 @@ def _shrink_violating_run(run: Run[Any]) -> Run[Any]:
     """Shrink a run in its configuration, unless that turns a livelock into an undecided result."""
     if run.findings[0].invariant is NO_STEP_HANGS:  # every attempt would hang for seconds
         return run
-    shrunk = shrink(run, enough=_step_budget_check(SHRINK_STEPS)).run
+    shrunk = shrink(run, enough=small_step_limit(SHRINK_STEPS)).run
     return run if shrunk.is_undecided else shrunk

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from wavetank.core.runs.run import Run
-from wavetank.core.runs.step_failures import small_steps_checked
+from wavetank.core.runs.step_failures import small_step_limit
 from wavetank.model.interface import Action
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.search.timelines.target import (
@@ -28,15 +28,11 @@ def continue_with_timelines(
     ``prefix`` has the steps of ``start``. Their faults stay in place until the effects have played
     out. A run may end with an undecided recovery phase, after which the search goes on.
     """
-    search, end = TimelineSearch(steps), small_steps_checked() + steps
-
-    def is_spent() -> bool:
-        return small_steps_checked() >= end
-
+    search, is_spent = TimelineSearch(steps), small_step_limit(steps)
     for play in search:
         if is_spent():
             return
-        target = _ContinuationTarget(start, search.known, is_too_long=lambda _: is_spent())
+        target = _ContinuationTarget(start, search.known, is_too_long=is_spent)
         for step in prefix:
             target.schedule.note(*step)
         with suppress(Violated, Unfinished):
