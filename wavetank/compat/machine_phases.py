@@ -8,7 +8,6 @@ from typing import Any
 from hypothesis import settings
 
 from wavetank.engine import lineage, reduction, thresholds, timelines
-from wavetank.engine.coverage import Coverage
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.options.setup import MachineSetup
 from wavetank.stateful.phases.timelines import MachineClient
@@ -31,14 +30,6 @@ def _on_machine(function: Callable[..., Any]) -> Callable[..., Any]:
     return call
 
 
-def _with_summary(client: MachineClient, search: Callable[[Coverage], Any]) -> Any:
-    totals = client.totals
-    coverage = Coverage(totals.timelines, totals.scope, totals.assumptions, totals.reduction)
-    outcome = search(coverage)
-    totals.add_coverage(coverage)
-    return outcome
-
-
 with_fewest_assumptions = _on_machine(thresholds.with_fewest_assumptions)
 failure_thresholds = _on_machine(thresholds.failure_thresholds)
 failing_timeline_under = _on_machine(thresholds.failing_timeline_under)
@@ -57,15 +48,9 @@ def search_timelines(machine: Any, wanted: settings) -> Any:
 
 def search_deeper(machine: Any, wanted: settings) -> Any:
     client = MachineClient(machine, wanted)
-    return _with_summary(client, lambda coverage: lineage.search_deeper(client, coverage))
+    return lineage.search_deeper(client, client.totals)
 
 
 def search_reduced(machine: Any, wanted: settings, search: Callable[[Any, settings], Any]) -> Any:
     client = MachineClient(machine, wanted)
-
-    def search_once(_: object, coverage: Coverage) -> Any:
-        outcome = search(machine, wanted)
-        coverage.timelines = client.totals.timelines
-        return outcome
-
-    return _with_summary(client, lambda found: reduction.search_reduced(client, found, search_once))
+    return reduction.search_reduced(client, client.totals, lambda *_: search(machine, wanted))

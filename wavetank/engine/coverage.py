@@ -49,7 +49,7 @@ class SearchScope:
         return (f"{title}: {'; '.join(phrases)}" for title, phrases in parts.items() if phrases)
 
 
-@define
+@define(kw_only=True)
 class Coverage:
     """What a search has covered, if no timeline has failed.
 

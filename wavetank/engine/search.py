@@ -18,13 +18,12 @@ from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.search.assumptions.assumptions import LUCKIEST, AssumptionSpace
 
 
-def search(client: Client[F]) -> tuple[TimelineOutcome[F], Coverage]:
-    """Return the first failure, if there is one, and what was covered.
+def search(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
+    """Return the first failure, if there is one, and record what was covered in ``coverage``.
 
     The search begins on a slice if the cluster is large.
     """
-    coverage = Coverage()
-    return search_reduced(client, coverage, _search_all_sizes), coverage
+    return search_reduced(client, coverage, _search_all_sizes)
 
 
 def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:

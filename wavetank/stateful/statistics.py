@@ -17,7 +17,7 @@ from wavetank.core.proofs.refinement import (
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config
-from wavetank.engine.coverage import Coverage, SearchScope
+from wavetank.engine.coverage import Coverage
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
@@ -81,8 +81,8 @@ class NothingTested(BadInput, AssertionError):
 
 
 @define
-class MachineTotals:
-    """What the runs of one machine class have done.
+class MachineTotals(Coverage):
+    """What the runs of one machine class have done, besides what its timelines have covered.
 
     - ``runs``, ``steps``: runs, and their actions without the final recovery phase.
     - ``scenarios``: the scenarios that were screened between the runs. Their steps count too.
@@ -90,13 +90,7 @@ class MachineTotals:
     - ``targets``, ``reached``: the coverage targets that are possible, and those reached.
     - ``notes``: what was generated for the manifests, or left out of them.
     - ``refinement``: the runs that refinement checks covered, and those they did not.
-    - ``timelines``: what the systematic search covered, once it has ended without a failure.
-    - ``reduction``: the lines that say which part of the cluster it searched, and how packed.
-    - ``scope``: the short summary, if the timelines have varied durations or placements.
-    - ``assumptions``: the lines that say which of those were tried.
-    - ``drawn_runs``: the random runs for which Hypothesis has drawn them.
-    - ``margins``: the lines that say how close the timelines came to a failure, on request.
-    - ``lineage``: the lines that say which sets of more than two disturbances were tried.
+    - ``drawn_runs``: the random runs for which Hypothesis has drawn durations or a placement.
     - ``unplayed``: the user's rules that no timeline called.
     - ``sampled``: those of which timelines tried only some arguments.
     - ``calls``, ``faults``, ``operations``, ``requests``: what happened, in timelines too.
@@ -129,7 +123,6 @@ class MachineTotals:
     steps: int = 0
     reached: set[str] = field(factory=set)
     refinement: RefinementCoverage = field(factory=Counter)
-    timelines: TimelineCoverage | None = None
     unplayed: list[str] = field(factory=list)
     sampled: set[str] = field(factory=set)
     calls: dict[str, int] = field(factory=dict)
@@ -143,22 +136,17 @@ class MachineTotals:
     has_assertions: bool = False
     has_failed: bool = False
     is_real: bool = False
-    assumptions: tuple[str, ...] = ()
-    margins: tuple[str, ...] = ()
-    lineage: tuple[str, ...] = ()
     cluster: str = ""
     selections: dict[str, Selection] = field(factory=dict)
     queries: QueryMatches = field(factory=dict)
     scripted_images: set[str] = field(factory=set)
     used_images: set[str] = field(factory=set)
-    reduction: tuple[str, ...] = ()
     defers_built_ins: bool = False
     unrecovered: Counter[str] = field(factory=Counter)
     warnings: set[str] = field(factory=set)
     gaps: Gaps = field(factory=dict)
     has_searched: bool = False
     inherited_invariants: frozenset[str] = frozenset()
-    scope: SearchScope | None = None
     drawn_runs: int = 0
     accepted: set[tuple[str, str]] = field(factory=set)
 
@@ -166,15 +154,6 @@ class MachineTotals:
         """Record what the timelines have covered under the luckiest assumptions."""
         self.timelines = coverage
         self.unplayed = [name for name, count in self.calls.items() if not count]
-
-    def add_coverage(self, coverage: Coverage) -> None:
-        """Record what the engine's search has covered."""
-        if coverage.timelines is not None:
-            self.end_timelines(coverage.timelines)
-        if coverage.scope is not None:
-            self.scope, self.assumptions = coverage.scope, coverage.assumptions
-        self.reduction, self.lineage = coverage.reduction, coverage.lineage
-        self.margins = coverage.margins
 
     def without_counts(self) -> MachineTotals:
         """Return totals of the same machine in which no timeline has been counted."""
@@ -184,6 +163,7 @@ class MachineTotals:
             targets=frozenset(),
             timelines=None,
             scope=None,
+            fails_if_closed=None,
             calls=dict.fromkeys(self.calls, 0),
             requests=KubectlCallStats(),
             unevaluated=set(self.own_invariants),

@@ -39,13 +39,14 @@ def search_under_all_assumptions(machine: ModelMachine[Any], wanted: settings) -
     """Play the timelines on instances like ``machine``."""
     client = MachineClient(machine, wanted)
     test, totals = client.test, client.totals
-    outcome, coverage = search(client)
-    totals.add_coverage(coverage)
-    test.random_share = min(MAX_PODS_FOR_ALL_RUNS / max(coverage.reducible_pods, 1), 1)
-    if coverage.fails_if_closed is not None:
-        warn_if_test_passes(machine, describe_failure_if_closed(*coverage.fails_if_closed))
-    if coverage.scope is not None and coverage.timelines is not None:
-        has_pairs = coverage.timelines.played[SearchStage.PAIRS] >= MIN_PAIRS
+    outcome = search(client, totals)
+    if totals.timelines is not None:
+        totals.end_timelines(totals.timelines)
+    test.random_share = min(MAX_PODS_FOR_ALL_RUNS / max(totals.reducible_pods, 1), 1)
+    if totals.fails_if_closed is not None:
+        warn_if_test_passes(machine, describe_failure_if_closed(*totals.fails_if_closed))
+    if totals.scope is not None and totals.timelines is not None:
+        has_pairs = totals.timelines.played[SearchStage.PAIRS] >= MIN_PAIRS
         is_covered = has_pairs and runs_like_timelines(type(machine), test.setup())
         # Timelines try only a few arguments of the user's rules.
         test.has_searched_application = is_covered and not totals.calls
