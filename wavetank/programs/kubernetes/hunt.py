@@ -73,6 +73,11 @@ _UNCLEAR_BURST = (
     "a decision within a burst of events cannot be judged; "
     "the form with events one by one was judged instead"
 )
+_SUMMED_FIELDS = (
+    *("tried", "seeds", "new", "passed_over", "silent", "runs", "requests"),
+    *("alarms", "undecided", "accepted", "intermittent", "skipped"),
+)
+"""The counts in :class:`TrialStats`, which are added up over the batches."""
 
 
 @frozen
@@ -187,17 +192,8 @@ class TrialStats:
 
     def add(self, other: TrialStats) -> None:
         """Add another tally. Of two findings with one cause, the first is kept."""
-        self.seeds, self.new = self.seeds + other.seeds, self.new + other.new
-        self.passed_over += other.passed_over
-        self.silent += other.silent
-        self.runs += other.runs
-        self.requests += other.requests
-        self.alarms += other.alarms
-        self.undecided += other.undecided
-        self.accepted += other.accepted
-        self.intermittent += other.intermittent
-        self.skipped += other.skipped
-        self.tried += other.tried
+        for name in _SUMMED_FIELDS:
+            setattr(self, name, getattr(self, name) + getattr(other, name))
         self.why_real_time = self.why_real_time or other.why_real_time
         for cause, finding in other.findings.items():
             if _instance_among(cause, self.findings) is None:
