@@ -300,6 +300,6 @@ def _reduce_config(
 
 def _reduce_tuple(items: tuple[Any, ...], accepts: Callable[[tuple[Any, ...]], bool]) -> None:
     """Remove ever smaller chunks of items, keeping each removal that ``accepts`` allows."""
-    for smaller in without_chunks(lambda: items, halvings(len(items))):
+    for smaller in without_chunks(lambda: items, halvings(len(items))):  # noqa: B023
         if accepts(smaller):
             items = smaller

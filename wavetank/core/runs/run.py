@@ -378,12 +378,10 @@ class Run(Generic[W]):
             self.recovery = recovery
         return self.findings
 
-    def play(
-        self, actions: Iterable[Action] = (), *, recovers: bool, loop: tuple[Action, ...] = ()
-    ) -> Self:
+    def play(self, actions: Iterable[Action] = (), *, recovers: bool) -> Self:
         """Follow the actions, and then settle if ``recovers``. Any violation ends the run."""
         if not self.findings and not self.follow(actions) and recovers:
-            self.settle(loop)
+            self.settle()
         return self
 
     @property

@@ -203,7 +203,9 @@ def run_enabled_steps(trace: Trace, config: Any, asked: Sequence[Invariant]) -> 
     """Run a trace's enabled steps and its recovery phase in ``config``, until a violation."""
     model = model_named(trace.model)
     run = Run(model, config, Checker.of(model, asked))
-    return run.play(trace.actions, recovers=_is_liveness_trace(trace, model), loop=trace.loop)
+    if not run.findings and not run.follow(trace.actions) and _is_liveness_trace(trace, model):
+        run.settle(trace.loop)
+    return run
 
 
 def _replay(trace: Trace, *, only: bool) -> ReplayResult:
@@ -224,7 +226,8 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
             drifted = number if detector.differs(number, full_state) else None
         if run.findings:
             break
-    run.play(recovers=_is_liveness_trace(trace, model), loop=trace.loop)
+    if not run.findings and _is_liveness_trace(trace, model):
+        run.settle(trace.loop)
     return _classify_findings(trace, run.findings, len(run.actions), drifted)
 
 
@@ -375,7 +378,8 @@ def rebase_trace(trace: Trace) -> Trace | None:
                     run.follow(_fault_free_steps(model, run.state))
                 if run.findings or run.follow((action,)):
                     break
-            run.play(recovers=_is_liveness_trace(trace, model), loop=trace.loop)
+            if not run.findings and _is_liveness_trace(trace, model):
+                run.settle(trace.loop)
             if run.findings and trace.loop:
                 return attrs.evolve(build_trace(run, defect, trace.driver, None), loop=trace.loop)
             if run.findings:

@@ -43,11 +43,15 @@ def plainest(assumptions: Assumptions, fails: Callable[[Assumptions], bool]) -> 
     """Return the assumptions without those that a failure does not need, and with short times."""
     while simpler := next(filter(fails, assumptions.simpler()), None):
         assumptions = simpler
+    for name in assumptions.chosen:
+        assumptions = _with_shortest_time(assumptions, name, fails)
+    return assumptions
 
-    def with_time(name: str, seconds: int) -> Assumptions:
+
+def _with_shortest_time(
+    assumptions: Assumptions, name: str, fails: Callable[[Assumptions], bool]
+) -> Assumptions:
+    def with_time(seconds: int) -> Assumptions:
         return evolve(assumptions, chosen=assumptions.chosen.set(name, seconds))
 
-    for name, failing in assumptions.chosen.items():
-        shortest = first_where(lambda seconds: fails(with_time(name, seconds)), 0, failing)  # noqa: B023
-        assumptions = with_time(name, shortest)
-    return assumptions
+    return with_time(first_where(lambda each: fails(with_time(each)), 0, assumptions.chosen[name]))
