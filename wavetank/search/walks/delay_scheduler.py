@@ -65,17 +65,6 @@ def _lane_label(action: Action) -> str:
     return repr(lane_of(action))
 
 
-_labels: dict[int, tuple[str, Action]] = {}
-"""Lane labels by the identity of an action. Schedules reuse their actions, and hashing is slow."""
-
-
-def _cache_lane_label(action: Action) -> tuple[str, Action]:
-    if len(_labels) >= 4096:
-        _labels.clear()
-    entry = _labels[id(action)] = _lane_label(action), action
-    return entry
-
-
 @lru_cache(maxsize=4096)
 def actor_of(action: Any) -> tuple[Any, ...]:
     """Return the action's actor: a tuple of its first field, empty if it has none."""
@@ -320,7 +309,7 @@ class DelayScheduler(Generic[W]):
         if self.held and (lane := lane_of(action)) in self.held:
             delayed_step = self.held[lane]
             return delayed_step is None or action in (delayed_step, lane)
-        label = self._lane = (_labels.get(id(action)) or _cache_lane_label(action))[0]
+        label = self._lane = _lane_label(action)
         visits = self._met[label] = self._met.get(label, 0) + 1
         chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
         # The n-th step of a lane since the last disturbance is delayed with probability chance / n.
