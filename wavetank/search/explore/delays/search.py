@@ -123,7 +123,7 @@ def explore_delays(
             with defer_interrupts() as interrupts:
                 _DelayBoundedSearch(result, deadline, interrupts, on_progress).run()
         except _SearchStopped as stopped:
-            result.stopped = stopped.reason
+            result.stopped = str(stopped)
         except _ScheduleFailed as failed:
             result.deviations = failed.deviations
             result.trace = build_trace(failed.run, defect, "explore", None)
@@ -139,8 +139,7 @@ def explore_delays(
 
 
 class _SearchStopped(Exception):
-    def __init__(self, reason: str) -> None:
-        self.reason = reason
+    """Ends the search, for the reason that its message gives."""
 
 
 class _ScheduleFailed(Exception):
