@@ -82,17 +82,14 @@ def add_pass_margins(test: MachineTest, wanted: settings) -> None:
     if totals.timelines is None or setup.assumptions is None:
         totals.margins = ("not measured, because no timelines were played",)
         return
-    totals.margins += (*test.availability.describe(), *_tolerated_lag(test, wanted))
     client = MachineClient(new_template_machine(test.machine), wanted)
+    totals.margins += (*test.availability.describe(), *_tolerated_lag(client, setup.assumptions))
     totals.margins += tuple(describe_load_margins(client))
 
 
-def _tolerated_lag(test: MachineTest, wanted: settings) -> Iterator[str]:
-    space = test.setup().assumptions
-    assert space is not None
+def _tolerated_lag(client: MachineClient, space: AssumptionSpace) -> Iterator[str]:
     if space.ranges.endpoints is None:
         return
-    client = MachineClient(new_template_machine(test.machine), wanted)
     tried = space.alternatives() or [LUCKIEST]
 
     def passes(lag: int) -> bool:
