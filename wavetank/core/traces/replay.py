@@ -330,13 +330,9 @@ def _run_full_recovery_phase(trace: Trace, model: Model[Any]) -> RecoveryResult[
     """Return the recovery phase that waits for all invariants, if it ends with the trace's
     unsatisfied.
     """
-    run = Run(
-        model, trace.config, Checker.of(model, _invariants_to_check(trace, model, only=False))
-    )
-    findings = run.follow(trace.actions) or run.settle(trace.loop)
-    return (
-        run.recovery if any(each.invariant.name == trace.invariant for each in findings) else None
-    )
+    run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, model, only=False))
+    is_unsatisfied = any(each.invariant.name == trace.invariant for each in run.findings)
+    return run.recovery if is_unsatisfied else None
 
 
 def reject_machine_trace(trace: Trace, operation: str) -> None:
