@@ -11,9 +11,9 @@ from io import BufferedReader, RawIOBase
 from typing import Any
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
+from wavetank.compat.in_process.transport import DirectConnection
 from wavetank.programs.operators.timer_queue import TimerQueue
-from wavetank.programs.processes.connection import ServerConnection
-from wavetank.programs.serve.handler import IncomingRequest
+from wavetank.programs.processes.listener import RequestHandler
 
 
 class OperatorKilled(BaseException):
@@ -26,23 +26,14 @@ class BlockingSocket:
     ``is_up`` returns whether the operator is still running.
     """
 
-    def __init__(
-        self,
-        agenda: TimerQueue,
-        ask: Callable[[ServerConnection, IncomingRequest], None],
-        is_up: Callable[[], bool],
-    ) -> None:
+    def __init__(self, agenda: TimerQueue, ask: RequestHandler, is_up: Callable[[], bool]) -> None:
         self._agenda, self._is_up = agenda, is_up
-        self._there = bytearray()
-        self._has_ended = False
-        self.talk = ServerConnection(ask, self._there.extend, self._end)
-
-    def _end(self) -> None:
-        self._has_ended = True
+        self._connection = DirectConnection(ask)
+        self.talk = self._connection.talk
 
     def sendall(self, data: Any) -> None:
         """Send ``data`` to the cluster."""
-        self.talk.receive(bytes(data))
+        self._connection.send(bytes(data))
 
     def send(self, data: Any) -> int:
         """Send all of ``data`` to the cluster and return its length."""
@@ -51,15 +42,11 @@ class BlockingSocket:
 
     def recv(self, size: int) -> bytes:
         """Return up to ``size`` bytes from the cluster, advancing time until some arrive."""
-        while not self._there and not self._has_ended:
-            if not self._is_up():
-                raise OperatorKilled
+        while self._is_up():
+            if self._connection.received or self._connection.has_ended:
+                return self._connection.read(size)
             self._agenda.go_on()
-        if not self._is_up():
-            raise OperatorKilled
-        data = bytes(self._there[:size])
-        del self._there[:size]
-        return data
+        raise OperatorKilled
 
     def makefile(self, *_: Any, **__: Any) -> BufferedReader:
         """Return a buffered reader for this socket."""
@@ -80,7 +67,7 @@ class BlockingSocket:
 
     def close(self) -> None:
         """Close the client's end of the connection."""
-        self.talk.is_closed = True
+        self._connection.close()
 
     def fileno(self) -> int:
         """Return -1: there is no file descriptor."""

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import atexit
-import json
 import logging
 import os
 import random
@@ -15,7 +14,7 @@ import socket
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from importlib import import_module
@@ -28,8 +27,9 @@ from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.compat.in_process.event_loop import HOST, PORT
 from wavetank.core.support.errors import BadInput
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
+from wavetank.programs.operators.sandbox.determinism import ordered_as_completed
 from wavetank.programs.operators.timer_queue import TimerQueue
-from wavetank.programs.serve.cluster import build_kubeconfig
+from wavetank.programs.serve.credentials import write_kubeconfig
 
 
 class _WarningCapture(logging.Handler):
@@ -55,17 +55,7 @@ def _kubeconfig_path() -> str:
     """Return the path of a kubeconfig for the simulator, written once per process."""
     folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
     atexit.register(rmtree, folder, ignore_errors=True)
-    path = folder / "kubeconfig"
-    path.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), encoding="utf-8")
-    return str(path)
-
-
-_REAL_AS_COMPLETED = asyncio.as_completed
-
-
-def _as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
-    """Deterministic ``asyncio.as_completed``. The original starts tasks in memory-address order."""
-    return _REAL_AS_COMPLETED([asyncio.ensure_future(each) for each in fs], timeout=timeout)
+    return str(write_kubeconfig(folder / "kubeconfig", f"http://{HOST}:{PORT}"))
 
 
 @contextmanager
@@ -109,7 +99,7 @@ def deterministic_environment(
         stack.enter_context(patch.object(os, "urandom", entropy.randbytes))
         stack.enter_context(patch.object(random, "_urandom", entropy.randbytes))
         stack.enter_context(patch.object(time, "sleep", sleep))
-        stack.enter_context(patch.object(asyncio, "as_completed", _as_completed))
+        stack.enter_context(patch.object(asyncio, "as_completed", ordered_as_completed))
         stack.enter_context(patch.object(socket, "create_connection", connect))
         with suppress(ModuleNotFoundError):
             stack.enter_context(patch("urllib3.util.connection.create_connection", connect))

@@ -13,12 +13,11 @@ from asyncio import AbstractEventLoop, BaseTransport, Future
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from errno import ECONNREFUSED
-from itertools import count
 from selectors import SelectorKey, SelectSelector
 from typing import Any
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
-from wavetank.programs.operators.sandbox.event_loop import NumberedFuture, NumberedTask
+from wavetank.programs.operators.sandbox.event_loop import DeterministicEventLoop
 from wavetank.programs.operators.sandbox.network import HOST, PORT
 from wavetank.programs.operators.sandbox.scheduler import MAX_BUSY_ITERATIONS
 from wavetank.programs.operators.timer_queue import TimerQueue
@@ -56,7 +55,7 @@ class _SimulatedSelector(SelectSelector):
         return []
 
 
-class SimulatedEventLoop(asyncio.SelectorEventLoop):
+class SimulatedEventLoop(DeterministicEventLoop):
     """The event loop for one operator process, from its start to its crash or exit.
 
     - ``agenda``: the clock shared with the cluster.
@@ -67,15 +66,7 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
         self._waiting = _SimulatedSelector(agenda)
         self._connect = connect
         self._sockets: dict[int, Any] = {}
-        self._numbers = count(1)
         super().__init__(self._waiting)
-        self.set_task_factory(
-            lambda loop, work, **more: NumberedTask(next(self._numbers), work, loop=loop, **more)
-        )
-
-    def create_future(self) -> Future[Any]:
-        """Return a future whose position in a set is the same in every run."""
-        return NumberedFuture(next(self._numbers), self)
 
     def time(self) -> float:
         """Return simulated seconds. During shutdown they advance for this loop only."""
@@ -133,7 +124,7 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
         protocol.connection_made(transport)
         return transport, protocol
 
-    # -- Threads and signals ----------------------------------------------------------------------
+    # -- Threads and errors -----------------------------------------------------------------------
 
     def run_in_executor(  # type: ignore[override]
         self, executor: Any, func: Callable[..., Any], *args: Any
@@ -149,15 +140,6 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
         except BaseException as error:
             future.set_exception(error)
         return future
-
-    def add_signal_handler(  # type: ignore[override]
-        self, sig: int, callback: Any, *args: Any
-    ) -> None:
-        """Ignore the handler: signals go to the simulator."""
-
-    def remove_signal_handler(self, sig: int) -> bool:
-        """Return False: no handler is ever installed."""
-        return False
 
     def call_exception_handler(self, context: Mapping[str, Any]) -> None:
         """Report an unhandled error, unless the operator has already been stopped."""

@@ -7,7 +7,6 @@ state survives a crash.
 from __future__ import annotations
 
 import importlib
-import importlib.util
 import inspect
 import sys
 from collections.abc import Coroutine
@@ -17,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.extensions.validation import error_location
 from wavetank.core.support.errors import BadInput
-from wavetank.programs.operators.sandbox.loading import lacks_handlers
+from wavetank.programs.operators.sandbox.loading import import_file_as, lacks_handlers
 
 if TYPE_CHECKING:
     from wavetank.programs.operators.program import OperatorProgram
@@ -78,14 +77,8 @@ def _import_file(path: Path) -> Any:
         )  # cheap test first
         if is_sibling and not name.startswith("wavetank."):
             del sys.modules[name]
-    name = f"wavetank_operator_{path.stem}"
-    spec = importlib.util.spec_from_file_location(name, path)
-    assert spec is not None and spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[name] = module
     sys.path.insert(0, folder)
     try:
-        spec.loader.exec_module(module)
+        return import_file_as(f"wavetank_operator_{path.stem}", path)
     finally:
         sys.path.remove(folder)
-    return module

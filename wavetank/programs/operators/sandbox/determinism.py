@@ -31,10 +31,18 @@ def install_clocks(scheduler: Scheduler, begins: float) -> None:
     )
 
 
+_real_as_completed = asyncio.as_completed
+
+
+def ordered_as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
+    """Replace ``asyncio.as_completed``, which starts tasks in the order of their addresses."""
+    return _real_as_completed([asyncio.ensure_future(each) for each in fs], timeout=timeout)
+
+
 def install_randomness() -> Callable[[str], None]:
     """Make all random numbers follow a seed. Return the function that sets the seed."""
     entropy, for_imports = random.Random(0), random.Random(0)
-    real_seed, real_as_completed = random.Random.seed, asyncio.as_completed
+    real_seed = random.Random.seed
 
     def urandom(size: int) -> bytes:
         # Whether a library is imported before or after the fork must not affect the operator.
@@ -43,15 +51,11 @@ def install_randomness() -> Callable[[str], None]:
     def seed(self: random.Random, a: Any = None, version: int = 2) -> None:
         real_seed(self, urandom(16) if a is None else a, version)
 
-    def as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
-        """The original starts tasks in the order of their memory addresses."""
-        return real_as_completed([asyncio.ensure_future(each) for each in fs], timeout=timeout)
-
     def reseed(text: str) -> None:
         random.seed(text)
         entropy.seed(f"{text} uids")
 
     vars(os)["urandom"] = vars(random)["_urandom"] = urandom
-    vars(asyncio)["as_completed"] = as_completed
+    vars(asyncio)["as_completed"] = ordered_as_completed
     random.Random.seed = seed  # type: ignore[method-assign]
     return reseed

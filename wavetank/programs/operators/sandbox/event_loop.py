@@ -56,12 +56,12 @@ class _SimulatedSelector(SelectSelector):
         return []
 
 
-class SimulatedEventLoop(asyncio.SelectorEventLoop):
-    """An event loop in the operator's process."""
+class DeterministicEventLoop(asyncio.SelectorEventLoop):
+    """An event loop on which neither memory addresses nor signals affect a run."""
 
-    def __init__(self, scheduler: Scheduler) -> None:
-        self._scheduler, self._numbers = scheduler, count(1)
-        super().__init__(_SimulatedSelector(scheduler, lambda: vars(self)["_ready"]))
+    def __init__(self, selector: SelectSelector) -> None:
+        self._numbers = count(1)
+        super().__init__(selector)
         self.set_task_factory(
             lambda loop, work, **more: NumberedTask(next(self._numbers), work, loop=loop, **more)
         )
@@ -69,6 +69,23 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
     def create_future(self) -> Future[Any]:
         """Return a future whose position in a set is the same in every run."""
         return NumberedFuture(next(self._numbers), self)
+
+    def add_signal_handler(  # type: ignore[override]
+        self, sig: int, callback: Any, *args: Any
+    ) -> None:
+        """Ignore the handler: the operator gets no signals."""
+
+    def remove_signal_handler(self, sig: int) -> bool:
+        """Return False: no handler is ever installed."""
+        return False
+
+
+class SimulatedEventLoop(DeterministicEventLoop):
+    """An event loop in the operator's process."""
+
+    def __init__(self, scheduler: Scheduler) -> None:
+        self._scheduler = scheduler
+        super().__init__(_SimulatedSelector(scheduler, lambda: vars(self)["_ready"]))
 
     def time(self) -> float:
         """Return simulated seconds."""
@@ -111,15 +128,6 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
     async def start_tls(self, transport: Any, *_: Any, **__: Any) -> Any:
         """Return the same transport, because a mock gets plain HTTP."""
         return transport
-
-    def add_signal_handler(  # type: ignore[override]
-        self, sig: int, callback: Any, *args: Any
-    ) -> None:
-        """Ignore the handler: the operator gets no signals."""
-
-    def remove_signal_handler(self, sig: int) -> bool:
-        """Return False: no handler is ever installed."""
-        return False
 
 
 def install_event_loop(scheduler: Scheduler) -> None:

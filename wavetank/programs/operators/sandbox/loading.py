@@ -107,11 +107,8 @@ def _import_file(path: Path) -> ModuleType:
     if len(parts) > 1 and parts[0] not in sys.modules and all(map(str.isidentifier, parts)):
         return importlib.import_module(".".join(parts).removesuffix(".__init__"))
     name = path.stem if path.stem not in sys.modules else f"wavetank_operator_{path.stem}"
-    spec = importlib.util.spec_from_file_location(name, path)
-    assert spec is not None and spec.loader is not None
-    module = sys.modules[name] = importlib.util.module_from_spec(spec)
     try:
-        spec.loader.exec_module(module)
+        return import_file_as(name, path)
     except ImportError as error:
         if len(parts) > 1 and "relative import" in str(error):
             error.msg += (
@@ -119,6 +116,14 @@ def _import_file(path: Path) -> ModuleType:
                 "is taken or invalid: rename it"
             )
         raise
+
+
+def import_file_as(name: str, path: Path) -> ModuleType:
+    """Run a file as the new module ``name``, and return the module."""
+    spec = importlib.util.spec_from_file_location(name, path)
+    assert spec is not None and spec.loader is not None
+    module = sys.modules[name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
     return module
 
 

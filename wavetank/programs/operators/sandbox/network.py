@@ -202,9 +202,7 @@ def _build_simulated_socket_class(scheduler: Scheduler) -> type[socket.socket]:
                 lambda: connection.received or connection.has_ended, self.gettimeout()
             ):
                 raise BlockingIOError if self.gettimeout() == 0 else TimeoutError("timed out")
-            data = bytes(connection.received[:size])
-            del connection.received[:size]
-            return data
+            return connection.read(size)
 
         def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
             data = self.recv(nbytes or len(buffer), flags)

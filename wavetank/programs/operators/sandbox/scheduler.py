@@ -20,6 +20,7 @@ from math import inf
 from typing import Any, NoReturn
 
 from wavetank.programs.operators.sandbox.channel import PipeChannel
+from wavetank.programs.operators.sandbox.connection import BufferedConnection
 
 MAX_BUSY_ITERATIONS = 200_000
 """Maximum number of waits without time advancing. More than this counts as a busy loop."""
@@ -63,17 +64,12 @@ class WaitingThread:
         self.extra_turns = 0
 
 
-class Connection:
-    """The operator's end of a connection to the simulated API server.
-
-    ``received`` holds unread bytes, and ``on_change`` is called when it or ``has_ended`` changes.
-    """
+class Connection(BufferedConnection):
+    """The operator's end of a connection, whose bytes travel in the scheduler's reports."""
 
     def __init__(self, scheduler: Scheduler, number: int) -> None:
+        super().__init__()
         self._scheduler, self._number = scheduler, number
-        self.received = bytearray()
-        self.has_ended = False
-        self.on_change: Callable[[], object] = lambda: None
 
     def send(self, data: bytes) -> None:
         """Send bytes to the API server."""
@@ -233,8 +229,6 @@ class Scheduler:
         self._advance(now)
         for number, data in deliveries:
             if (connection := self.connections.get(number)) is not None:
-                if data is None:
-                    self.connections.pop(number).has_ended = True
-                else:
-                    connection.received += data
-                connection.on_change()
+                connection.deliver(data)
+                if connection.has_ended:
+                    del self.connections[number]

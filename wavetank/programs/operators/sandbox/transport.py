@@ -6,8 +6,8 @@ import asyncio
 import socket
 from typing import Any
 
+from wavetank.programs.operators.sandbox.connection import BufferedConnection
 from wavetank.programs.operators.sandbox.network import HOST, PORT
-from wavetank.programs.operators.sandbox.scheduler import Connection
 
 SERVER_ADDRESS, HERE = (HOST, PORT), (HOST, 40000)
 
@@ -30,17 +30,53 @@ class _FakeSocket:
         return -1
 
 
-class BaseMemoryTransport(asyncio.Transport):
-    """The part of an in-memory transport that does not depend on how its data travels."""
+class MemoryTransport(asyncio.Transport):
+    """The client's end of an in-memory connection."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, protocol: asyncio.BaseProtocol) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        protocol: asyncio.BaseProtocol,
+        connection: BufferedConnection,
+    ) -> None:
         super().__init__({"peername": SERVER_ADDRESS, "sockname": HERE, "socket": _FakeSocket()})
-        self._loop, self._protocol = loop, protocol
+        self._loop, self._protocol, self._connection = loop, protocol, connection
         self._is_paused = self._is_closing = False
+        connection.on_change = self._schedule
+
+    def _schedule(self) -> None:
+        if not self._loop.is_closed():
+            self._loop.call_soon(self._hand_over)
 
     def _hand_over(self) -> None:
         """Pass the received data to the protocol, unless reading is paused."""
-        raise NotImplementedError
+        protocol: Any = self._protocol
+        connection = self._connection
+        if connection.received and self.is_reading():
+            protocol.data_received(connection.read())
+        if connection.has_ended and not connection.received and not self._is_closing:
+            protocol.eof_received()
+            self.close()
+
+    def write(self, data: bytes | bytearray | memoryview) -> None:
+        """Send ``data`` to the cluster."""
+        if not self._is_closing:
+            self._connection.send(bytes(data))
+
+    def close(self) -> None:
+        """Close the client's end of the connection."""
+        if self._is_closing:
+            return
+        self._is_closing = True
+        self._connection.close()
+        if not self._loop.is_closed():
+            self._loop.call_soon(self._protocol.connection_lost, None)
+
+    abort = close
+
+    def is_reading(self) -> bool:
+        """Return whether incoming data is being delivered."""
+        return not self._is_paused and not self._is_closing
 
     def is_closing(self) -> bool:
         """Return whether the transport is closing or closed."""
@@ -73,52 +109,3 @@ class BaseMemoryTransport(asyncio.Transport):
     def get_protocol(self) -> asyncio.BaseProtocol:
         """Return the protocol that receives data."""
         return self._protocol
-
-
-class MemoryTransport(BaseMemoryTransport):
-    """The client's end of an in-memory connection."""
-
-    def __init__(
-        self,
-        loop: asyncio.AbstractEventLoop,
-        protocol: asyncio.BaseProtocol,
-        connection: Connection,
-    ) -> None:
-        super().__init__(loop, protocol)
-        self._connection = connection
-        connection.on_change = self._schedule
-
-    def _schedule(self) -> None:
-        if not self._loop.is_closed():
-            self._loop.call_soon(self._hand_over)
-
-    def _hand_over(self) -> None:
-        protocol: Any = self._protocol
-        received = self._connection.received
-        if received and self.is_reading():
-            data = bytes(received)
-            received.clear()
-            protocol.data_received(data)
-        if self._connection.has_ended and not received and not self._is_closing:
-            protocol.eof_received()
-            self.close()
-
-    def write(self, data: bytes | bytearray | memoryview) -> None:
-        """Send ``data`` to the cluster."""
-        if not self._is_closing:
-            self._connection.send(bytes(data))
-
-    def close(self) -> None:
-        """Close the client's end of the connection."""
-        if self._is_closing:
-            return
-        self._is_closing = True
-        self._connection.close()
-        if not self._loop.is_closed():
-            self._loop.call_soon(self._protocol.connection_lost, None)
-
-    abort = close
-
-    def is_reading(self) -> bool:
-        """Return whether incoming data is being delivered."""
-        return not self._is_paused and not self._is_closing
