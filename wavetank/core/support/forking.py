@@ -6,12 +6,13 @@ import os
 import pickle
 import select
 import signal
+import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import BinaryIO, Generic, TypeVar
+from typing import Any, BinaryIO, Generic, TypeVar
 
-from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.support.interrupts import STOP_SIGNALS, uninterrupted
 from wavetank.core.support.platforms import require_posix
 from wavetank.core.support.watchdog import register_cleanup, stop_watchdog, unregister_cleanup
 
@@ -36,10 +37,7 @@ def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Ite
     pipes: dict[int, BinaryIO] = {}
 
     def work(job: int) -> Iterator[R]:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
-        for pipe in pipes.values():  # so that a worker's write fails once the parent has gone
-            pipe.close()
+        become_worker(pipes.values())
         with suppress(Exception):
             yield from map(function, items[job::jobs])
 
@@ -52,13 +50,11 @@ def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Ite
         return function(items[number])
 
     with ExitStack() as stack:
-        with defer_interrupts() as interrupts, suppress(OSError):
+        with uninterrupted(), suppress(OSError):
             for job in range(1, jobs):
                 child, read_fd = _start_child(partial(work, job))
                 pipes[job] = stack.enter_context(os.fdopen(read_fd, "rb"))
-                stack.callback(_kill_child, child)
-        if interrupts:
-            raise KeyboardInterrupt
+                stack.callback(kill_child, child)
         yield map(result_of, range(len(items)))
 
 
@@ -97,7 +93,7 @@ class ForkedCall(Generic[R]):
             with self._pipe:
                 os.kill(self._child, signal.SIGTERM)
                 select.select([self._pipe], [], [], CLEANUP_GRACE_S)
-                _kill_child(self._child)
+                kill_child(self._child)
                 unregister_cleanup(self._child)
 
 
@@ -127,24 +123,53 @@ def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -
 def _start_child(work: Callable[[], Iterable[object]]) -> tuple[int, int]:
     """Start a child that sends the items of ``work``. Return its process ID and its pipe."""
     read_fd, write_fd = os.pipe()
+
+    def send() -> None:
+        os.close(read_fd)
+        send_results(work, write_fd)
+
     try:
-        child = os.fork()
+        return fork_child(send), read_fd
     except OSError:
         os.close(read_fd)
-        os.close(write_fd)
         raise
+    finally:
+        os.close(write_fd)
+
+
+def fork_child(work: Callable[[], int | None]) -> int:
+    """Run ``work`` in a fork, which runs no exit handler, and return its process ID.
+
+    The exit code is the result of ``work``, or 255 if it raises an exception.
+    """
+    # Python 3.12 warns of any thread, such as the idle one of an xdist worker.
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        child = os.fork()
     if not child:
         try:
-            os.close(read_fd)
-            send_results(work, write_fd)
-            os._exit(0)
+            os._exit(work() or 0)
         finally:
-            os._exit(1)
-    os.close(write_fd)
-    return child, read_fd
+            os._exit(255)
+    return child
 
 
-def _kill_child(child: int) -> None:
+def become_worker(
+    parent_pipes: Iterable[Any],
+    on_stop: signal.Handlers = signal.SIG_DFL,
+) -> None:
+    """In a fork, ignore Ctrl-C, and set what SIGTERM and SIGHUP do.
+
+    The parent's ends of all pipes are closed, so that each worker notices when the parent has gone.
+    """
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # a terminal signals all; the parent decides
+    for number in STOP_SIGNALS:
+        signal.signal(number, on_stop)
+    for pipe in parent_pipes:
+        pipe.close()
+
+
+def kill_child(child: int) -> None:
+    """Kill a child process if it still runs, and wait for its end."""
     with suppress(ProcessLookupError, ChildProcessError):
         os.kill(child, signal.SIGKILL)
         os.waitpid(child, 0)

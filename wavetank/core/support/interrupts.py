@@ -64,6 +64,15 @@ def defer_interrupts() -> Iterator[list[int]]:
         yield received
 
 
+@contextmanager
+def uninterrupted() -> Iterator[None]:
+    """Finish the block before the first interrupt raises ``KeyboardInterrupt``."""
+    with defer_interrupts() as interrupts:
+        yield
+    if interrupts:
+        raise KeyboardInterrupt
+
+
 class RaiseOnce:
     """A handler that raises ``KeyboardInterrupt``, but not for a signal soon after another.
 

@@ -25,6 +25,8 @@ from math import inf
 from pathlib import Path
 from typing import Protocol
 
+from wavetank.programs.processes.libc import call_libc, libc
+
 GO_RUNTIME_ENV = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "400MiB"}
 """One thread makes the order of goroutines nearly repeatable. A run is too short to need a GC."""
 
@@ -165,7 +167,7 @@ class ControlledClock(RealTimeClock):
             self._must_wake = False
             if timer < inf:
                 self._cpu_time_at_signal = cpu_time
-                _libc().syscall(_TGKILL, self._pid, int(self._watched_thread), signal.SIGURG)
+                libc().syscall(_TGKILL, self._pid, int(self._watched_thread), signal.SIGURG)
         return None if cpu_time == self._cpu_time_at_signal else timer
 
     def _observe(self) -> tuple[int, float] | None:
@@ -374,7 +376,7 @@ def _redirect_clock(pid: int, page: int) -> None:
 def _clock_gettime_offset() -> int:
     """Return the place of ``clock_gettime`` in the vDSO, which is the same in every process."""
     function = ctypes.CDLL("linux-vdso.so.1")["__vdso_clock_gettime"]
-    base: int = _libc().getauxval(_AT_SYSINFO_EHDR)
+    base: int = libc().getauxval(_AT_SYSINFO_EHDR)
     return (ctypes.cast(function, ctypes.c_void_p).value or 0) - base
 
 
@@ -393,21 +395,9 @@ def _wait_for_ptrace_stop(pid: int) -> int:
 
 
 def _ptrace(request: int, pid: int, data: object = None) -> None:
-    if _libc().ptrace(request, pid, None, data) < 0:
-        raise OSError(f"ptrace: {os.strerror(ctypes.get_errno())}")
+    call_libc("ptrace", request, pid, None, data)
 
 
 def _memfd_create() -> int:
     """Open a file in memory. Pythons built for an old glibc, as conda's, lack ``memfd_create``."""
-    descriptor: int = _libc().syscall(_MEMFD_CREATE, b"clock", _MFD_CLOEXEC)
-    if descriptor < 0:
-        raise OSError(f"memfd_create: {os.strerror(ctypes.get_errno())}")
-    return descriptor
-
-
-@cache
-def _libc() -> ctypes.CDLL:
-    libc = ctypes.CDLL(None, use_errno=True)
-    libc.ptrace.argtypes = [ctypes.c_long, ctypes.c_long, ctypes.c_void_p, ctypes.c_void_p]
-    libc.ptrace.restype, libc.getauxval.restype = ctypes.c_long, ctypes.c_ulong
-    return libc
+    return call_libc("syscall", _MEMFD_CREATE, b"clock", _MFD_CLOEXEC)

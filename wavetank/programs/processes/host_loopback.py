@@ -18,6 +18,8 @@ from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
 
+from wavetank.core.support.forking import fork_child
+
 Address = tuple[str, int]
 
 RESPONSE_WAIT_S = 1.0
@@ -38,21 +40,23 @@ def keep_host_network() -> None:
     if _keeper is not None:
         return
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
-    if (pid := os.fork()) == 0:
-        try:
-            signal.signal(signal.SIGINT, signal.SIG_IGN)
-            os.closerange(0, theirs.fileno())
-            os.closerange(theirs.fileno() + 1, 1 << 16)
-            while (request := socket.recv_fds(theirs, 1, 1))[0]:
-                # Each request brings its own channel, because forks share this one.
-                with socket.socket(fileno=request[1][0]) as reply, suppress(OSError):
-                    made = socket.socket(request[0][0])
-                    socket.send_fds(reply, [b"."], [made.fileno()])
-                    made.close()
-        finally:
-            os._exit(0)
-    theirs.close()
-    _keeper = pid, ours
+    with theirs:
+        _keeper = fork_child(partial(_supply_sockets, theirs)), ours
+
+
+def _supply_sockets(channel: socket.socket) -> None:
+    """Answer each request on the channel with a new socket of the requested family."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    os.closerange(0, channel.fileno())
+    os.closerange(channel.fileno() + 1, 1 << 16)
+    while (request := socket.recv_fds(channel, 1, 1))[0]:
+        # Each request brings its own channel, because forks share this one.
+        with (
+            socket.socket(fileno=request[1][0]) as reply,
+            suppress(OSError),
+            socket.socket(request[0][0]) as made,
+        ):
+            socket.send_fds(reply, [b"."], [made.fileno()])
 
 
 def _host_socket(family: socket.AddressFamily) -> socket.socket:

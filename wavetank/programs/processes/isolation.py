@@ -7,7 +7,6 @@ reaching real systems by mistake; it does not confine a hostile program.
 
 from __future__ import annotations
 
-import ctypes
 import os
 import socket
 import struct
@@ -17,8 +16,10 @@ from contextlib import closing, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
-from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.support.forking import fork_child
+from wavetank.core.support.interrupts import uninterrupted
 from wavetank.programs.processes.host_loopback import keep_host_network
+from wavetank.programs.processes.libc import call_libc
 
 _NEW_USER, _OWN_ROOT = 0x10000000, 0x200
 _NAMESPACE_CLONE_FLAGS = {"net": 0x40000000, "uts": 0x04000000, "mnt": 0x00020000}
@@ -37,18 +38,7 @@ def isolation_unavailable_reason() -> str:
         return "network namespaces need Linux"
     if os.environ.get("WAVETANK_ISOLATION") == "0":
         return "WAVETANK_ISOLATION is 0"
-    if (pid := os.fork()) == 0:  # a user namespace cannot be left, so a child tries
-        code = 255
-        try:
-            _enter_user_namespace()
-            with _restore_namespaces_on_exit():
-                _unshare()
-                _call_libc("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
-            code = 0
-        except OSError as error:
-            code = error.errno or code
-        finally:
-            os._exit(code)
+    pid = fork_child(_try_isolation)  # a user namespace cannot be left, so a child tries
     code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
     if code == 0:
         return ""
@@ -56,6 +46,18 @@ def isolation_unavailable_reason() -> str:
         f"this system does not let wavetank create namespaces ({os.strerror(code)}); allow "
         "unprivileged user namespaces, or run as root with CAP_SYS_ADMIN"
     )
+
+
+def _try_isolation() -> int:
+    """Create all the namespaces. Return 0, or the number of the error."""
+    try:
+        _enter_user_namespace()
+        with _restore_namespaces_on_exit():
+            _unshare()
+            call_libc("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
+    except OSError as error:
+        return error.errno or 255
+    return 0
 
 
 def prepare_isolation() -> str:
@@ -136,13 +138,13 @@ class _SavedNamespaces:
         self._files += [os.open(each, os.O_PATH) for each in "/."]
 
     def enter_network(self) -> None:
-        _call_libc("setns", self._files[0], _NAMESPACE_CLONE_FLAGS["net"])
+        call_libc("setns", self._files[0], _NAMESPACE_CLONE_FLAGS["net"])
 
     def enter(self) -> None:
         *namespaces, root, folder = self._files
-        _call_libc("unshare", _OWN_ROOT)  # other threads stay where they are
+        call_libc("unshare", _OWN_ROOT)  # other threads stay where they are
         for each in namespaces:
-            _call_libc("setns", each, 0)
+            call_libc("setns", each, 0)
         os.fchdir(root)
         os.chroot(".")
         os.fchdir(folder)
@@ -154,13 +156,11 @@ class _SavedNamespaces:
 
 @contextmanager
 def _restore_namespaces_on_exit() -> Iterator[None]:
-    with defer_interrupts() as interrupts, closing(_SavedNamespaces()) as before:
+    with uninterrupted(), closing(_SavedNamespaces()) as before:
         try:
             yield
         finally:
             before.enter()
-    if interrupts:
-        raise KeyboardInterrupt
 
 
 def _has_cap_sys_admin() -> bool:
@@ -173,7 +173,7 @@ def _enter_user_namespace() -> None:
     if _has_cap_sys_admin():
         return
     user, group = os.geteuid(), os.getegid()
-    _call_libc("unshare", _NEW_USER)
+    call_libc("unshare", _NEW_USER)
     Path("/proc/self/setgroups").write_bytes(b"deny")
     Path("/proc/self/uid_map").write_bytes(b"%d %d 1" % (user, user))
     Path("/proc/self/gid_map").write_bytes(b"%d %d 1" % (group, group))
@@ -183,8 +183,8 @@ def _enter_user_namespace() -> None:
 def _unshare() -> None:
     import fcntl  # not on every system
 
-    _call_libc("unshare", sum(_NAMESPACE_CLONE_FLAGS.values()))
-    _call_libc("mount", None, b"/", None, _RECURSIVE | _PRIVATE, None)
+    call_libc("unshare", sum(_NAMESPACE_CLONE_FLAGS.values()))
+    call_libc("mount", None, b"/", None, _RECURSIVE | _PRIVATE, None)
     with socket.socket() as control:
         fcntl.ioctl(control, _SET_INTERFACE_FLAGS, struct.pack("16sH22x", b"lo", _UP))
     with suppress(OSError):  # as in a container, any user may listen on port 443
@@ -209,8 +209,8 @@ def _mount_privately(mounts: Mapping[Path, Path], keep: Collection[Path]) -> Non
         else:
             copied.update(target.parents)
             sources[target] = source
-    _call_libc("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
-    _call_libc("mount", None, bytes(_NEW_ROOT), None, _UNBINDABLE, None)
+    call_libc("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
+    call_libc("mount", None, bytes(_NEW_ROOT), None, _UNBINDABLE, None)
 
     def inside(path: Path) -> Path:
         return _NEW_ROOT / path.relative_to("/")
@@ -243,16 +243,4 @@ def _bind_mount(source: Path, target: Path) -> None:
         target.mkdir(exist_ok=True)
     else:
         target.touch()
-    _call_libc("mount", bytes(source), bytes(target), None, _BIND | _RECURSIVE, None)
-
-
-def _call_libc(function: str, *arguments: bytes | int | None) -> None:
-    words = [ctypes.c_ulong(each) if isinstance(each, int) else each for each in arguments]
-    if getattr(_libc(), function)(*words) < 0:
-        number = ctypes.get_errno()
-        raise OSError(number, f"{function}: {os.strerror(number)}")
-
-
-@cache
-def _libc() -> ctypes.CDLL:
-    return ctypes.CDLL(None, use_errno=True)
+    call_libc("mount", bytes(source), bytes(target), None, _BIND | _RECURSIVE, None)

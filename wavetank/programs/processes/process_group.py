@@ -13,7 +13,7 @@ from time import monotonic
 from typing import Any, NamedTuple
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.support.interrupts import uninterrupted
 from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
 from wavetank.programs.processes.go_clock import (
     RealTimeClock,
@@ -274,7 +274,7 @@ class ProcessGroup(Process):
         """Send SIGKILL to all processes, and wait for the leader to exit."""
         if (leader := self.pid) is None:
             return
-        with defer_interrupts() as interrupts:
+        with uninterrupted():
             outside_group: list[int] = []
             try:
                 with suppress(OSError):
@@ -289,5 +289,3 @@ class ProcessGroup(Process):
                 unregister_cleanup(-leader)
                 self.clock.close()
                 super().kill()
-        if interrupts:
-            raise KeyboardInterrupt

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import gc
 import os
-import signal
 import sys
 import threading
-import warnings
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import islice
 from multiprocessing.connection import Connection, Pipe, wait
-from typing import Any, NoReturn
+from typing import Any
 
 from attrs import define, field
 
-from wavetank.core.support.interrupts import STOP_SIGNALS, defer_interrupts
+from wavetank.core.support.forking import become_worker, fork_child, kill_child
+from wavetank.core.support.interrupts import uninterrupted
 from wavetank.invariants.plurals import format_count
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.search.timelines.visits import Visit
@@ -111,9 +111,7 @@ class ForkedWorkers:
         while self._workers:
             worker = self._workers.pop()
             worker.pipe.close()
-            with suppress(ProcessLookupError, ChildProcessError):
-                os.kill(worker.pid, signal.SIGKILL)
-                os.waitpid(worker.pid, 0)
+            kill_child(worker.pid)
 
     def _suits(self, worker: _Worker, visit: Visit) -> bool:
         """Return whether no other worker would save more steps on a visit."""
@@ -131,36 +129,17 @@ class ForkedWorkers:
             return None
 
     def _fork(self) -> _Worker:
+        """Start a worker, which plays visits until one does not pass or the parent has gone."""
         ours, theirs = Pipe()
-        with defer_interrupts() as interrupts, theirs:
-            with warnings.catch_warnings():
-                # Python 3.12 warns of any thread, such as the idle one of an xdist worker.
-                warnings.simplefilter("ignore", DeprecationWarning)
-                pid = os.fork()
-            if not pid:
-                self._work(theirs, [ours, *(each.pipe for each in self._workers)])
-            self._workers.append(_Worker(pid, ours))
-        if interrupts:
-            raise KeyboardInterrupt
-        return self._workers[-1]
-
-    def _work(self, pipe: Connection[Any, Any], others: list[Connection[Any, Any]]) -> NoReturn:
-        """Play visits until one does not pass, or the parent has gone. Run no exit handler."""
 
         def serve() -> None:
-            play = self._start()
-            while (report := play(pipe.recv())) is not None:
-                pipe.send(report)
-
-        try:
-            signal.signal(
-                signal.SIGINT, signal.SIG_IGN
-            )  # a terminal signals all; the parent decides
-            for number in STOP_SIGNALS:
-                signal.signal(number, signal.SIG_DFL)
-            for each in others:
-                each.close()
+            become_worker([ours, *(each.pipe for each in self._workers)])
             gc.freeze()  # a collection would copy all the pages that it shares with the parent
-            call_in_large_stack_chunk(serve)
-        finally:
-            os._exit(0)
+            play = self._start()
+            while (report := play(theirs.recv())) is not None:
+                theirs.send(report)
+
+        with uninterrupted(), theirs:
+            pid = fork_child(partial(call_in_large_stack_chunk, serve))
+            self._workers.append(_Worker(pid, ours))
+        return self._workers[-1]

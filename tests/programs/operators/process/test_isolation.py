@@ -31,7 +31,7 @@ def in_fork(request):
                 if request.param == "unprivileged" and os.geteuid() == 0:
                     os.setgid(NOBODY)
                     os.setuid(NOBODY)
-                    isolation._call_libc("prctl", 4, 1)  # PR_SET_DUMPABLE, which setuid has cleared
+                    isolation.call_libc("prctl", 4, 1)  # PR_SET_DUMPABLE, which setuid has cleared
                 with tempfile.TemporaryDirectory(dir="/tmp") as folder:
                     os.write(writer, repr(check(Path(folder))).encode())
             except BaseException as error:

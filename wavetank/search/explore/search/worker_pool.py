@@ -13,7 +13,7 @@ from multiprocessing.connection import Connection
 from typing import Any
 
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.interrupts import STOP_SIGNALS
+from wavetank.core.support.forking import become_worker
 from wavetank.core.support.platforms import require_posix
 from wavetank.search.explore.search.worker import Worker
 
@@ -40,10 +40,7 @@ class WorkerPool:
 
     def _serve(self, worker: Worker, pipe: Connection) -> None:
         """Serve requests until the parent closes the pipe. Only the parent handles interrupts."""
-        for number in (signal.SIGINT, *STOP_SIGNALS):
-            signal.signal(number, signal.SIG_IGN)
-        for other in self._pipes.values():
-            other.close()
+        become_worker(self._pipes.values(), on_stop=signal.SIG_IGN)
         with suppress(EOFError, ConnectionError), hang_watchdog():
             while True:
                 method, arguments = pipe.recv()
