@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import json
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 from socketserver import TCPServer
 from threading import Lock
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.http_handler import QuietRequestHandler
 from wavetank.report.page import render_html
 from wavetank.report.viewer.session import InteractiveSession
 
@@ -72,27 +73,19 @@ def _run_command(session: InteractiveSession, command: str, body: Any) -> dict[s
     raise BadInput(f"unknown command {command!r}")
 
 
-class _Handler(BaseHTTPRequestHandler):
+class _Handler(QuietRequestHandler):
     server: ViewerServer
     timeout = 30
     disable_nagle_algorithm = True
-
-    def log_message(self, format: str, *args: Any) -> None:
-        """Log nothing."""
-
-    def _send(self, status: HTTPStatus, content_type: str, text: str) -> None:
-        body = text.encode()
-        self.send_response(status)
-        self.send_header("Content-Type", f"{content_type}; charset=utf-8")
-        self.send_header("Content-Length", str(len(body)))
-        self.send_header("Cache-Control", "no-store")
-        self.send_header("X-Content-Type-Options", "nosniff")
-        self.send_header("Content-Security-Policy", "frame-ancestors 'none'")
-        self.end_headers()
-        self.wfile.write(body)
+    common_headers = (
+        ("Cache-Control", "no-store"),
+        ("X-Content-Type-Options", "nosniff"),
+        ("Content-Security-Policy", "frame-ancestors 'none'"),
+    )
 
     def _send_json(self, status: HTTPStatus, data: dict[str, Any]) -> None:
-        self._send(status, "application/json", json.dumps(data, separators=(",", ":")))
+        body = json.dumps(data, separators=(",", ":")).encode()
+        self.respond(status, "application/json; charset=utf-8", body)
 
     def _refuse_foreign(self) -> bool:
         """Refuse a request that another site made or addressed. Returns whether it was refused."""
@@ -104,7 +97,7 @@ class _Handler(BaseHTTPRequestHandler):
         )
         return True
 
-    def do_GET(self) -> None:
+    def do_GET(self) -> None:  # noqa: N802
         if self._refuse_foreign():
             return
         if self.path.partition("?")[0] != "/":
@@ -115,9 +108,9 @@ class _Handler(BaseHTTPRequestHandler):
             page = render_html(
                 f"wavetank · {session.trace.model}", session.page(), interactive=True
             )
-        self._send(HTTPStatus.OK, "text/html", page)
+        self.respond(HTTPStatus.OK, "text/html; charset=utf-8", page.encode())
 
-    def do_POST(self) -> None:
+    def do_POST(self) -> None:  # noqa: N802
         if self._refuse_foreign():
             return
         length = self.headers.get("Content-Length", "")

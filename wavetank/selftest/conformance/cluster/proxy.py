@@ -11,10 +11,11 @@ import secrets
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from http.client import HTTPException, HTTPResponse
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 from threading import Lock
 from typing import Any
 
+from wavetank.core.support.http_handler import QuietRequestHandler
 from wavetank.selftest.conformance.cluster.fault_gate import VERB_BY_HTTP_METHOD, FaultGate
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     KIND_BY_PLURAL,
@@ -76,7 +77,7 @@ def run_proxy(server: RealApiServer) -> Iterator[FaultInjectingProxy]:
         yield proxy
 
 
-class ProxyRequestHandler(BaseHTTPRequestHandler):
+class ProxyRequestHandler(QuietRequestHandler):
     """Forwards the requests of one connection."""
 
     protocol_version = "HTTP/1.1"
@@ -91,9 +92,9 @@ class ProxyRequestHandler(BaseHTTPRequestHandler):
         self._upstream.close()
 
     def _forward(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        body = self.read_body()
         if not self.path.startswith(self.server.secret):
-            return self._answer(401)
+            return self.respond(401)
         # A watch that ends would lose the events that are held.
         path = re.sub(r"timeoutSeconds=\d+", "timeoutSeconds=86400", self.path)
         path = path.removeprefix(self.server.secret)
@@ -101,11 +102,11 @@ class ProxyRequestHandler(BaseHTTPRequestHandler):
         resource = KIND_BY_PLURAL.get(match[1], "") + (match[2] or "") if match else ""
         # Event objects are numerous and are not compared.
         if match and match[1] == "events" and self.command in ("POST", "PATCH"):
-            return self._answer(403)
+            return self.respond(403)
         if not self.server.lets_pass(
             f"{VERB_BY_HTTP_METHOD[self.command]} {resource}", path.encode() + body
         ):
-            return self._answer(503)
+            return self.respond(503)
         headers = {
             key: self.headers[key] for key in ("Accept", "Content-Type") if key in self.headers
         }
@@ -113,24 +114,13 @@ class ProxyRequestHandler(BaseHTTPRequestHandler):
         response = self._upstream.getresponse()
         content_type = response.getheader("Content-Type", "")
         if "watch=true" not in path or response.status != 200:
-            return self._answer(response.status, content_type, response.read())
-        self._answer(200, content_type, None)
+            return self.respond(response.status, content_type, response.read())
+        self.respond(200, content_type, None)
         while event := _read_watch_event(response, content_type):
             self.server.tell(self.wfile, resource, event)
         return None
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _forward  # noqa: N815
-
-    def _answer(self, code: int, form: str = "text/plain", body: bytes | None = b"") -> None:
-        """Send a response. If ``body`` is None, send only the headers of a stream."""
-        self.send_response_only(code)
-        self.send_header("Content-Type", form)
-        if body is None:
-            self.send_header("Connection", "close")
-        else:
-            self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body or b"")
 
 
 def _read_watch_event(response: HTTPResponse, content_type: str) -> bytes:

@@ -178,9 +178,7 @@ class _ScenarioRecorder:
         self, method: str, path: str, body: Any, type: str = JSON_CONTENT_TYPE
     ) -> tuple[int, Any]:
         with closing(self._server.connect()) as connection:  # the server closes idle connections
-            headers = self._server.headers | {"Content-Type": type}
-            connection.request(method, path, json.dumps(body), headers)
-            response = connection.getresponse()
+            response = self._server.request(connection, method, path, json.dumps(body), type)
             return response.status, json.load(response)
 
     def _observe_containers(self) -> TimedCoroutine:

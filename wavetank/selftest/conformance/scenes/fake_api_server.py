@@ -6,11 +6,12 @@ import json
 import re
 import time
 from contextlib import suppress
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 from threading import Condition
 from typing import Any
 from urllib.parse import unquote
 
+from wavetank.core.support.http_handler import QuietRequestHandler
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.kubernetes.record.real_server import KIND_BY_PLURAL
 from wavetank.selftest.conformance.scenes.metrics import LIST_KIND_BY_METRICS_API, metric_items
@@ -149,32 +150,23 @@ def _encode_response(data: Any) -> bytes:
     )
 
 
-class _ApiRequestHandler(BaseHTTPRequestHandler):
+class _ApiRequestHandler(QuietRequestHandler):
     server: FakeApiServer
-
-    def log_message(self, format: str, *args: Any) -> None:
-        """Log nothing."""
 
     def _handle(self) -> None:
         server, target = self.server, unquote(self.path)
-        sent = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        sent = self.read_body().decode()
         body = json.loads(re.sub(rf"{_FIBRE_CHANNEL_PREFIX}\[(\w+)\]", r"\1", sent) or "{}")
         with suppress(OSError), server.lock:
             server.stirred = time.time()
             if "watch=true" in target:
                 return self._watch(target)
             code, answer = server.answer(self.command, target, body)
-            self._begin(code)
-            self.wfile.write(_encode_response(answer))
+            self.respond(code, "application/json", _encode_response(answer))
             server.stirred = time.time()
         return None
 
     do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = _handle  # noqa: N815
-
-    def _begin(self, code: int) -> None:
-        self.send_response(code)
-        self.send_header("Content-Type", "application/json")
-        self.end_headers()
 
     def _watch(self, target: str) -> None:
         """Stream events until the scene ends. A list's resourceVersion is an index into the
@@ -182,7 +174,7 @@ class _ApiRequestHandler(BaseHTTPRequestHandler):
         """
         server, kind = self.server, KIND_BY_PLURAL.get(target.partition("?")[0].rpartition("/")[2])
         position = int(re.findall(r"resourceVersion=(\d+)", target)[0])
-        self._begin(200)
+        self.respond(200, "application/json", None)
         server.is_watched = True
         while not server.is_over:
             for type, obj, old in server.store.events[position:]:

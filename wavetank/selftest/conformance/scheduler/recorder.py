@@ -76,9 +76,7 @@ class _SchedulerLog:
 
     def read(self) -> _SchedulerLog:
         """Read the complete lines that were added since the last call."""
-        with self.process.log.open("rb") as file:
-            file.seek(self._offset)
-            data = file.read().rpartition(b"\n")[0]
+        data = self.process.log_from(self._offset).rpartition(b"\n")[0]
         self._offset += len(data)
         text = data.decode(errors="replace")
         collect_scheduler_scores(self.scores, text)

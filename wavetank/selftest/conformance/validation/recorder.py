@@ -9,14 +9,17 @@ import json
 import re
 from collections.abc import Generator
 from contextlib import closing
-from http.client import HTTPConnection, RemoteDisconnected
+from http.client import HTTPSConnection, RemoteDisconnected
 from random import Random
 from typing import Any
 
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, FEATURE_GATES
 from wavetank.programs.processes.launcher import run_program
 from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
-from wavetank.selftest.conformance.kubernetes.record.real_server import run_api_server
+from wavetank.selftest.conformance.kubernetes.record.real_server import (
+    RealApiServer,
+    run_api_server,
+)
 from wavetank.selftest.conformance.validation.mutations import (
     NAMESPACE,
     apply_mutation,
@@ -44,19 +47,20 @@ def record_mutations(
         run_api_server(binary, etcd, *flags, plugins=DISABLED_ADMISSION_PLUGINS) as server,
         closing(server.connect()) as connection,
     ):
-        headers = server.headers | {"Content-Type": "application/json"}
         for name, obj in valid_objects().items():
             target, answers = f"{collection_path_of(obj, NAMESPACE)}?{STRICT_DRY_RUN_QUERY}", []
             for edits in generate_mutations(obj, Random(f"{seed} {name}"), rounds):
-                connection.request("POST", target, json.dumps(apply_mutation(obj, edits)), headers)
-                answers.append([edits, *_dry_run_status_and_error(connection)])
+                body = json.dumps(apply_mutation(obj, edits))
+                answers.append([edits, *_dry_run(server, connection, target, body)])
             yield {"id": name, "release": server.release, "object": obj, "mutations": answers}
 
 
-def _dry_run_status_and_error(connection: HTTPConnection) -> tuple[int, str]:
+def _dry_run(
+    server: RealApiServer, connection: HTTPSConnection, target: str, body: str
+) -> tuple[int, str]:
     """Return the status code and the first error. A handler that panics sends no response."""
     try:
-        response = connection.getresponse()
+        response = server.request(connection, "POST", target, body)
     except RemoteDisconnected:
         return 500, "the server closed the connection"
     return response.status, _first_error_message(json.load(response))

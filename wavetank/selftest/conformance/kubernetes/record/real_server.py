@@ -17,7 +17,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, nullcontext, suppress
-from http.client import HTTPException, HTTPSConnection
+from http.client import HTTPException, HTTPResponse, HTTPSConnection
 from pathlib import Path
 from socketserver import BaseServer
 from threading import Thread
@@ -31,6 +31,7 @@ from wavetank.model.apiserver.admission.config import ALL_ORDERED_PLUGINS
 from wavetank.model.apiserver.range_allocator import SERVICE_CIDRS
 from wavetank.programs.etcd import server as etcd
 from wavetank.programs.processes.launcher import Process, free_ports, run_program
+from wavetank.programs.serve.credentials import build_kubeconfig
 from wavetank.selftest.conformance.kubernetes.recording import parse_admission_plugins
 
 TIMEOUT_SECONDS = 120
@@ -74,13 +75,8 @@ class RealApiServer:
     def kubeconfig(self, address: str = "") -> Path:
         """Write a kubeconfig file for this server, or for a proxy to it at ``address``."""
         address = address or f"https://127.0.0.1:{self.port}"
-        cluster = {"server": address, "certificate-authority": self.certificate}
-        config = {
-            "current-context": "it",
-            "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
-            "clusters": [{"name": "it", "cluster": cluster}],
-            "users": [{"name": "it", "user": {"token": self.token}}],
-        }
+        authority = Path(self.certificate).read_text(encoding="ascii")
+        config = build_kubeconfig(address, authority=authority, token=self.token)
         path = Path(self.certificate).with_name("kubeconfig")
         path.write_text(json.dumps(config))
         return path
@@ -89,6 +85,18 @@ class RealApiServer:
     def headers(self) -> dict[str, str]:
         """The headers that every request needs."""
         return {"Authorization": f"Bearer {self.token}", "Accept": "application/json"}
+
+    def request(
+        self,
+        connection: HTTPSConnection,
+        method: str,
+        target: str,
+        body: str | None = None,
+        content_type: str = "application/json",
+    ) -> HTTPResponse:
+        """Send a request as the administrator, and return the response with its body unread."""
+        connection.request(method, target, body, self.headers | {"Content-Type": content_type})
+        return connection.getresponse()
 
 
 def binary_release(binary: str) -> str:
@@ -177,8 +185,7 @@ def prepare_server(server: RealApiServer, folder: str, etcd_address: str) -> lis
 def is_ready(server: RealApiServer) -> bool:
     """Return whether the server answers its readiness check."""
     with suppress(OSError, HTTPException), closing(server.connect()) as connection:
-        connection.request("GET", "/readyz", headers=server.headers)
-        return connection.getresponse().status == 200
+        return server.request(connection, "GET", "/readyz").status == 200
     return False
 
 

@@ -82,8 +82,7 @@ class SequenceRecorder:
         JSON.
         """
         text = serialize_request_body(body) or None
-        self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
-        response = self._connection.getresponse()
+        response = self.server.request(self._connection, method, target, text, type)
         answer, self._last_warning = response.read(), response.getheader("Warning", "")
         return response.status, json.loads(answer) if answer.startswith(b"{") else None
 

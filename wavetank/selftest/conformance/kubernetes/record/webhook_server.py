@@ -8,10 +8,11 @@ import time
 from base64 import b64encode
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
+from wavetank.core.support.http_handler import QuietRequestHandler
 from wavetank.model.api.json_mapping import freeze, thaw
 from wavetank.model.apiserver.admission.simulated_webhooks import NoResponse
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
@@ -21,9 +22,9 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
 from wavetank.selftest.conformance.kubernetes.webhooks import WEBHOOKS
 
 
-class _AdmissionReviewHandler(BaseHTTPRequestHandler):
-    def do_POST(self) -> None:
-        review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+class _AdmissionReviewHandler(QuietRequestHandler):
+    def do_POST(self) -> None:  # noqa: N802
+        review = json.loads(self.read_body())
         request = review.pop("request")
         verdict: Any = WEBHOOKS[self.path[1:].partition("?")[0]].answer(freeze(request))
         if isinstance(verdict, NoResponse):
@@ -39,15 +40,8 @@ class _AdmissionReviewHandler(BaseHTTPRequestHandler):
             patch = b64encode(json.dumps(thaw(verdict.patch)).encode()).decode()
             answer |= {"patch": patch, "patchType": "JSONPatch"}
         body = json.dumps(review | {"response": answer}).encode()
-        self.send_response(200)
-        self.send_header("Content-Type", "application/json")
-        self.send_header("Content-Length", str(len(body)))
         with suppress(OSError):  # the API server has timed out
-            self.end_headers()
-            self.wfile.write(body)
-
-    def log_message(self, format: str, *args: Any) -> None:
-        """Log nothing."""
+            self.respond(200, "application/json", body)
 
 
 @contextmanager
