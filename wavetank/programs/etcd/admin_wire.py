@@ -34,6 +34,7 @@ _ALARM_TYPES = ("", NOSPACE, CORRUPT)
 
 _PROTO_FIELD_NAMES = {
     "id": "ID",
+    "ttl": "TTL",
     "peer_urls": "peerURLs",
     "target": "targetID",
     "UserGrantRole.name": "user",

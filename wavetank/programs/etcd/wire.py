@@ -12,15 +12,10 @@ from typing import Any
 from aetcd.rpc import rpc_pb2 as pb
 
 from wavetank.model.etcd.lease_requests import (
-    LeaseGrant,
     LeaseGrantReply,
-    LeaseKeepAlive,
     LeaseKeepAliveReply,
-    LeaseLeases,
     LeaseLeasesReply,
-    LeaseRevoke,
     LeaseRevokeReply,
-    LeaseTimeToLive,
     LeaseTimeToLiveReply,
 )
 from wavetank.model.etcd.requests import (
@@ -104,17 +99,7 @@ def encode_request(request: Request) -> Any:
             )
         case Compact():
             return pb.CompactionRequest(revision=request.revision, physical=True)
-        case LeaseGrant():
-            return pb.LeaseGrantRequest(TTL=request.ttl, ID=request.id)
-        case LeaseRevoke():
-            return pb.LeaseRevokeRequest(ID=request.id)
-        case LeaseTimeToLive():
-            return pb.LeaseTimeToLiveRequest(ID=request.id, keys=request.keys)
-        case LeaseKeepAlive():
-            return pb.LeaseKeepAliveRequest(ID=request.id)
-        case LeaseLeases():
-            return pb.LeaseLeasesRequest()
-    return encode_admin_request(request)
+    return encode_admin_request(request)  # its rule for fields also covers the lease requests
 
 
 def _encode_compare(compare: Compare) -> Any:
