@@ -13,7 +13,7 @@ from typing import Any
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.compat.in_process.transport import DirectConnection
 from wavetank.programs.operators.timer_queue import TimerQueue
-from wavetank.programs.processes.listener import RequestHandler
+from wavetank.programs.processes.connection import RequestHandler
 
 
 class OperatorKilled(BaseException):

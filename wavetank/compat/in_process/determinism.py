@@ -5,15 +5,12 @@ The patches apply only while the operator runs and are undone afterwards.
 
 from __future__ import annotations
 
-import asyncio
 import atexit
 import logging
 import os
 import random
-import socket
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
@@ -86,6 +83,13 @@ def deterministic_environment(
         while agenda.now < deadline:
             agenda.go_on(deadline)
 
+    replacements: dict[str, object] = {
+        "os.urandom": entropy.randbytes,
+        "random._urandom": entropy.randbytes,
+        "time.sleep": sleep,
+        "asyncio.as_completed": ordered_as_completed,
+        "socket.create_connection": connect,
+    }
     root = logging.getLogger()
     with ExitStack() as stack:
         config_path = _kubeconfig_path()
@@ -96,11 +100,8 @@ def deterministic_environment(
                 stack.enter_context(patch.object(sys.modules[name], location, config_path))
         for name in ("HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"):
             os.environ.pop(name, None)
-        stack.enter_context(patch.object(os, "urandom", entropy.randbytes))
-        stack.enter_context(patch.object(random, "_urandom", entropy.randbytes))
-        stack.enter_context(patch.object(time, "sleep", sleep))
-        stack.enter_context(patch.object(asyncio, "as_completed", ordered_as_completed))
-        stack.enter_context(patch.object(socket, "create_connection", connect))
+        for target, replacement in replacements.items():
+            stack.enter_context(patch(target, replacement))
         with suppress(ModuleNotFoundError):
             stack.enter_context(patch("urllib3.util.connection.create_connection", connect))
         clock = stack.enter_context(travel(INITIAL_CLOCK_TIME, tick=False))

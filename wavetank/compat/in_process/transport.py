@@ -7,8 +7,7 @@ import asyncio
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.programs.operators.sandbox import transport
 from wavetank.programs.operators.sandbox.connection import BufferedConnection
-from wavetank.programs.processes.connection import ServerConnection
-from wavetank.programs.processes.listener import RequestHandler
+from wavetank.programs.processes.connection import RequestHandler, ServerConnection
 
 
 class DirectConnection(BufferedConnection):

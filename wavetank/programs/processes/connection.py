@@ -29,7 +29,7 @@ class ServerConnection:
 
     def __init__(
         self,
-        ask: Callable[[ServerConnection, IncomingRequest], None],
+        ask: RequestHandler,
         send: Callable[[bytes], None],
         close: Callable[[], None],
     ) -> None:
@@ -81,3 +81,6 @@ class ServerConnection:
         if not self.is_closed:
             self.is_closed = True
             self._close()
+
+
+RequestHandler = Callable[[ServerConnection, IncomingRequest], None]

@@ -5,17 +5,14 @@ from __future__ import annotations
 import selectors
 import socket
 import ssl
-from collections.abc import Callable
 from contextlib import suppress
 
-from wavetank.programs.processes.connection import ServerConnection
+from wavetank.programs.processes.connection import RequestHandler, ServerConnection
 from wavetank.programs.processes.host_loopback import LoopbackRelay
 from wavetank.programs.processes.tls import OptionalTls, TlsContextFactory
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
 from wavetank.programs.serve.handler import BadRequestError, IncomingRequest, error_response
 from wavetank.programs.serve.server import HOST
-
-RequestHandler = Callable[[ServerConnection, IncomingRequest], None]
 
 
 class _ClientSocket:

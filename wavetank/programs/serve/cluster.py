@@ -11,7 +11,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager, nullcontext
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 from pathlib import Path
 from time import time as now
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -21,6 +21,7 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.extras import require_package
+from wavetank.core.support.loop_thread import running_in_thread
 from wavetank.core.traces.trace_file import dump_trace, read_trace
 from wavetank.model.api.feature_gates import parse_gate_settings
 from wavetank.model.api.times import format_time
@@ -341,34 +342,30 @@ def serving(
     session.earlier = ActionLog()
     if time_mode.works:
         session.settle()
-    loop = asyncio.new_event_loop()
-    thread = threading.Thread(target=loop.run_forever, name=_THREAD_NAME, daemon=True)
-    thread.start()
-    try:
-        with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
-            server = SessionServer(
-                session,
-                time_mode,
-                schedule,
-                tls=context,
-                webhook_services=webhook_services,
-                allow_hosts=hosts,
-                fault_client=fault_options.client,
+    with (
+        closing(asyncio.new_event_loop()) as loop,
+        running_in_thread(loop, _THREAD_NAME),
+        tempfile.TemporaryDirectory(prefix="wavetank-") as folder,
+    ):
+        server = SessionServer(
+            session,
+            time_mode,
+            schedule,
+            tls=context,
+            webhook_services=webhook_services,
+            allow_hosts=hosts,
+            fault_client=fault_options.client,
+        )
+        try:
+            bound_port = asyncio.run_coroutine_threadsafe(server.start(port), loop).result()
+        except OSError as error:
+            raise BadInput(f"cannot listen on port {port}: {error.strerror}") from None
+        try:
+            yield Cluster(
+                server, loop, f"{server.scheme}://{HOST}:{bound_port}", Path(folder), authority
             )
-            try:
-                bound_port = asyncio.run_coroutine_threadsafe(server.start(port), loop).result()
-            except OSError as error:
-                raise BadInput(f"cannot listen on port {port}: {error.strerror}") from None
-            try:
-                yield Cluster(
-                    server, loop, f"{server.scheme}://{HOST}:{bound_port}", Path(folder), authority
-                )
-            finally:
-                asyncio.run_coroutine_threadsafe(server.stop(), loop).result()
-    finally:
-        loop.call_soon_threadsafe(loop.stop)
-        thread.join()
-        loop.close()
+        finally:
+            asyncio.run_coroutine_threadsafe(server.stop(), loop).result()
 
 
 def _with_root_ca(config: KubeConfig, authority: str) -> KubeConfig:

@@ -12,7 +12,8 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
-from threading import Thread
+
+from wavetank.core.support.loop_thread import running_in_thread
 
 CLIENT_SOURCE = "clients"
 """The source name for connections that do not come from a member."""
@@ -91,13 +92,10 @@ class NetworkProxy:
             )
             for port, to in ports.items()
         ]
-        thread = Thread(target=loop.run_forever, daemon=True)
-        thread.start()
         try:
-            yield
+            with running_in_thread(loop):
+                yield
         finally:
-            loop.call_soon_threadsafe(loop.stop)
-            thread.join()
             for server in servers:
                 server.close()
             while tasks := asyncio.all_tasks(loop):
