@@ -21,10 +21,10 @@ from typing import Any
 from unittest.mock import patch
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
-from wavetank.compat.in_process.event_loop import HOST, PORT
 from wavetank.core.support.errors import BadInput
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.sandbox.determinism import ordered_as_completed
+from wavetank.programs.operators.sandbox.network import HOST, PORT
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.serve.credentials import write_kubeconfig
 
