@@ -5,17 +5,13 @@ The patches apply only while the operator runs and are undone afterwards.
 
 from __future__ import annotations
 
-import asyncio
 import atexit
-import json
 import logging
 import os
 import random
-import socket
 import sys
 import tempfile
-import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from importlib import import_module
@@ -27,9 +23,10 @@ from unittest.mock import patch
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.core.support.errors import BadInput
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
+from wavetank.programs.operators.sandbox.determinism import ordered_as_completed
 from wavetank.programs.operators.sandbox.network import HOST, PORT
 from wavetank.programs.operators.timer_queue import TimerQueue
-from wavetank.programs.serve.cluster import build_kubeconfig
+from wavetank.programs.serve.credentials import write_kubeconfig
 
 
 class _WarningCapture(logging.Handler):
@@ -55,17 +52,7 @@ def _kubeconfig_path() -> str:
     """Return the path of a kubeconfig for the simulator, written once per process."""
     folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
     atexit.register(rmtree, folder, ignore_errors=True)
-    path = folder / "kubeconfig"
-    path.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), encoding="utf-8")
-    return str(path)
-
-
-_REAL_AS_COMPLETED = asyncio.as_completed
-
-
-def _as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
-    """Deterministic ``asyncio.as_completed``. The original starts tasks in memory-address order."""
-    return _REAL_AS_COMPLETED([asyncio.ensure_future(each) for each in fs], timeout=timeout)
+    return str(write_kubeconfig(folder / "kubeconfig", f"http://{HOST}:{PORT}"))
 
 
 @contextmanager
@@ -96,6 +83,13 @@ def deterministic_environment(
         while agenda.now < deadline:
             agenda.go_on(deadline)
 
+    replacements: dict[str, object] = {
+        "os.urandom": entropy.randbytes,
+        "random._urandom": entropy.randbytes,
+        "time.sleep": sleep,
+        "asyncio.as_completed": ordered_as_completed,
+        "socket.create_connection": connect,
+    }
     root = logging.getLogger()
     with ExitStack() as stack:
         config_path = _kubeconfig_path()
@@ -106,11 +100,8 @@ def deterministic_environment(
                 stack.enter_context(patch.object(sys.modules[name], location, config_path))
         for name in ("HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"):
             os.environ.pop(name, None)
-        stack.enter_context(patch.object(os, "urandom", entropy.randbytes))
-        stack.enter_context(patch.object(random, "_urandom", entropy.randbytes))
-        stack.enter_context(patch.object(time, "sleep", sleep))
-        stack.enter_context(patch.object(asyncio, "as_completed", _as_completed))
-        stack.enter_context(patch.object(socket, "create_connection", connect))
+        for target, replacement in replacements.items():
+            stack.enter_context(patch(target, replacement))
         with suppress(ModuleNotFoundError):
             stack.enter_context(patch("urllib3.util.connection.create_connection", connect))
         clock = stack.enter_context(travel(INITIAL_CLOCK_TIME, tick=False))
