@@ -17,7 +17,6 @@ from typing import Any
 
 from wavetank.invariants.evaluation import InvariantGroup, MonitorDeliveries, NamedValues
 from wavetank.invariants.ghosts import Ghost
-from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import (
     ComponentViews,
@@ -34,6 +33,7 @@ from wavetank.invariants.topics import (
     where_predicates_for,
 )
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Observation
 from wavetank.model.values import frozen
 

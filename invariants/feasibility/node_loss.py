@@ -47,8 +47,8 @@ from wavetank.invariants.feasibility.transforms import (
     removal_step,
     without_nodes,
 )
-from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.plurals import format_count
+from wavetank.model.grouping import group_pairs
 
 NodeLoss = tuple[str, tuple[str, ...], int]
 """A description of the loss, the lost nodes, and the number of equivalent cases it represents."""

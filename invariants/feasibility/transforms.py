@@ -23,9 +23,9 @@ from wavetank.invariants.feasibility.problem import (
     matches_node_selection,
 )
 from wavetank.invariants.feasibility.results import PlacementStep
-from wavetank.invariants.groups import group_pairs
 from wavetank.model.api.selectors import Taint
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 
 UNREACHABLE_TAINT = Taint("node.kubernetes.io/unreachable", "", "NoSchedule")
 

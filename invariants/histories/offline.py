@@ -22,8 +22,8 @@ from typing import Any
 
 from attrs import field, frozen
 
-from wavetank.invariants.groups import group_by
 from wavetank.model.evolve import evolve
+from wavetank.model.grouping import group_by
 
 
 @frozen

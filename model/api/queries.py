@@ -21,6 +21,7 @@ from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.semantic_types import Uid
 
@@ -486,21 +487,19 @@ def _dependents_of(objects: Sequence[Any], uids: set[str]) -> tuple[Any, ...]:
 @memoize_recent_calls(32)
 def _index_by_owner(objects: Sequence[Any]) -> dict[str, list[int]]:
     """Return the positions of each owner's dependents, by the owner's UID."""
-    index: dict[str, list[int]] = {}
-    for position, obj in enumerate(objects):
-        for owner in obj.metadata.owner_references:
-            index.setdefault(owner.uid, []).append(position)
-    return index
+    return group_pairs(
+        (owner.uid, position)
+        for position, obj in enumerate(objects)
+        for owner in obj.metadata.owner_references
+    )
 
 
 @memoize_recent_calls(64)
 def _index_by_name(objects: Sequence[KubeObject]) -> dict[str, list[KubeObject]]:
     """Return the objects by name, and also by key."""
-    index: dict[str, list[KubeObject]] = {}
-    for obj in objects:
-        for name in sorted({obj.metadata.name, key_of(obj)}):
-            index.setdefault(name, []).append(obj)
-    return index
+    return group_pairs(
+        (name, obj) for obj in objects for name in sorted({obj.metadata.name, key_of(obj)})
+    )
 
 
 @memoize_recent_calls(8)

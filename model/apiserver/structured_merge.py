@@ -24,6 +24,7 @@ from wavetank.model.apiserver.field_paths import (
     key_path_element,
     value_path_element,
 )
+from wavetank.model.grouping import group_by
 from wavetank.model.values import frozen
 
 ABSENT = object()
@@ -50,9 +51,7 @@ def children_by_path_element(value: Any, shape: MergeType) -> dict[str, Any] | N
     if isinstance(value, dict):
         return None if shape.is_atomic else {f"f:{name}": item for name, item in value.items()}
     if isinstance(value, list) and shape.list_keys is not None:
-        grouped: dict[str | None, list[Any]] = {}
-        for item in value:
-            grouped.setdefault(list_item_path_element(item, shape), []).append(item)
+        grouped = group_by(value, lambda item: list_item_path_element(item, shape))
         return {
             key: tuple(items) if items[1:] else items[0] for key, items in grouped.items() if key
         }

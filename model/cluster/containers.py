@@ -23,6 +23,7 @@ from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.machines.container import ContainerRun, container_type_of, mark_exited
@@ -154,11 +155,11 @@ def _sandboxes_by_pod_key(
     machines: Mapping[NodeName, Machine],
 ) -> Mapping[str, list[tuple[str, Sandbox]]]:
     """Return (node, sandbox) for all pods on any node, grouped by pod key."""
-    by_key: dict[str, list[tuple[str, Sandbox]]] = {}
-    for node, machine in machines.items():
-        for sandbox in machine.pods.values():
-            by_key.setdefault(sandbox.key, []).append((node, sandbox))
-    return by_key
+    return group_pairs(
+        (sandbox.key, (node, sandbox))
+        for node, machine in machines.items()
+        for sandbox in machine.pods.values()
+    )
 
 
 def _sandbox_precondition(

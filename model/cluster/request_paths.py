@@ -28,6 +28,7 @@ from wavetank.model.cluster.delivery import has_node_ports, is_powered_off, node
 from wavetank.model.cluster.request_targets import RequestTarget, gateway_routes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.machines.forwarding import Backend, ServiceChain, format_destination
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
@@ -391,9 +392,7 @@ def _endpoints(view: View, service: Service, port: ServicePort) -> EndpointsByBa
 
 @memoize_recent_calls(16)
 def _endpoints_by_service(cache: InformerCache) -> dict[str, dict[PortKey, EndpointsByBackend]]:
-    slices: dict[str, list[EndpointSlice]] = {}
-    for cached in cache.objects.values():
-        slices.setdefault(slice_service_key(cached.obj), []).append(cached.obj)
+    slices = group_by((cached.obj for cached in cache.objects.values()), slice_service_key)
     return {key: group_endpoints_by_port(each) for key, each in slices.items()}
 
 

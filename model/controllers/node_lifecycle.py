@@ -41,6 +41,7 @@ from wavetank.model.controllers.zones import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.program import program
 from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
@@ -107,7 +108,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     heard = observe_heartbeats(view, memory, nodes)
     grace = view.flag("node-monitor-grace-period")
     silent = {name for name, each in heard.items() if now - each.at > grace}
-    zones = _group_nodes_by_zone(nodes)
+    zones = group_by(nodes, zone_of)
     cut_off = is_full_disruption(_compute_zone_state(each, silent) for each in zones.values())
     if memory.cut_off and not cut_off:  # restart the grace period of every node
         heard = FrozenMap({name: evolve(each, at=now) for name, each in heard.items()})
@@ -177,13 +178,6 @@ def _mark_unresponsive_nodes(
                 yield view.update_status(
                     evolve(pod, status=with_ready_condition(pod.status, False, view.now))
                 )
-
-
-def _group_nodes_by_zone(nodes: Sequence[Node]) -> dict[str, list[Node]]:
-    zones: dict[str, list[Node]] = {}
-    for node in nodes:
-        zones.setdefault(zone_of(node), []).append(node)
-    return zones
 
 
 def _compute_zone_state(nodes: Sequence[Node], unresponsive: set[str]) -> ZoneState:

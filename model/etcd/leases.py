@@ -26,6 +26,7 @@ from wavetank.model.etcd.maintenance_requests import EmptyReply
 from wavetank.model.etcd.requests import KeyValue, Refused
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.semantic_types import Ascending, LeaseId, Revision
 from wavetank.model.values import frozen
 
@@ -57,9 +58,7 @@ _LeaseResult = tuple[Leases, tuple[KeyValue, ...], LeaseReply | EmptyReply | Ref
 
 def reattach_all_keys(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
     """Rebuild each lease's list of keys from the keys of a newly opened database."""
-    held: dict[LeaseId, list[str]] = {}
-    for kv in keys.values():
-        held.setdefault(kv.lease, []).append(kv.key)
+    held = group_pairs((kv.lease, kv.key) for kv in keys.values())
     return FrozenMap({n: evolve(each, keys=tuple(held.get(n, ()))) for n, each in leases.items()})
 
 

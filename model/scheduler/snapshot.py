@@ -33,6 +33,7 @@ from wavetank.model.api.selectors import LabelSelector, matches_requirement
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.scheduler.affinity_terms import (
     NamespaceLabels,
@@ -237,10 +238,7 @@ def take_snapshot(
 
     Terminal pods use no resources. Terminating pods do until they are gone.
     """
-    by_node: dict[str, list[Pod]] = {}
-    for pod in pods:
-        if not is_terminal(pod):
-            by_node.setdefault(pod.spec.node_name, []).append(pod)
+    by_node = group_pairs((pod.spec.node_name, pod) for pod in pods if not is_terminal(pod))
     infos = [
         with_pods(NodeInfo(node), by_node.get(node.metadata.name, ()))
         for node in sorted(nodes, key=lambda node: node.metadata.name)
@@ -276,10 +274,7 @@ def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
 
 def with_assumed_pods(snapshot: Snapshot, assumed: Iterable[tuple[Pod, str]]) -> Snapshot:
     """Return the snapshot with each (pod, node name) pair added."""
-    by_node: dict[str, list[Pod]] = {}
-    for pod, node_name in assumed:
-        if not is_terminal(pod):
-            by_node.setdefault(node_name, []).append(pod)
+    by_node = group_pairs((node_name, pod) for pod, node_name in assumed if not is_terminal(pod))
     infos = filter(None, map(snapshot.named, by_node))
     changed = {
         info.name: _memoized_with_pods(

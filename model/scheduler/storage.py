@@ -24,6 +24,7 @@ from wavetank.model.api.storage import (
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.api.volume_binding import claim_ref_of, find_matching_volumes, storage_class_of
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.values import frozen
 
 CSI_MIGRATED_VOLUME_TYPES = (
@@ -57,10 +58,7 @@ class CachedStorage:
 
     @cached_property
     def _by_claim(self) -> Mapping[str, list[PersistentVolume]]:
-        by_claim: dict[str, list[PersistentVolume]] = {}
-        for each in self.volumes.values():
-            by_claim.setdefault(claim_ref_of(each)[0], []).append(each)
-        return by_claim
+        return group_by(self.volumes.values(), lambda each: claim_ref_of(each)[0])
 
     def choices(self, claim: PersistentVolumeClaim, node: Node | None) -> list[PersistentVolume]:
         """Return the volumes that the claim can bind on the node (None: any), smallest first."""

@@ -32,7 +32,7 @@ from wavetank.invariants.feasibility.deciders.constraints import (
     kinds_with_role,
 )
 from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
-from wavetank.invariants.groups import group_pairs
+from wavetank.model.grouping import group_pairs
 
 KindClassPair = tuple[int, int]
 """A pod kind and a node class."""

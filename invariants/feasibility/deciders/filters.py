@@ -49,7 +49,6 @@ from wavetank.invariants.feasibility.volumes import (
     UnboundVolume,
     node_name_terms,
 )
-from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     FailureReason,
@@ -58,6 +57,7 @@ from wavetank.invariants.statements import (
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.grouping import group_pairs
 
 K = TypeVar("K")
 Constraints = Iterator[NodeRestriction | PlacementRule]

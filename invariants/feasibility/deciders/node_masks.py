@@ -15,10 +15,10 @@ from wavetank.invariants.feasibility.problem import (
     topology_domain,
 )
 from wavetank.invariants.feasibility.volumes import VolumeAffinity
-from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.selection import find_untolerated_taint, selector_matches
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requirement, Taint
+from wavetank.model.grouping import group_pairs
 
 
 class NodeMasks:

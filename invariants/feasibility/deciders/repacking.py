@@ -34,7 +34,7 @@ from wavetank.invariants.feasibility.deciders.instance import (
     Refutation,
     equivalence_classes,
 )
-from wavetank.invariants.groups import group_pairs
+from wavetank.model.grouping import group_pairs
 
 MAX_TABLE_CELLS = 20_000_000
 """Maximum size of the table of kinds by nodes."""

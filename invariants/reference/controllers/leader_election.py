@@ -37,6 +37,7 @@ from wavetank.model.cluster.leadership import (
 )
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
@@ -47,9 +48,7 @@ MAX_SAFE_RESPONSE_DELAY = LEASE_DURATION - RENEW_DEADLINE - RETRY_PERIOD
 
 def _concurrent_leaders(plane: ControlPlane) -> Iterator[tuple[ElectionState, ...]]:
     """Yield the leaders of each component that has more than one."""
-    by_component: dict[str, list[ElectionState]] = {}
-    for leader in leaders(plane):
-        by_component.setdefault(leader.component, []).append(leader)
+    by_component = group_by(leaders(plane), lambda leader: leader.component)
     return (tuple(each) for each in by_component.values() if len(each) > 1)
 
 

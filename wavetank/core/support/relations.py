@@ -1,25 +1,15 @@
-"""Grouping of items by a key, and searches in a directed graph."""
+"""Searches in a directed graph."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
+from wavetank.model.grouping import group_by as group_by
+from wavetank.model.grouping import group_pairs as group_pairs
+
 K = TypeVar("K")
 T = TypeVar("T")
-
-
-def group_pairs(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
-    """Return the values of each key. Keys and values keep the order in which they come."""
-    groups: dict[K, list[T]] = {}
-    for key, value in pairs:
-        groups.setdefault(key, []).append(value)
-    return groups
-
-
-def group_by(items: Iterable[T], key: Callable[[T], K]) -> dict[K, list[T]]:
-    """Return the items of each key. Unlike ``itertools.groupby``, it needs no sorted input."""
-    return group_pairs((key(item), item) for item in items)
 
 
 def reachable(roots: Iterable[T], successors: Callable[[T], Iterable[T]]) -> list[T]:
