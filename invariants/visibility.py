@@ -104,11 +104,12 @@ def _names_read_by(value: Any) -> list[str]:
     return [*value.co_names, *(name for text in texts for name in text.split("."))]
 
 
-def _nested_code(code: CodeType) -> Iterator[CodeType]:
+def with_nested_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object, and those of the functions and comprehensions in it."""
     yield code
     for each in code.co_consts:
         if isinstance(each, CodeType):
-            yield from _nested_code(each)
+            yield from with_nested_code(each)
 
 
 def _referents_of_function(function: FunctionType) -> Iterator[Any]:
@@ -116,7 +117,7 @@ def _referents_of_function(function: FunctionType) -> Iterator[Any]:
     if module in _OPAQUE_MODULES or module.partition(".")[0] in _LIBRARY_MODULES:
         yield getattr(function, "__wrapped__", None)
         return
-    for code in _nested_code(function.__code__):
+    for code in with_nested_code(function.__code__):
         yield code
         for found in map(function.__globals__.get, code.co_names):
             yield found

@@ -42,6 +42,8 @@ from types import (
 )
 from typing import Any
 
+from wavetank.invariants.visibility import with_nested_code
+
 MAX_WATCHED_OBJECTS = 20_000
 """Most mutable objects that are compared after each timeline."""
 
@@ -179,7 +181,7 @@ class SharedState:
                     yield member
 
     def _visit_function(self, function: FunctionType) -> Iterator[object]:
-        codes = list(_with_nested(function.__code__))
+        codes = list(with_nested_code(function.__code__))
         names = {name for each in codes for name in each.co_names}
         self.names |= names
         self.picks_items = self.picks_items or any(map(_picks_items, codes))
@@ -221,13 +223,6 @@ def _is_transparent(cls: type) -> bool:
     """Return whether a class keeps no state in C, where it could change unnoticed."""
     is_native = cls.__flags__ & _IMMUTABLE_TYPE_FLAG or _package(cls.__module__) == "_random"
     return cls in _TRANSPARENT or not is_native or _package(cls.__module__) == "typing"
-
-
-def _with_nested(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for each in code.co_consts:
-        if isinstance(each, CodeType):
-            yield from _with_nested(each)
 
 
 def _picks_items(code: CodeType) -> bool:
