@@ -15,6 +15,7 @@ from wavetank.model.api.json_text import parse_json, parse_json_object
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.json_data import map_strings
 
 StateEntries = list[list[Any]]
 """``[name, content]`` for each object. In a name, ``*`` stands for a generated or random part."""
@@ -267,15 +268,6 @@ def _is_revision_history(obj: Any) -> bool:
     if obj.kind == "ReplicaSet":
         return "pod-template-hash" in obj.metadata.labels and obj.spec.replicas == 0
     return bool(obj.kind == "ControllerRevision")
-
-
-def map_strings(data: Any, change: Callable[[str], str]) -> Any:
-    """Return JSON data with every key and string changed."""
-    if isinstance(data, dict):
-        return {change(key): map_strings(value, change) for key, value in data.items()}
-    if isinstance(data, list):
-        return [map_strings(item, change) for item in data]
-    return change(data) if isinstance(data, str) else data
 
 
 def without_volatile_status(data: Any, now: int) -> Any:

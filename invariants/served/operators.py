@@ -17,12 +17,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.object_diff import describe_differences, desired_state
 from wavetank.invariants.served.final_state import IGNORED_KINDS as IGNORED_KINDS
 from wavetank.invariants.served.final_state import UID_PATTERN as UID_PATTERN
-from wavetank.invariants.served.final_state import (
-    final_state,
-    map_strings,
-    mock_entries,
-    object_name,
-)
+from wavetank.invariants.served.final_state import final_state, mock_entries, object_name
 from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.custom_resources import CustomResource
@@ -34,6 +29,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME, LeftAlone, MockStateRecorded
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
+from wavetank.model.json_data import map_strings
 
 CreatedByUid = FrozenMap[str, str]
 """The kind and key of each object that the operator has created, by UID."""

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from wavetank.invariants.served.final_state import map_strings
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.json_data import map_strings
 
 SECRET = "<secret>"
 MIN_SECRET_LENGTH = 6

@@ -19,6 +19,7 @@ from wavetank.model.apiserver.patch_errors import (
     malformed_patch_error,
     patch_too_large_error,
 )
+from wavetank.model.json_data import deep_copy_json
 
 MAX_PATCH_OPERATIONS = 10_000
 """Maximum number of operations in a patch."""
@@ -86,15 +87,6 @@ def _apply_operations(document: dict[str, Json], operations: list[dict[str, Json
             raise inapplicable_patch_error(
                 f"copy operations add {copied_bytes} bytes; the limit is {MAX_COPIED_BYTES} bytes"
             )
-
-
-def deep_copy_json(value: Json) -> Json:
-    """Return a deep copy of a JSON value."""
-    if isinstance(value, dict):
-        return {key: deep_copy_json(item) for key, item in value.items()}
-    if isinstance(value, list):
-        return [deep_copy_json(item) for item in value]
-    return value
 
 
 def check_depth(value: Json) -> None:

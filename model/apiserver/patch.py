@@ -11,13 +11,14 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.apiserver.json_patch import apply_json_patch, check_depth, deep_copy_json
+from wavetank.model.apiserver.json_patch import apply_json_patch, check_depth
 from wavetank.model.apiserver.patch_errors import (
     Unpatchable,
     malformed_patch_error,
     unsupported_media_type,
 )
 from wavetank.model.apiserver.strategic_merge_patch import strategic_merge_patch
+from wavetank.model.json_data import deep_copy_json, map_children
 
 JSON_PATCH = "application/json-patch+json"
 MERGE_PATCH = "application/merge-patch+json"
@@ -87,6 +88,4 @@ def without_nulls(value: Any) -> Any:
     """Return a deep copy without null fields."""
     if isinstance(value, dict):
         return {key: without_nulls(item) for key, item in value.items() if item is not None}
-    if isinstance(value, list):
-        return [without_nulls(item) for item in value]
-    return value
+    return map_children(value, without_nulls)

@@ -18,9 +18,9 @@ from wavetank.model.api.pod import PodStatus
 from wavetank.model.api.schema.always_serialized import always_serialized_fields
 from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
 from wavetank.model.api.untyped_fields import with_untyped_field
-from wavetank.model.apiserver.json_patch import deep_copy_json
 from wavetank.model.apiserver.release import Release
 from wavetank.model.evolve import evolve
+from wavetank.model.json_data import deep_copy_json
 
 OBJECT_META_STRUCT = "meta/v1/ObjectMeta"
 _JOB_ONLY_DEFAULTS = ("backoffLimit", "completionMode", "podReplacementPolicy", "suspend")

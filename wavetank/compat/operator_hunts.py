@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from attrs import field, frozen
 
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.json_data import create_merge_patch
 from wavetank.programs.operators.status import IN_PROGRESS_CONDITION, classify_status_signals
 from wavetank.programs.operators.user_operations import GeneratedUser, Operations
 from wavetank.programs.serve.discovery import served_kinds
@@ -13,6 +16,7 @@ from wavetank.programs.serve.discovery import served_kinds
 REPLACEMENTS = {
     "": "wavetank.programs.operators.user_operations:GeneratedUser",
     "collection_paths": "wavetank.programs.operators.user_operations:collection_path_of",
+    "merge_patch_to": "wavetank.model.json_data:create_merge_patch",
     "reports_progress": "wavetank.programs.operators.status:classify_status_signals",
     "UndecidedEdit": "wavetank.programs.operators.field_coverage:UntestedField",
 }
@@ -50,3 +54,8 @@ def lifecycle_operations(config: KubeConfig) -> Operations:
 def generate_operations(config: KubeConfig, seed: int) -> Operations:
     """Generate the user operations for ``seed``, interleaving those on different resources."""
     return GeneratedUser(config).random_operations(seed)
+
+
+def merge_patch_to(new: Any, old: Any) -> Any:
+    """Return the merge patch from ``old`` to ``new``."""
+    return create_merge_patch(old, new)

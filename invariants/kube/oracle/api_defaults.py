@@ -16,13 +16,13 @@ from typing import Any
 from wavetank.invariants.kube.oracle.api_objects import (
     SERVER_ALLOCATED,
     Lister,
-    deep_copy_json,
     index_by_struct,
     parse_milli_quantity,
     value_at_path,
     walk_structs,
 )
 from wavetank.model.api.schema.openapi import struct_fields
+from wavetank.model.json_data import deep_copy_json
 
 _RBAC_GROUP = "rbac.authorization.k8s.io"
 _DEFAULTS_TABLE: Mapping[str, Mapping[str, Any]] = {

@@ -11,6 +11,7 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
+from wavetank.model.json_data import value_at_path as value_at_path
 
 SERVER_ALLOCATED = "ANY"
 """Stands for a value that the API server chooses."""
@@ -19,20 +20,6 @@ Lister: TypeAlias = Callable[[str], Mapping[str, Any]]
 """Returns the objects of a kind that a request can depend on, by name."""
 
 _UNTYPED_FIELD = FieldSchema("")
-
-
-def value_at_path(data: Any, path: str, default: Any = None) -> Any:
-    """Return the value at a dotted path, or ``default`` if it is unset."""
-    for key in path.split("."):
-        data = data.get(key) if hasattr(data, "get") else None
-    return default if data is None else data
-
-
-def deep_copy_json(data: Any) -> Any:
-    """Return a deep copy of JSON data."""
-    if isinstance(data, dict):
-        return {key: deep_copy_json(value) for key, value in data.items()}
-    return [deep_copy_json(each) for each in data] if isinstance(data, list) else data
 
 
 def openapi_type_of(obj: Any) -> str:

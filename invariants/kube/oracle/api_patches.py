@@ -9,13 +9,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any, TypeAlias
 
 from wavetank.invariants.kube.oracle.api_objects import (
-    deep_copy_json,
     field_schema_of,
     openapi_type_of,
     value_at_path,
 )
 from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.schema.openapi import FieldSchema
+from wavetank.model.json_data import deep_copy_json
 
 OwnedPath: TypeAlias = tuple[str, ...]
 """A path in ``fieldsV1``, such as ``("f:spec", "f:replicas")``.

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.model.json_data import without_keys
+
 ALLOCATED_FIELDS = ("clusterIP", "clusterIPs", "nodePort", "healthCheckNodePort", "nodeName")
 """Fields for which the cluster picks any free value."""
 
@@ -17,12 +19,7 @@ WILDCARD = "*"
 
 def desired_state(data: Any) -> Any:
     """Return the data without metadata, status and allocated fields."""
-    if isinstance(data, list):
-        return [desired_state(item) for item in data]
-    if not isinstance(data, dict):
-        return data
-    omitted = ("metadata", "status", "apiVersion", "kind", *ALLOCATED_FIELDS)
-    return {name: desired_state(item) for name, item in data.items() if name not in omitted}
+    return without_keys(data, "metadata", "status", "apiVersion", "kind", *ALLOCATED_FIELDS)
 
 
 def mask_differences(one: Any, other: Any) -> Any:

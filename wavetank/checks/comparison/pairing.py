@@ -14,6 +14,7 @@ from wavetank.core.support.relations import group_pairs
 from wavetank.manifests.documents import Document
 from wavetank.manifests.inventory.addresses import addresses_in_setting
 from wavetank.manifests.repository import Environment, Release, Repository
+from wavetank.model.json_data import map_children
 
 MIN_RENAME_SIMILARITY = 0.6
 """The share of their words that two objects have in common if one is the other, renamed."""
@@ -159,10 +160,8 @@ class EnvironmentPair:
 
 def _without_internal_fields(value: Any) -> Any:
     """Return a workload without its internal fields, and the variables that hold no address."""
-    if isinstance(value, list):
-        return list(map(_without_internal_fields, value))
     if not isinstance(value, dict):
-        return value
+        return map_children(value, _without_internal_fields)
     kept = {
         k: v if k == "labels" else _without_internal_fields(v)
         for k, v in value.items()

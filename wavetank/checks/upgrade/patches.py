@@ -23,9 +23,11 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.apiserver.custom_resources import struct_name_of_kind
 from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
+from wavetank.model.apiserver.patch import without_nulls
 from wavetank.model.apiserver.strategic_merge_patch import RETAIN_KEYS
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.kubectl_apply import three_way_patch
+from wavetank.model.json_data import map_children, without_keys
 
 ManifestData = dict[str, Any]
 
@@ -55,11 +57,11 @@ def compute_upgrade_patch(
     if live.kind == "Service" and not desired.get("spec", {}).get("clusterIP"):
         # The real API server keeps allocated addresses that a manifest omits or leaves empty.
         previous, desired = (
-            _without_keys_recursive(each, "clusterIP", "clusterIPs") for each in (previous, desired)
+            without_keys(each, "clusterIP", "clusterIPs") for each in (previous, desired)
         )
     struct = struct_name_of_kind(kind_by_name(live.kind)) if "." not in live.kind else None
     body = three_way_patch(previous, desired, current, struct or "any")
-    body = _without_keys_recursive(body, RETAIN_KEYS) if is_server_side else body
+    body = without_keys(body, RETAIN_KEYS) if is_server_side else body
     if metadata := {name: value for name, value in body.pop("metadata", {}).items() if value}:
         body["metadata"] = metadata
     if not body:
@@ -83,12 +85,12 @@ def last_applied_manifest(old: ManifestEntry) -> ManifestData:
     del data["metadata"]
     spec = data.get("spec")
     if isinstance(spec, dict):
-        data["spec"] = _without_keys_recursive(
+        data["spec"] = without_keys(
             {k: v for k, v in spec.items() if k not in _SERVER_ASSIGNED_FIELDS}, "nodePort"
         )
     if old.obj.kind == "Job":
         generated = (*JOB_UID_LABELS, "job-name", "batch.kubernetes.io/job-name")
-        data = _without_keys_recursive(data, "selector", *generated)
+        data = without_keys(data, "selector", *generated)
     return data
 
 
@@ -99,37 +101,15 @@ def _patchable_fields(data: ManifestData) -> ManifestData:
     }
     kept = {k: v for k, v in data.items() if k not in ("apiVersion", "kind", "status")}
     kept["metadata"] = {"labels": metadata.get("labels") or {}, "annotations": annotations}
-    patchable: ManifestData = _normalize_manifest_value(
-        _without_keys_recursive(kept, SCHEDULING_GATES)
-    )
+    patchable: ManifestData = _without_floats(without_nulls(without_keys(kept, SCHEDULING_GATES)))
     return patchable
 
 
-def _normalize_manifest_value(value: Any) -> Any:
-    """Drop nulls, and write fractions, which only quantities can be, as strings."""
-    if isinstance(value, dict):
-        return {
-            key: _normalize_manifest_value(item) for key, item in value.items() if item is not None
-        }
-    if isinstance(value, list):
-        return list(map(_normalize_manifest_value, value))
+def _without_floats(value: Any) -> Any:
+    """Write fractions, which only quantities can be, as strings, and other floats as integers."""
     if isinstance(value, float):
         return int(value) if value.is_integer() else str(value)
-    return value
-
-
-def _without_keys_recursive(value: Any, *names: str) -> Any:
-    if isinstance(value, dict):
-        return {
-            key: _without_keys_recursive(item, *names)
-            for key, item in value.items()
-            if key not in names
-        }
-    return (
-        [_without_keys_recursive(item, *names) for item in value]
-        if isinstance(value, list)
-        else value
-    )
+    return map_children(value, _without_floats)
 
 
 def _mask_secret_values(secret: Any, old: Any) -> ManifestData:

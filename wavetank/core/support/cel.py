@@ -27,6 +27,7 @@ from wavetank.model.api.structural.cel_validation import (
 )
 from wavetank.model.api.structural.formats import matches_format
 from wavetank.model.api.structural.patterns import may_match
+from wavetank.model.json_data import map_children
 
 _STRING_LITERALS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
 _FUNCTION_CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
@@ -99,10 +100,6 @@ def _to_cel_value(value: Any) -> Any:
     format.
     """
     match value:
-        case dict():
-            return {name: _to_cel_value(item) for name, item in value.items()}
-        case list():
-            return [*map(_to_cel_value, value)]
         case CelOptional(inside):
             from cel import OptionalValue
 
@@ -118,7 +115,7 @@ def _to_cel_value(value: Any) -> Any:
         case FormattedString(text):
             time = datetime.fromisoformat(text)
             return time.replace(tzinfo=time.tzinfo or UTC)
-    return value
+    return map_children(value, _to_cel_value)
 
 
 _KUBERNETES_FUNCTIONS: Mapping[str, Callable[..., Any]] = {

@@ -26,6 +26,7 @@ from wavetank.model.apiserver.admission.recorded_replies import WebhookReply
 from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION as LAST_APPLIED
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.json_data import map_children
 
 _PUBLIC_FIELDS = ("apiVersion", "kind", "type", "immutable")
 _SECRETS_PATH = re.compile(r"/+api/+v1/+(namespaces/+[^/]+/+)?secrets(/|$)")
@@ -143,11 +144,9 @@ class SecretRedactor:
 
     def _redact_strings(self, data: Any) -> Any:
         """Redact each string of JSON data as free text."""
-        if isinstance(data, dict):
-            return {key: self._redact_strings(value) for key, value in data.items()}
-        if isinstance(data, list):
-            return [self._redact_strings(each) for each in data]
-        return self.free_text(data) if isinstance(data, str) and data else data
+        if isinstance(data, str) and data:
+            return self.free_text(data)
+        return map_children(data, self._redact_strings)
 
     def _redact_body(self, call: Call, is_secret: bool) -> Call:
         """Redact a write of a Secret, or any request whose body contains one."""
@@ -189,13 +188,13 @@ class SecretRedactor:
         return without_tokens(text)
 
     def _redact_embedded_secrets(self, data: Any) -> Any:
-        if isinstance(data, list):
-            return [self._redact_embedded_secrets(each) for each in data]
-        if not isinstance(data, dict):
-            return data
-        if data.get("kind") == "Secret" and ("data" in data or "stringData" in data):
+        if (
+            isinstance(data, dict)
+            and data.get("kind") == "Secret"
+            and ("data" in data or "stringData" in data)
+        ):
             return self._secret(data)
-        return {key: self._redact_embedded_secrets(value) for key, value in data.items()}
+        return map_children(data, self._redact_embedded_secrets)
 
     def _redact_patch_operation(self, operation: Any) -> Any:
         if not isinstance(operation, dict) or not isinstance(operation.get("path"), str):

@@ -19,6 +19,7 @@ import yaml
 from wavetank.manifests.fixes.edits import Edit, split_path, value_at_path, with_value_at_path
 from wavetank.manifests.fixes.sources import Sources, changed_text, parse_all
 from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
+from wavetank.model.json_data import map_children
 
 _PATCH_FIELDS = ("patchesStrategicMerge", "patches", "patchesJson6902")
 
@@ -103,11 +104,9 @@ def _without_additions(manifest: Any, kustomization: Any) -> Any:
 
 def _replaced(value: Any, old: Any, new: Any) -> Any:
     """Replace a selector that has the overlay's labels, which do not belong in a base."""
-    if isinstance(value, list):
-        return [_replaced(each, old, new) for each in value]
-    if not isinstance(value, dict):
-        return value
-    return new if value == old else {k: _replaced(each, old, new) for k, each in value.items()}
+    if isinstance(value, dict) and value == old:
+        return new
+    return map_children(value, lambda each: _replaced(each, old, new))
 
 
 def _with_new_file(sources: Sources, name: str, data: Any, key: str, target: Any) -> Sources:

@@ -18,7 +18,9 @@ from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.sources import Sources
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.renderer import Rendering
+from wavetank.model.apiserver.patch import without_nulls
 from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.model.json_data import without_keys
 
 PlacedEdit = tuple[SourceLocation, Edit]
 """An edit, and the location of its object or of the one that a new object belongs to."""
@@ -84,14 +86,8 @@ def _is_like(found: Any, wanted: Any) -> bool:
 
 
 def _spec(manifest: Any) -> Any:
-    return _essential(manifest.get("spec") or {})
-
-
-def _essential(value: Any) -> Any:
     """Leave out nulls, and annotations, in which charts put checksums and random text."""
-    if isinstance(value, dict):
-        return {k: _essential(v) for k, v in value.items() if v is not None and k != "annotations"}
-    return list(map(_essential, value)) if isinstance(value, list) else value
+    return without_keys(without_nulls(manifest.get("spec") or {}), "annotations")
 
 
 def setting_location(place: SourceLocation, path: str) -> SourceLocation | None:

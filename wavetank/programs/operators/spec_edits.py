@@ -16,6 +16,7 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.manifests.field_values import FieldPath, walk_fields
+from wavetank.model import json_data
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
 from wavetank.model.api.kinds import kinds_from_crd
@@ -79,14 +80,6 @@ def patched_values(patch: Any, prefix: str = "") -> dict[str, Any]:
         return {prefix[1:]: patch} if prefix else {}
     parts = (patched_values(value, f"{prefix}.{key}") for key, value in patch.items())
     return {path: value for each in parts for path, value in each.items()}
-
-
-def create_merge_patch(new: Any, old: Any) -> Any:
-    """Return the merge patch from ``old`` to ``new``. It replaces a list whole."""
-    if not (isinstance(new, dict) and isinstance(old, dict)):
-        return new
-    changed = (key for key in old | new if new.get(key) != old.get(key))
-    return {key: create_merge_patch(new.get(key), old.get(key)) for key in changed}
 
 
 def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdit]:
@@ -239,11 +232,11 @@ class SpecFields:
         revert = SpecEdit(
             field,
             None if value is ABSENT else value,
-            create_merge_patch(self._content, edited),
+            json_data.create_merge_patch(old=edited, new=self._content),
             False,
         )
         is_reversible = is_switch or value is ABSENT or (is_set and _is_count(value))
-        patch = create_merge_patch(edited, self._content)
+        patch = json_data.create_merge_patch(self._content, edited)
         return SpecEdit(field, other, patch, not is_known, revert if is_reversible else None)
 
     def _has_immutable_part(self, path: FieldPath) -> bool:

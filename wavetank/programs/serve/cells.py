@@ -15,6 +15,7 @@ from wavetank.model.api.codec import decode
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.times import parse_time
 from wavetank.model.apiserver import scaling
+from wavetank.model.json_data import value_at_path
 from wavetank.report.kubectl.ages import format_age, format_duration
 
 ObjectJson = Mapping[str, Any]
@@ -38,9 +39,7 @@ def get_path(data: Any, path: str, otherwise: Any = None) -> Any:
     """Return the value at a dotted path such as ``spec.replicas``, or ``otherwise`` if it is
     unset.
     """
-    for key in path.split("."):
-        data = data.get(key) if isinstance(data, Mapping) else None
-    return otherwise if data is None else data
+    return value_at_path(data, path, otherwise)
 
 
 def text_column(name: str, path: str, otherwise: Any = NONE, *, wide: bool = False) -> Column:

@@ -79,13 +79,6 @@ def without_nulls(data: Any) -> Any:
     return data
 
 
-def deep_copy_json(data: Any) -> Any:
-    """Return a copy of JSON data in which no two parts are the same object."""
-    if isinstance(data, dict):
-        return {key: deep_copy_json(value) for key, value in data.items()}
-    return type(data)(map(deep_copy_json, data)) if isinstance(data, list | tuple) else data
-
-
 def deep_merge_json(base: Any, more: Any) -> Any:
     """Return JSON data with ``more`` added: objects are merged, and lists are concatenated."""
     if isinstance(base, dict) and isinstance(more, dict):

@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.api_updates import update_errors
 from wavetank.invariants.kube.oracle.api_validation import object_errors
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
+from wavetank.model.json_data import create_merge_patch
 from wavetank.search.generation.api.field_overrides import (
     FieldOverride,
     alternative_valid_value,
@@ -39,17 +40,6 @@ def _with_server_defaults(obj: Any) -> Any:
 
 def _is_valid(obj: Any) -> bool:
     return not any(object_errors(_with_server_defaults(obj)))
-
-
-def _create_merge_patch(old: Any, new: Any) -> Any:
-    """Return the merge patch between two values."""
-    if not isinstance(old, dict) or not isinstance(new, dict):
-        return new
-    return {
-        k: _create_merge_patch(old.get(k), new.get(k))
-        for k in old | new
-        if old.get(k) != new.get(k)
-    }
 
 
 def _field_overrides_for(index: int, *, of_status: bool) -> Iterator[list[FieldOverride]]:
@@ -114,7 +104,7 @@ def _status_steps(index: int, spec_change: Any) -> Iterator[SessionStep]:
         *invalid,
         *(apply_field_override(obj, override) for override in malformed),
     ):
-        yield "merge/status?dryRun=All", _create_merge_patch(obj, each)
+        yield "merge/status?dryRun=All", create_merge_patch(obj, each)
 
 
 def life_cycle_steps(index: int) -> Iterator[SessionStep]:
@@ -129,7 +119,7 @@ def life_cycle_steps(index: int) -> Iterator[SessionStep]:
     valid, invalid = build_valid_and_invalid_objects(
         obj, _spec_update_overrides(index, old), is_allowed
     )
-    patches = [_create_merge_patch(obj, each) for each in (*valid, *invalid)]
+    patches = [create_merge_patch(obj, each) for each in (*valid, *invalid)]
     yield "create", obj
     yield from (("merge?dryRun=All", each) for each in patches)
     if "status" in obj:

@@ -20,6 +20,7 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.kinds import validate_object_create
 from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.apiserver.strict_validation import validate_manifest_object
+from wavetank.model.json_data import deep_copy_json
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.competing_pods import PLACEMENT_RULES
@@ -28,7 +29,6 @@ from wavetank.search.generation.draft import (
     ClusterDraft,
     Manifest,
     build_manifest,
-    deep_copy_json,
     manifest_identity,
     manifest_to_object,
 )

@@ -13,7 +13,8 @@ from typing import Any
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.schema.omitempty import is_serialized
-from wavetank.search.generation.draft import Manifest, deep_copy_json
+from wavetank.model.json_data import deep_copy_json
+from wavetank.search.generation.draft import Manifest
 
 INT32_MAX = 2**31 - 1
 

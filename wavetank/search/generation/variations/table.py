@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.search.generation.draft import Manifest, deep_copy_json
+from wavetank.model.json_data import deep_copy_json, map_strings
+from wavetank.search.generation.draft import Manifest
 from wavetank.search.generation.yaml_data import read_yaml_data
 
 
@@ -38,17 +39,13 @@ def apply_variation_paths(data: Manifest, variation: Manifest, name: str) -> Non
     """Apply the paths of a variation to part of a manifest, in place. ``name`` is the object's."""
     for path, value in variation.items():
         if not path.startswith("$"):
-            _set_at_path(data, path.split("."), _substitute_name(deep_copy_json(value), name))
+            _set_at_path(data, path.split("."), map_strings(value, partial(_substitute_name, name)))
 
 
-def _substitute_name(value: Any, name: str) -> Any:
-    if isinstance(value, dict):
-        return {key: _substitute_name(each, name) for key, each in value.items()}
-    if not isinstance(value, str):
-        return value
-    if value.startswith("$name:"):
-        return name.ljust(int(value.removeprefix("$name:")), "x")
-    return value.replace("$name", name)
+def _substitute_name(name: str, text: str) -> str:
+    if text.startswith("$name:"):
+        return name.ljust(int(text.removeprefix("$name:")), "x")
+    return text.replace("$name", name)
 
 
 def _set_at_path(data: Any, path: Sequence[str], value: Any) -> None:

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.times import format_time
+from wavetank.model.json_data import map_strings
 from wavetank.selftest.conformance.scenes.effects import READ, changed_fields
 
 MERGE_KEYS = {"conditions": "type"} | dict.fromkeys(
@@ -67,7 +68,7 @@ class SceneStore:
         """
         match move:
             case ["put", kind, name, fields]:
-                self._put(kind, _object_key(kind, name), self._resolve_times(fields))
+                self._put(kind, _object_key(kind, name), map_strings(fields, self._resolve_time))
             case ["delete", kind, name]:
                 self._set(kind, _object_key(kind, name), None)
             case ["replace", kind, name]:
@@ -160,13 +161,9 @@ class SceneStore:
         type = "DELETED" if new is None else "MODIFIED" if old else "ADDED"
         self._lagging.get(kind, self.events).append((type, versioned, old))
 
-    def _resolve_times(self, value: Any) -> Any:
-        if isinstance(value, dict):
-            return {key: self._resolve_times(each) for key, each in value.items()}
-        if isinstance(value, list):
-            return list(map(self._resolve_times, value))
-        found = _RELATIVE_TIME_PATTERN.fullmatch(value) if isinstance(value, str) else None
-        return format_time(self.now + int(found[1])) if found else value
+    def _resolve_time(self, text: str) -> str:
+        found = _RELATIVE_TIME_PATTERN.fullmatch(text)
+        return format_time(self.now + int(found[1])) if found else text
 
 
 def _object_key(kind: str, name: str) -> str:

@@ -9,15 +9,14 @@ from random import Random
 from typing import Any
 
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.apiserver.json_patch import deep_copy_json
 from wavetank.model.apiserver.patch import (
     APPLY_PATCH,
     JSON_PATCH,
     MERGE_PATCH,
     STRATEGIC_MERGE_PATCH,
 )
+from wavetank.model.json_data import create_merge_patch, deep_copy_json
 from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
-    create_merge_patch,
     field_paths,
     mutate_field,
     value_at_path,

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from random import Random
 from typing import Any
 
-from wavetank.model.apiserver.json_patch import deep_copy_json
+from wavetank.model.json_data import deep_copy_json
 from wavetank.search.generation.api.samples import load_samples as load_samples
 
 FieldPath = tuple[Any, ...]
@@ -77,11 +77,3 @@ def _invalid_values(value: Any) -> list[Any]:
             *_similar_values(value),
         ]
     return [[], [*value, *value[:1]]] if isinstance(value, list) else [{}]
-
-
-def create_merge_patch(old: Any, new: Any) -> Any:
-    """Return the merge patch that turns ``old`` into ``new``."""
-    if not isinstance(old, dict) or not isinstance(new, dict):
-        return new
-    changed = (key for key in old | new if old.get(key) != new.get(key))
-    return {key: create_merge_patch(old.get(key), new.get(key)) for key in changed}
