@@ -7,7 +7,7 @@ their format (``1Gi`` becomes ``2Gi``), because schemas rarely state every const
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from wavetank.model.api.json_mapping import ABSENT
@@ -64,19 +64,28 @@ def walk_fields(
             yield from walk_fields(present.get(name, ABSENT), child, (*path, name), remaining_depth)
 
 
-def with_value_at_path(data: Any, node: SchemaNode, path: FieldPath, value: Any) -> Any:
-    """Return ``data`` with ``value`` at ``path``, creating parents. ``ABSENT`` removes the
-    field.
+def with_value_at_path(
+    data: Any,
+    node: SchemaNode,
+    path: FieldPath,
+    value: Any,
+    new_parent: Callable[[SchemaNode], dict[str, Any]] | None = None,
+) -> Any:
+    """Return ``data`` with ``value`` at ``path``. ``ABSENT`` removes the field or item.
+
+    A missing object on the path is made by ``new_parent`` from its schema; by default, it gets its
+    required fields. A missing list gets one item.
     """
     if not path:
         return value
     first, rest = path[0], path[1:]
     if isinstance(first, int):
-        item = with_value_at_path(data[first], items_schema(node), rest, value)
+        data = data or [None]
+        item = with_value_at_path(data[first], items_schema(node), rest, value, new_parent)
         return [*data[:first], *([] if item is ABSENT else [item]), *data[first + 1 :]]
-    data = data if isinstance(data, dict) else _minimal_object(node)
+    data = data if isinstance(data, dict) else (new_parent or _minimal_object)(node)
     item = with_value_at_path(
-        data.get(first), property_schema(node, first) or EMPTY_SCHEMA, rest, value
+        data.get(first), property_schema(node, first) or EMPTY_SCHEMA, rest, value, new_parent
     )
     return {name: each for name, each in {**data, first: item}.items() if each is not ABSENT}
 

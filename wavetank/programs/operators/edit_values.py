@@ -11,7 +11,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
-from wavetank.manifests.field_values import FieldPath, alternative_values
+from wavetank.manifests.field_values import FieldPath, alternative_values, with_value_at_path
+from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.structural.schema import (
     EMPTY_SCHEMA,
     SchemaNode,
@@ -133,16 +134,8 @@ def _sibling_items(item: Any, node: SchemaNode) -> Iterator[Any]:
 
 def with_value(data: Any, node: SchemaNode, path: FieldPath, value: Any) -> Any:
     """Return ``data`` with ``value`` at ``path``, creating parents. None removes the field."""
-    if not path:
-        return value
-    first, rest = path[0], path[1:]
-    if isinstance(first, int):
-        item = with_value(data[first], items_schema(node), rest, value)
-        return [*data[:first], item, *data[first + 1 :]]
-    data = dict(data) if isinstance(data, dict) else required_part(node)
-    schema = property_schema(node, first) or EMPTY_SCHEMA
-    data[first] = with_value(data.get(first), schema, rest, value)
-    return {key: each for key, each in data.items() if key != first or each is not None}
+    is_removal = value is None and path and isinstance(path[-1], str)
+    return with_value_at_path(data, node, path, ABSENT if is_removal else value, required_part)
 
 
 def _decode_base64(value: str) -> str | None:

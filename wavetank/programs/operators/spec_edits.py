@@ -15,6 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.support.cel import load_cel_evaluator
+from wavetank.manifests.data_paths import format_path
 from wavetank.manifests.field_values import FieldPath, walk_fields
 from wavetank.model import json_data
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
@@ -85,11 +86,6 @@ def patched_values(patch: Any, prefix: str = "") -> dict[str, Any]:
 def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdit]:
     """Return edits of a resource: of counts, sizes, versions, other values, then unset fields."""
     return list(islice(SpecFields(resource, objects).edits(), MAX_EDITS))
-
-
-def format_path(path: FieldPath) -> str:
-    """Return the path of a field as text: ``spec.env[0].value``."""
-    return "".join(f"[{each}]" if isinstance(each, int) else f".{each}" for each in path)[1:]
 
 
 def _is_count(value: Any) -> bool:

@@ -25,10 +25,10 @@ from wavetank.search.generation.api.field_overrides import (
     field_overrides_by_sample,
     has_undeclared_constraints,
     is_feature_gated_off,
-    qualified_field_name,
     sample_objects,
 )
 from wavetank.search.generation.api.samples import load_sample_file, load_samples
+from wavetank.search.generation.variations.boundaries import qualified_field_name
 
 SessionStep: TypeAlias = tuple[str, Any]
 """A command and its body, as described in ``sessions.yaml``."""

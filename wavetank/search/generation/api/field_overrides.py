@@ -25,11 +25,14 @@ from wavetank.invariants.kube.oracle.api_patches import (
     apply_merge_patch,
 )
 from wavetank.invariants.kube.oracle.api_validation import field_error
+from wavetank.manifests.field_values import FieldPath, with_value_at_path
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, is_disabled_field
+from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields
+from wavetank.model.api.structural.schema import EMPTY_SCHEMA
 from wavetank.search.generation.api.samples import load_sample_file, load_samples
+from wavetank.search.generation.variations.boundaries import qualified_field_name
 
-FieldPath: TypeAlias = tuple[str | int, ...]
 FieldOverride: TypeAlias = dict[FieldPath, Any]
 """New values by their paths. None removes a field."""
 
@@ -89,11 +92,6 @@ def _struct_occurrences() -> dict[str, list[tuple[int, FieldPath, Any]]]:
     return found
 
 
-def qualified_field_name(type: str, key: str) -> str:
-    """Return ``Struct.field``."""
-    return f"{type.rpartition('/')[2]}.{key}"
-
-
 def is_feature_gated_off(type: str, key: str) -> bool:
     """Return whether a field's feature gate is off."""
     return is_disabled_field(type, key, DISABLED_BY_DEFAULT)
@@ -101,18 +99,8 @@ def is_feature_gated_off(type: str, key: str) -> bool:
 
 def apply_field_override(data: Any, probe: FieldOverride) -> Any:
     """Return the data with a probe's values. Missing parents are added."""
-
-    def put(part: Any, path: FieldPath, value: Any) -> Any:
-        if not path:
-            return value
-        if isinstance(key := path[0], int):
-            part = part or [None]
-            return [*part[:key], put(part[key], path[1:], value), *part[key + 1 :]]
-        part = (part or {}) | {key: put((part or {}).get(key), path[1:], value)}
-        return {name: each for name, each in part.items() if each is not None}
-
     for path, value in probe.items():
-        data = put(data, path, value)
+        data = with_value_at_path(data, EMPTY_SCHEMA, path, ABSENT if value is None else value)
     return data
 
 

@@ -54,6 +54,7 @@ from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
+from wavetank.manifests.fixes.edits import value_at_path
 from wavetank.model.api.name_formats import dns_label_error
 from wavetank.selftest.conformance.kubernetes.record.client import strip_server_fields
 from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
@@ -296,12 +297,8 @@ def _start_held_request(recorder: SequenceRecorder, key: str, *request: Any) -> 
 
 def _earlier_response_field(responses: dict[str, Any], match: re.Match[str]) -> str:
     """Return a field of an earlier response, or "" if it is absent."""
-    value, path = responses.get(match[1]), match[2][1:]
-    for key in _FIELD_ABBREVIATIONS.get(path, path).split("."):
-        if isinstance(value, list):
-            value = {str(index): each for index, each in enumerate(value)}
-        value = value.get(key) if isinstance(value, dict) else None
-    return str(value or "")
+    path = _FIELD_ABBREVIATIONS.get(match[2][1:], match[2][1:])
+    return str(value_at_path(responses.get(match[1]), path.split(".")) or "")
 
 
 def _apply_edit(obj: Any, changes: Any = ...) -> Any:
