@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any, TypeAlias
 
 from attrs import asdict, define, field
@@ -79,11 +79,24 @@ def without_nulls(data: Any) -> Any:
     return data
 
 
-def deep_merge_json(base: Any, more: Any) -> Any:
-    """Return JSON data with ``more`` added: objects are merged, and lists are concatenated."""
+def deep_merge_json(
+    base: Any, more: Any, merge_keys: Mapping[str, str] = FrozenMap(), name: str = ""
+) -> Any:
+    """Return JSON data with ``more`` added: objects are merged, and lists are concatenated.
+
+    A list whose field ``name`` is in ``merge_keys`` is instead merged item by item, by that key.
+    """
     if isinstance(base, dict) and isinstance(more, dict):
-        return base | {key: deep_merge_json(base.get(key), value) for key, value in more.items()}
-    return base + more if isinstance(base, list) and isinstance(more, list) else more
+        return base | {
+            key: deep_merge_json(base.get(key), value, merge_keys, key)
+            for key, value in more.items()
+        }
+    if not (isinstance(base, list) and isinstance(more, list)):
+        return more
+    if key := merge_keys.get(name):
+        old_items, new_items = ({each[key]: each for each in items} for items in (base, more))
+        return list(deep_merge_json(old_items, new_items, merge_keys).values())
+    return base + more
 
 
 def manifest_to_object(data: Manifest) -> Any:

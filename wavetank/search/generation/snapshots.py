@@ -32,7 +32,12 @@ from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.controllers.revisions import hash_controller_revision, template_to_patch
-from wavetank.search.generation.draft import Manifest, build_manifest, manifest_to_object
+from wavetank.search.generation.draft import (
+    Manifest,
+    build_manifest,
+    deep_merge_json,
+    manifest_to_object,
+)
 from wavetank.search.generation.yaml_data import read_yaml_data
 
 START_TIME = "2026-03-08T07:00:30Z"
@@ -92,7 +97,9 @@ def _manifest_from_traits(words: str, owner: Manifest | None, number: int) -> Ma
     data: Manifest = json.loads(Template(text).substitute(values))
     metadata = {"uid": f"uid-{data['metadata']['name']}", **data["metadata"]}
     if owner and data["kind"] == "ControllerRevision":
-        data["data"] = thaw(_revision_data(_strategic_merge(owner, {"spec": data.pop("spec")})))
+        data["data"] = thaw(
+            _revision_data(deep_merge_json(owner, {"spec": data.pop("spec")}, _MERGE_KEYS))
+        )
         if data.pop("collides", False):
             metadata["name"] = f"{parent}-{hash_controller_revision(_revision_data(owner), 0)}"
     return data | build_manifest(data["kind"], "", metadata=metadata)
@@ -107,7 +114,7 @@ def _traits_to_json(words: str) -> str:
     """Return the fields that the words set, as JSON text that still has its variables."""
     data: Manifest = {}
     for word in words.split():
-        data = _strategic_merge(data, _trait_fragment(word))
+        data = deep_merge_json(data, _trait_fragment(word), _MERGE_KEYS)
     return _RELATIVE_TIME_PATTERN.sub(
         lambda found: f'"{format_time(_START_TIMESTAMP - int(found[1]))}"', json.dumps(data)
     )
@@ -124,7 +131,7 @@ def _trait_fragment(word: str) -> Any:
     if text:
         data = json.loads(text.replace('"$value"', literal).replace("$text", value))
         # The key ``is`` lists the traits that this one builds on.
-        return _strategic_merge(json.loads(_traits_to_json(data.pop("is", ""))), data)
+        return deep_merge_json(json.loads(_traits_to_json(data.pop("is", ""))), data, _MERGE_KEYS)
     if not has_value:
         raise ValueError(f"snapshot: unknown trait {name!r}")
     data, path = json.loads(literal), name.split(".")
@@ -141,16 +148,3 @@ def _load_traits() -> dict[str, tuple[str, str]]:
         name, _, default = key.partition("=")
         traits[name] = default, json.dumps({"is": data} if isinstance(data, str) else data)
     return traits
-
-
-def _strategic_merge(base: Any, patch: Any, field: str = "") -> Any:
-    """Merge objects, and the items of a list that has a merge key. Concatenate other lists."""
-    if isinstance(base, dict) and isinstance(patch, dict):
-        return base | {
-            key: _strategic_merge(base.get(key), value, key) for key, value in patch.items()
-        }
-    if not (isinstance(base, list) and isinstance(patch, list)):
-        return patch
-    if key := _MERGE_KEYS.get(field):
-        return [*_strategic_merge({e[key]: e for e in base}, {e[key]: e for e in patch}).values()]
-    return base + patch

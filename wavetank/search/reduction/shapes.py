@@ -14,6 +14,7 @@ from typing import Any
 
 from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.manifests import Manifests
+from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.inventory.cascades import has_load_or_need
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of
 from wavetank.model.api.codec import decode
@@ -183,8 +184,6 @@ def _without_keys(fields: dict[str, Any], keys: frozenset[str] | set[str]) -> di
 
 def _affinity_and_spread_terms(data: Any) -> Iterator[dict[str, Any]]:
     """Yield the affinity terms and spread constraints in JSON data."""
-    if isinstance(data, dict) and data.get("labelSelector") is not None:
-        yield data
-    elif isinstance(data, dict | list):
-        for each in data.values() if isinstance(data, dict) else data:
-            yield from _affinity_and_spread_terms(each)
+    for _, value in walk_values(data):
+        if isinstance(value, dict) and value.get("labelSelector") is not None:
+            yield value

@@ -83,12 +83,12 @@ def session_config(name: str) -> KubeConfig:
     )
 
 
-def _collection_path(obj: Any) -> str:
+def collection_path_of(obj: Any, namespace: str) -> str:
+    """Return the path of the collection that this object belongs to."""
     kind_info, version = KINDS.get(obj["kind"]), obj["apiVersion"]
-    root = f"/apis/{version}" if "/" in version else f"/api/{version}"
-    if kind_info is None or kind_info.namespaced:
-        root += f"/namespaces/{obj['metadata'].get('namespace', 'default')}"
-    return f"{root}/{kind_info.plural if kind_info else obj['kind'].lower() + 's'}"
+    scope = f"/namespaces/{namespace}" if kind_info is None or kind_info.namespaced else ""
+    plural = f"{obj['kind'].lower()}s" if kind_info is None else kind_info.plural
+    return f"/{'apis' if '/' in version else 'api'}/{version}{scope}/{plural}"
 
 
 def _with_default_version_and_name(manifest: Any) -> Any:
@@ -127,7 +127,7 @@ def _requests_from_steps(steps: Iterable[SessionStep]) -> Iterator[ApiRequest]:
         if verb != "use":
             yield ApiRequest(
                 _HTTP_METHOD_BY_COMMAND[verb],
-                _collection_path(target),
+                collection_path_of(target, target["metadata"].get("namespace", "default")),
                 "" if verb in ("list", "deleteall") else target["metadata"]["name"],
                 subresource,
                 "dryRun=All" if verb in ("try", "mistake") else query,

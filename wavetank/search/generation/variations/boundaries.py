@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any
 
+from wavetank.invariants.kube.oracle import api_objects
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.schema.omitempty import is_serialized
@@ -97,14 +98,7 @@ def schema_struct_name(kind: str) -> str:
 
 def walk_structs(data: Any, struct: str) -> Iterator[tuple[str, Manifest]]:
     """Yield each JSON object in the data that is a struct, after the struct's name."""
-    for each in data if isinstance(data, list | tuple) else (data,):
-        if isinstance(each, dict):
-            yield struct, each
-            fields = openapi.struct_fields(struct)
-            for key, value in each.items():
-                if value is not None and key in fields and "/" in fields[key].type:
-                    items = list(value.values()) if fields[key].type.startswith("{}") else value
-                    yield from walk_structs(items, fields[key].type.lstrip("[]{}"))
+    return ((name, part) for name, _, part in api_objects.walk_structs(data, struct))
 
 
 def boundary_change_names(manifest: Manifest) -> Iterator[str]:

@@ -16,6 +16,7 @@ from wavetank.model.apiserver.patch import (
     STRATEGIC_MERGE_PATCH,
 )
 from wavetank.model.json_data import create_merge_patch, deep_copy_json
+from wavetank.search.generation.api.sessions import collection_path_of as collection_path_of
 from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
     field_paths,
     mutate_field,
@@ -30,14 +31,6 @@ UNKNOWN_UID = "11111111-2222-3333-4444-555555555555"
 """A UID that no object has."""
 _APP_LABEL_VALUES = ("web", "db")
 _SELECTORS = ("app", "app=web", "app in (web,db)", "app!=web", "!app")
-
-
-def collection_path_of(obj: Any, namespace: str) -> str:
-    """Return the path of the collection that this object belongs to."""
-    kind_info, version = KINDS.get(obj["kind"]), obj["apiVersion"]
-    namespace_part = f"/namespaces/{namespace}" if kind_info is None or kind_info.namespaced else ""
-    plural = f"{obj['kind'].lower()}s" if kind_info is None else kind_info.plural
-    return f"/{'apis' if '/' in version else 'api'}/{version}{namespace_part}/{plural}"
 
 
 def strip_server_fields(body: Any) -> Any:

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from random import Random
 from typing import Any
 
+from wavetank.manifests.data_paths import walk_values
 from wavetank.model.json_data import deep_copy_json
 from wavetank.search.generation.api.samples import load_samples as load_samples
 
@@ -18,13 +19,9 @@ FieldPath = tuple[Any, ...]
 
 def field_paths(value: Any, way: FieldPath = ()) -> Iterator[FieldPath]:
     """Yield the path to every part of an object, except the fields that identify it."""
-    if isinstance(value, dict | list):
-        for key in list(value) if isinstance(value, dict) else range(len(value)):
-            child_path = (*way, key)
-            if child_path not in _IDENTITY_FIELD_PATHS:
-                if child_path != ("metadata",):
-                    yield child_path
-                yield from field_paths(value[key], child_path)
+    for path, _ in walk_values(value, way):
+        if path not in (way, ("metadata",)) and path not in _IDENTITY_FIELD_PATHS:
+            yield path
 
 
 _IDENTITY_FIELD_PATHS = {("apiVersion",), ("kind",)} | {
