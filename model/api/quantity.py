@@ -73,6 +73,14 @@ def parse_quantity(text: str, units: int = 1) -> int:
     return -rounded_up if match["sign"] == "-" else rounded_up
 
 
+def try_parse_quantity(value: object, units: int = 1) -> int | None:
+    """Like :func:`parse_quantity` on the value's text, but return None if it is malformed."""
+    try:
+        return parse_quantity(str(value), units)
+    except NotAQuantity:
+        return None
+
+
 def canonical_quantity(said: Any) -> Any:
     """Return a quantity in canonical form: ``500m`` for 0.5, ``1536Mi`` for ``1.5Gi``.
 

@@ -10,7 +10,6 @@ decides the result, both outcomes are accepted.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
-from contextlib import suppress
 from fractions import Fraction
 from math import ceil, floor
 from typing import Any
@@ -37,7 +36,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.api.quantity import try_parse_quantity
 from wavetank.model.apiserver.requests import Get, Update
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
@@ -110,9 +109,7 @@ class ScalingHistory:
 
 
 def _parse_milli(quantity: Any) -> int | None:
-    with suppress(ValueError):
-        return parse_quantity(str(quantity), 1000)
-    return None
+    return try_parse_quantity(quantity, 1000)
 
 
 def _pod_usages(

@@ -26,7 +26,11 @@ from wavetank.model.api.label_validation import validate_one_of
 from wavetank.model.api.pod import APP_ARMOR_ANNOTATION_PREFIX, PodSpec, PodTemplate
 from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.pod_validation import validate_pod_template
-from wavetank.model.api.quantity import NotAQuantity, canonical_quantity, parse_quantity
+from wavetank.model.api.quantity import (
+    canonical_quantity,
+    parse_quantity,
+    try_parse_quantity,
+)
 from wavetank.model.api.storage_validation import validate_pvc_template
 from wavetank.model.api.struct_validation import MISSING_FIELD_MESSAGE, StructValidator
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
@@ -185,10 +189,7 @@ def _validate_container(container: UntypedFields, path: str) -> Causes:
 
 def _validate_huge_pages(amounts: UntypedFields, path: str) -> Causes:
     for name in (each for each in amounts if each.startswith("hugepages-")):
-        try:
-            size = parse_quantity(name.removeprefix("hugepages-"))
-        except NotAQuantity:
-            size = 0
+        size = try_parse_quantity(name.removeprefix("hugepages-")) or 0
         if size <= 0 or parse_quantity(str(amounts[name])) % size:
             yield Cause(f"{path}[{name}]", INVALID, "must be a multiple of the page size")
 

@@ -17,7 +17,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.api.quantity import NotAQuantity, parse_quantity
+from wavetank.model.api.quantity import try_parse_quantity
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 
@@ -36,10 +36,7 @@ def annotated_metric_value(obj: KubeObject, prefix: str, metric: str) -> int | N
 
 def parse_milli_value(quantity: object) -> int | None:
     """Parse a quantity into milli-units; return None if it is missing or invalid."""
-    try:
-        return parse_quantity(str(quantity), 1000)
-    except NotAQuantity:
-        return None
+    return try_parse_quantity(quantity, 1000)
 
 
 def usage_by_pod(

@@ -23,7 +23,7 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.manifests.origins import format_location, origin_of, with_origin_of
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.quantity import NotAQuantity, parse_quantity
+from wavetank.model.api.quantity import try_parse_quantity
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.load import (
     CPU_LOAD_ANNOTATION,
@@ -125,10 +125,8 @@ def _as_word(probe: Any, services: Any) -> str:
 
 
 def _is_quantity(value: Any) -> bool:
-    try:
-        return parse_quantity(str(value), 1000) >= 0
-    except NotAQuantity:
-        return False
+    amount = try_parse_quantity(value, 1000)
+    return amount is not None and amount >= 0
 
 
 def _workloads(config: KubeConfig) -> dict[str, Any]:
