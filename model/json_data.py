@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+JsonObject = dict[str, Any]
+
 
 def value_at_path(data: Any, path: str, default: Any = None) -> Any:
     """Return the value at a dotted path in plain or frozen JSON, or ``default`` if it is unset."""

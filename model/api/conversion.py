@@ -14,8 +14,8 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json
 from wavetank.model.api.untyped_fields import value_at_path
+from wavetank.model.json_data import JsonObject
 
-JsonObject: TypeAlias = "dict[str, Any]"
 Converter: TypeAlias = Callable[[JsonObject], JsonObject]
 
 

@@ -18,16 +18,13 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Hashable
 from operator import itemgetter
-from typing import TypeAlias
 
 from wavetank.model.api.causes import describe_json_value
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields
 from wavetank.model.apiserver.json_patch import Json
 from wavetank.model.apiserver.patch_errors import internal_patch_error, malformed_patch_error
-from wavetank.model.json_data import deep_copy_json
-
-JsonObject: TypeAlias = "dict[str, Json]"
+from wavetank.model.json_data import JsonObject, deep_copy_json
 
 PATCH_DIRECTIVE = "$patch"
 RETAIN_KEYS = "$retainKeys"

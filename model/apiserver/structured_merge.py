@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.codec import same_json
+from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.schema.merge_schema import MergeType
 from wavetank.model.apiserver.field_paths import (
     MEMBER_MARKER,
@@ -26,9 +27,6 @@ from wavetank.model.apiserver.field_paths import (
 )
 from wavetank.model.grouping import group_by
 from wavetank.model.values import frozen
-
-ABSENT = object()
-"""Sentinel for a part that one of two compared objects lacks."""
 
 
 def list_item_path_element(item: Any, shape: MergeType) -> str | None:

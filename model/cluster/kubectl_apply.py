@@ -38,10 +38,9 @@ from wavetank.model.apiserver.verbs import with_managed_fields
 from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.cluster.edits import WrittenManifest
 from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.json_data import JsonObject
 from wavetank.model.program import program
 from wavetank.model.semantic_types import Moment
-
-JsonObject = dict[str, Any]
 
 _SERVER_SET_METADATA = ("uid", "creationTimestamp", "generation", "managedFields")
 _UNTYPED_FIELD = openapi.FieldSchema("any")

@@ -16,6 +16,7 @@ from wavetank.manifests.read import Manifests
 from wavetank.manifests.resource import Resource
 from wavetank.model.api.meta import key_of
 from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.json_data import value_at_path
 
 INSTANCE_LABEL = "app.kubernetes.io/instance"
 
@@ -148,8 +149,7 @@ def _chart_of(place: SourceLocation) -> str:
 
 
 def _metadata_string_map(resource: Resource, name: str) -> _LabelsOrAnnotations:
-    metadata = resource.data.get("metadata")
-    found = metadata.get(name) if isinstance(metadata, dict) else None
+    found = value_at_path(resource.data, f"metadata.{name}")
     return {k: v for k, v in found.items() if isinstance(v, str)} if isinstance(found, dict) else {}
 
 

@@ -29,7 +29,7 @@ def prune_and_default_object(
     unknown: list[str] = []
     if not schema.keeps_all:
         data = _prune_recursively(data, {**schema.root, X_EMBEDDED_RESOURCE: True}, "", unknown)
-    return _default_recursively(data, schema.root, is_root=True), tuple(unknown)
+    return apply_schema_defaults(data, schema.root, is_root=True), tuple(unknown)
 
 
 def prepare_for_response(data: dict[str, Any], schema: StructuralSchema) -> dict[str, Any]:
@@ -70,11 +70,6 @@ def prune_unknown_fields(value: Any, node: SchemaNode) -> Any:
     return _prune_recursively(value, node, "", [])
 
 
-def apply_schema_defaults(value: Any, node: SchemaNode, *, keeps_nulls: bool = False) -> Any:
-    """Return the value with its schema's defaults. ``keeps_nulls`` keeps non-nullable nulls."""
-    return _default_recursively(value, node, keeps_nulls)
-
-
 def _prune_recursively(value: Any, node: SchemaNode, path: str, unknown: list[str]) -> Any:
     """Drop the undeclared fields, appending their paths to ``unknown``."""
     if isinstance(value, list):
@@ -107,14 +102,20 @@ def _without_nulls(metadata: Any) -> Any:
     return {key: value for key, value in metadata.items() if value is not None}
 
 
-def _default_recursively(
-    value: Any, node: SchemaNode, keeps_nulls: bool = False, *, is_root: bool = False
+def apply_schema_defaults(
+    value: Any, node: SchemaNode, *, keeps_nulls: bool = False, is_root: bool = False
 ) -> Any:
-    """Apply defaults to missing fields and to nulls in non-nullable fields."""
+    """Apply defaults to missing fields and to nulls in non-nullable fields.
+
+    Such a null without a default is dropped, unless ``keeps_nulls``. ``is_root``: the value is a
+    whole object, whose ``apiVersion``, ``kind`` and ``metadata`` stay as they are.
+    """
     if isinstance(value, list):
         return [
-            _default_recursively(
-                _default_if_null(each, items_schema(node)), items_schema(node), keeps_nulls
+            apply_schema_defaults(
+                _default_if_null(each, items_schema(node)),
+                items_schema(node),
+                keeps_nulls=keeps_nulls,
             )
             for each in value
         ]
@@ -128,10 +129,10 @@ def _default_recursively(
             continue
         item = _default_if_null(item, child_schema)
         if item is not None or keeps_nulls or child_schema.get("nullable"):
-            out[name] = _default_recursively(item, child_schema, keeps_nulls)
+            out[name] = apply_schema_defaults(item, child_schema, keeps_nulls=keeps_nulls)
     for name, child_schema in (node.get("properties") or {}).items():
         if name not in out and child_schema.get("default") is not None:
-            out[name] = _default_recursively(child_schema["default"], child_schema)
+            out[name] = apply_schema_defaults(child_schema["default"], child_schema)
     return out
 
 

@@ -11,6 +11,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import split_kind_and_key
 from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE
+from wavetank.model.json_data import value_at_path
 
 MAX_KIND_TO_NAME_CHARS = 200
 """The characters between a kind and a name that still belong together."""
@@ -44,8 +45,7 @@ def may_be_added_at_admission(manifests: Manifests, word: str) -> bool:
         if _MUTATING_KIND.search(each.qualified_kind):
             parts = [each.data.get("spec")]
         elif each.qualified_kind.endswith("Policy.kyverno.io"):
-            spec = each.data.get("spec")
-            rules = spec.get("rules") if isinstance(spec, dict) else None
+            rules = value_at_path(each.data, "spec.rules")
             for rule in rules if isinstance(rules, list) else ():
                 parts += map(rule.get, ("mutate", "generate")) if isinstance(rule, dict) else ()
         if word in repr(parts):

@@ -218,6 +218,6 @@ def describe_changes(kind: str, changes: list[tuple[str, Any, Any]]) -> str:
             text = to_canonical_json(new)
             cut = f"{text[:MAX_VALUE_LENGTH]}..." if len(text) > MAX_VALUE_LENGTH else text
             clauses.append(f"{path} = {cut}")
-    if len(clauses) > MAX_LISTED_CHANGES:
-        clauses[MAX_LISTED_CHANGES:] = [f"and {len(clauses) - MAX_LISTED_CHANGES} more"]
-    return ", ".join(clauses) or (KOPF_STATE_DESCRIPTION if changes else "no change")
+    return format_names(clauses, MAX_LISTED_CHANGES) or (
+        KOPF_STATE_DESCRIPTION if changes else "no change"
+    )

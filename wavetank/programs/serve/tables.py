@@ -10,10 +10,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from wavetank.model.api.conversion import convert_to_storage_version
+from wavetank.model.json_data import JsonObject
 from wavetank.programs.serve.cells import Column
 from wavetank.programs.serve.negotiation import ResponseFormat
-
-JsonObject = dict[str, Any]
 
 
 def _partial_metadata(data: Mapping[str, Any], version: str) -> JsonObject:

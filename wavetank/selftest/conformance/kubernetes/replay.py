@@ -25,6 +25,7 @@ from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse, is_watch
 from wavetank.model.apiserver.release import V1_20, Release
 from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.json_data import value_at_path
 from wavetank.selftest.conformance.kubernetes.recording import (
     COMPACT,
     FOLLOW,
@@ -425,8 +426,7 @@ def _preallocated_cluster_ips(sequence: RequestSequence) -> tuple[str, ...]:
     """
     known: dict[str, bool] = {}
     for step in sequence.steps:
-        spec = step.body.get("spec") if isinstance(step.body, dict) else None
-        wanted = spec.get("clusterIP") if isinstance(spec, dict) else None
+        wanted = value_at_path(step.body, "spec.clusterIP")
         if step.method != "POST" or not wanted or wanted == "None" or step.code == 403:
             continue
         causes = ((step.answer or {}).get("details") or {}).get("causes") or ()

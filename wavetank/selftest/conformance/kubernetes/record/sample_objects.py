@@ -10,11 +10,9 @@ from random import Random
 from typing import Any
 
 from wavetank.manifests.data_paths import walk_values
+from wavetank.manifests.field_values import FieldPath
 from wavetank.model.json_data import deep_copy_json
 from wavetank.search.generation.api.samples import load_samples as load_samples
-
-FieldPath = tuple[Any, ...]
-"""The keys and indexes that lead to a part of an object."""
 
 
 def field_paths(value: Any, way: FieldPath = ()) -> Iterator[FieldPath]:
