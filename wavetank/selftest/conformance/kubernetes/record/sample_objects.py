@@ -9,22 +9,17 @@ from collections.abc import Iterator
 from random import Random
 from typing import Any
 
-from wavetank.model.apiserver.json_patch import deep_copy_json
+from wavetank.manifests.data_paths import walk_values
+from wavetank.manifests.field_values import FieldPath
+from wavetank.model.json_data import deep_copy_json
 from wavetank.search.generation.api.samples import load_samples as load_samples
-
-FieldPath = tuple[Any, ...]
-"""The keys and indexes that lead to a part of an object."""
 
 
 def field_paths(value: Any, way: FieldPath = ()) -> Iterator[FieldPath]:
     """Yield the path to every part of an object, except the fields that identify it."""
-    if isinstance(value, dict | list):
-        for key in list(value) if isinstance(value, dict) else range(len(value)):
-            child_path = (*way, key)
-            if child_path not in _IDENTITY_FIELD_PATHS:
-                if child_path != ("metadata",):
-                    yield child_path
-                yield from field_paths(value[key], child_path)
+    for path, _ in walk_values(value, way):
+        if path not in (way, ("metadata",)) and path not in _IDENTITY_FIELD_PATHS:
+            yield path
 
 
 _IDENTITY_FIELD_PATHS = {("apiVersion",), ("kind",)} | {
@@ -77,11 +72,3 @@ def _invalid_values(value: Any) -> list[Any]:
             *_similar_values(value),
         ]
     return [[], [*value, *value[:1]]] if isinstance(value, list) else [{}]
-
-
-def create_merge_patch(old: Any, new: Any) -> Any:
-    """Return the merge patch that turns ``old`` into ``new``."""
-    if not isinstance(old, dict) or not isinstance(new, dict):
-        return new
-    changed = (key for key in old | new if old.get(key) != new.get(key))
-    return {key: create_merge_patch(old.get(key), new.get(key)) for key in changed}
