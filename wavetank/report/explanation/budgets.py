@@ -87,12 +87,10 @@ def explain_refused_eviction(history: History, pod: Pod) -> Iterator[Cause]:
     budgets, drain = budgets_of(plane, pod), drain_of(history, name)
     names = " and ".join(display_name(kind_and_key_of(each)) for each in budgets)
     kind = CauseKind.EVICTION_REFUSED
-    if len(budgets) > 1:
-        text = f"cannot be evicted from {name}: {names} both select it, which the API rejects"
-        yield pod_cause(kind, plane, pod, text, trigger=drain)
-    elif not budgets or answer.response.code != 429:
-        text = f"cannot be evicted from {name}: {answer.response.message}"
-        yield pod_cause(kind, plane, pod, text, trigger=drain)
+    if len(budgets) != 1 or answer.response.code != 429:
+        overlap = f"{names} both select it, which the API rejects"
+        why = overlap if len(budgets) > 1 else answer.response.message
+        yield pod_cause(kind, plane, pod, f"cannot be evicted from {name}: {why}", trigger=drain)
     elif not (status := budgets[0].status).disruptions_allowed:
         workload = workload_of(plane, pod)
         uncounted = "" if status.expected_pods else display_name(workload)

@@ -57,9 +57,6 @@ def with_cascade(
 def _behind_need(history: History, cause: Cause, seen: frozenset[str]) -> Iterator[Cause]:
     """Yield why the Service that a probe needs did not answer, when the probes began to fail."""
     needed = needable_objects(history.plane.config)[cause.needs]
-    is_service = needed.kind == "Service"
-    names = workloads_behind(history.plane, needed) if is_service else []
-    names = names if is_service else [workload_of(history.plane, needed)]
 
     def lacks(plane: ControlPlane) -> bool:
         sandboxes = filter(
@@ -74,9 +71,10 @@ def _behind_need(history: History, cause: Cause, seen: frozenset[str]) -> Iterat
         return not lacks(plane) and _has_all_pods(plane, cause.workload)
 
     then = _onset(history, is_well, lacks)
-    if is_service:
-        causes = explain_service(then, needed)
+    if needed.kind == "Service":
+        names, causes = workloads_behind(history.plane, needed), explain_service(then, needed)
     else:
+        names = [workload_of(history.plane, needed)]
         causes = explain_workload(then, names[0])
     if not seen.isdisjoint(names):
         text = f"the start waits for itself: {cause.needs} cannot answer until that probe passes"

@@ -16,6 +16,7 @@ from wavetank.model.api.codec import encode
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
+from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
@@ -147,10 +148,16 @@ def pod_cause(
 
 
 def template_cause(
-    kind: CauseKind, plane: ControlPlane, pod: Pod, text: str, field: str, advice: str = ""
+    kind: CauseKind,
+    plane: ControlPlane,
+    pod: Pod,
+    text: str,
+    field: str = "",
+    advice: str = "",
+    trigger: Action | None = None,
 ) -> Cause:
-    """Return a cause about all replicas, which lies in a ``field`` that they share with ``pod``."""
-    return evolve(pod_cause(kind, plane, pod, "", field, advice=advice), text=text, pod="")
+    """Return a cause about all replicas of ``pod``. ``field`` is one that they share with it."""
+    return evolve(pod_cause(kind, plane, pod, "", field, trigger, advice=advice), text=text, pod="")
 
 
 def object_cause(
@@ -178,6 +185,18 @@ def object_cause(
         trigger=trigger,
         advice=advice,
     )
+
+
+def service_cause(
+    kind: CauseKind,
+    plane: ControlPlane,
+    service: Service,
+    text: str,
+    field: str,
+    trigger: Action | None = None,
+) -> Cause:
+    """Return a cause that lies in ``field`` of a Service, and concerns no one workload."""
+    return object_cause(kind, plane, service, text, field, trigger, workload="")
 
 
 def container_field(pod: Pod, name: str) -> tuple[str, Container]:

@@ -19,7 +19,6 @@ from wavetank.model.cluster.quorums import lacks_quorum, quorum_size
 from wavetank.model.controllers.attach_detach import is_multi_attach_allowed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.container_scripts import ignores_failure
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.probes import (
     READINESS,
     STARTUP,
@@ -30,6 +29,7 @@ from wavetank.model.kubelet.probes import (
     startup_probe,
     why_post_start_fails,
 )
+from wavetank.model.kubelet.status_manager import readiness_gate_types
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
 from wavetank.model.machines.container_timeline import OOM_KILLED
@@ -54,13 +54,12 @@ def sandbox_of(plane: ControlPlane, pod: Pod) -> Sandbox | None:
 def explain_containers(history: History, pod: Pod, sandbox: Sandbox) -> Iterator[Cause]:
     """Yield why the first container that does not serve does not."""
     plane = history.plane
-    now = _node_time(plane, pod)
     for run in sandbox.containers:
         if run.stage == "init" and run.state != "running" and run.exit_code == 0:
             continue
-        responds = run.behaviour is None or is_responsive(run, now)
+        responds = run.behaviour is None or is_responsive(run, plane.node_time(pod.spec.node_name))
         if run.state != "running" or not run.ready or not responds:
-            explainer = _ContainerExplainer(history, pod, run, now)
+            explainer = _ContainerExplainer(history, pod, run)
             if causes := explainer.explain_oom_kill():
                 yield from causes
                 return
@@ -70,10 +69,9 @@ def explain_containers(history: History, pod: Pod, sandbox: Sandbox) -> Iterator
             yield cause
             return
     if sandbox.gated:
-        gates = (each.get("conditionType") for each in pod.spec.rest.get("readinessGates") or ())
         unmet = ", ".join(
             name
-            for name in gates
+            for name in readiness_gate_types(pod)
             if getattr(condition(pod.status.conditions, name), "status", "") != "True"
         )
         text = f"is not Ready: it waits for the readiness gate {unmet}"
@@ -87,20 +85,16 @@ def explain_restarts(history: History, pod: Pod) -> Iterator[Cause]:
     sandbox = sandbox_of(history.plane, pod)
     for run in sandbox.containers if sandbox else ():
         if run.restarts and run.exit_code is not None:
-            now = _node_time(history.plane, pod)
-            explainer = _ContainerExplainer(history, pod, run, now)
+            explainer = _ContainerExplainer(history, pod, run)
             yield from explainer.explain_oom_kill() or (explainer.explain_exit(),)
-
-
-def _node_time(plane: ControlPlane, pod: Pod) -> int:
-    return plane.now(plane.processes[kubelet_process_name(pod.spec.node_name)])
 
 
 class _ContainerExplainer:
     """Explains one container that is not running, not ready or not responding."""
 
-    def __init__(self, history: History, pod: Pod, run: ContainerRun, now: int) -> None:
-        self._history, self._pod, self._run, self._now = history, pod, run, now
+    def __init__(self, history: History, pod: Pod, run: ContainerRun) -> None:
+        self._history, self._pod, self._run = history, pod, run
+        self._now = history.plane.node_time(pod.spec.node_name)
         self._path, self._container = container_field(pod, run.name)
         self._behaviour = run.behaviour or Behaviour()
 
@@ -250,7 +244,7 @@ class _ContainerExplainer:
             return self._failed_probe(ended.stopped_for, ended)
         if step and ended.state == "running" and (killed := self._run_in(step.before)):
             # The kubelet has stopped and restarted it in one step, which leaves no mark.
-            now = _node_time(step.before, self._pod)
+            now = step.before.node_time(self._pod.spec.node_name)
             if probe := killed.stopped_for or evaluate_probes(self._container, killed, now).failed:
                 return self._failed_probe(probe, killed)
         if run.ended_for == OOM_KILLED and (limit := self._container.limits.get("memory")):

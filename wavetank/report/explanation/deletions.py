@@ -113,9 +113,7 @@ def last_operation_on(history: History, name: str) -> Action | None:
 
 def last_spec_change(history: History, workload: Any, field: str) -> tuple[int, ApiEvent] | None:
     """Return the latest write that changed ``replicas`` or ``template``, with its step's index."""
-    for index, write in history.writes(workload.kind, key_of(workload)):
-        if write.before is None:
-            break
+    for index, write in history.updates(workload):
         if getattr(write.before.spec, field, None) != getattr(write.obj.spec, field, None):
             return index, write
     return None

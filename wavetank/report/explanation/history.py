@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from itertools import takewhile
 from typing import Any, NamedTuple, TypeVar
 
 from attrs import frozen
@@ -11,6 +12,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import STEP_ERRORS
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action, Model, Observation
@@ -94,6 +96,12 @@ class History:
     def writes(self, kind: str, key: str) -> Iterator[tuple[int, ApiEvent]]:
         """Yield the writes of the objects with this kind and key, the latest first."""
         return ((i, e) for i, e in self.observations(ApiEvent) if e.key == key and e.kind == kind)
+
+    def updates(self, obj: Any) -> Iterator[tuple[int, ApiEvent]]:
+        """Yield the writes of an object after its latest creation, the latest first."""
+        return takewhile(
+            lambda each: each[1].before is not None, self.writes(obj.kind, key_of(obj))
+        )
 
     def last_step(self, matches: Callable[[Step], object]) -> int | None:
         """Return the index of the latest step that matches, or None."""

@@ -25,6 +25,7 @@ from wavetank.report.explanation.causes import (
     Cause,
     CauseKind,
     display_name,
+    template_cause,
     workload_of,
 )
 
@@ -104,8 +105,7 @@ def explain_lost_capacity(
         text += f" replaced by {'the smaller ' * is_smaller}{describe(added)}"
     else:
         text += " removed"
-    workload = workload_of(plane, pod)
-    yield Cause(kind=CauseKind.CAPACITY_LOST, text=text, workload=workload, advice=MORE_NODES)
+    yield template_cause(CauseKind.CAPACITY_LOST, plane, pod, text, advice=MORE_NODES)
 
 
 def describe_lack_of_nodes(

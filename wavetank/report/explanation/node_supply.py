@@ -19,7 +19,6 @@ from wavetank.report.explanation.causes import (
     CauseKind,
     pod_cause,
     template_cause,
-    workload_of,
 )
 from wavetank.report.explanation.history import History, Step
 
@@ -90,9 +89,7 @@ def explain_node_supply(plane: ControlPlane, pod: Pod) -> Iterator[Cause]:
         text += f", and joins in {left} s" if left else ""
     else:
         text = f'node pool "{key}" needs {pools[key].boot_seconds} s to add a node'
-    workload = workload_of(plane, pod)
-    kind = CauseKind.NODE_SUPPLY
-    yield Cause(kind=kind, text=text, workload=workload, trigger=trigger, advice=advice)
+    yield template_cause(CauseKind.NODE_SUPPLY, plane, pod, text, advice=advice, trigger=trigger)
 
 
 def explain_wait_for_node(history: History, pod: Pod) -> Iterator[Cause]:

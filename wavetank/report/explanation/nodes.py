@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_bytes
@@ -29,6 +30,7 @@ from wavetank.report.explanation.causes import (
     CauseKind,
     display_name,
     pod_cause,
+    template_cause,
     workload_of,
 )
 from wavetank.report.explanation.containers import sandbox_of
@@ -39,8 +41,7 @@ from wavetank.report.explanation.memory_exhaustion import explain_exhaustion
 def explain_lost_node(history: History, pod: Pod) -> Iterator[Cause]:
     """Yield the failure of the pod's node, if that ended its containers or keeps it unready."""
     plane, name = history.plane, pod.spec.node_name
-    kubelet = plane.processes.get(kubelet_process_name(name))
-    is_down = kubelet is None or not kubelet.up
+    is_down = not is_process_up(plane, kubelet_process_name(name))
     if sandbox_of(plane, pod) is None:
         if (index := history.last_step(lambda step: _powers_off(step, pod))) is not None:
             if causes := explain_exhaustion(history, index, pod):
@@ -89,8 +90,7 @@ def _powers_off(step: Step, pod: Pod) -> bool:
     """Return whether a step ends a pod's containers together with their kubelet."""
     if not sandbox_of(step.before, pod) or sandbox_of(step.after, pod):
         return False
-    kubelet = step.after.processes.get(kubelet_process_name(pod.spec.node_name))
-    return kubelet is None or not kubelet.up
+    return not is_process_up(step.after, kubelet_process_name(pod.spec.node_name))
 
 
 def _has_stayed_down(history: History, index: int, node: str) -> bool:
@@ -133,10 +133,7 @@ def explain_pressure_eviction(history: History, pod: Pod) -> Iterator[Cause]:
         return
     plane = history.steps[index].before
     resource = "memory" if "memory" in message else "ephemeral-storage"
-    now, sandboxes = (
-        plane.now(plane.processes[kubelet_process_name(node)]),
-        plane.machines[node].pods,
-    )
+    now, sandboxes = plane.node_time(node), plane.machines[node].pods
     usage = {uid: pod_resource_usage(each, resource, now) for uid, each in sandboxes.items()}
     requested = sandboxes[pod.metadata.uid].requests.get(resource, 0)
     text += (
@@ -166,8 +163,7 @@ def explain_pressure_eviction(history: History, pod: Pod) -> Iterator[Cause]:
             totals[workload_of(plane, each)] += usage.get(each.metadata.uid, 0)
         for name, total in (each for each in totals.most_common(1) if each[1] > own):
             text = f"the pods of {display_name(name)} used {_mebibytes(total)} on {node} together"
-            kind, workload = CauseKind.CAPACITY_TAKEN, workload_of(plane, pod)
-            yield Cause(kind=kind, text=text, workload=workload, advice=MORE_NODES)
+            yield template_cause(CauseKind.CAPACITY_TAKEN, plane, pod, text, advice=MORE_NODES)
         return
     unlimited = [i for i, c in enumerate(other.spec.containers) if resource not in c.limits]
     amount = _mebibytes(usage[uid])

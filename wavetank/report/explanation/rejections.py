@@ -6,11 +6,10 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any, TypeAlias
 
-from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.untyped_fields import nested_object
-from wavetank.model.apiserver.requests import Create, Patch, Response, Update
+from wavetank.model.apiserver.requests import Create, Patch, Response, Update, request_target
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.interface import Action
@@ -69,9 +68,7 @@ def failing_webhook_service(plane: ControlPlane, cause: Cause) -> Any:
 
 
 def _written_name(request: Any) -> str:
-    if isinstance(request, Patch):
-        return f"{request.kind} {request.key}"
-    return kind_and_key_of(request.obj) if isinstance(request, Create | Update) else ""
+    return " ".join(request_target(request)) if isinstance(request, Create | Update | Patch) else ""
 
 
 def _object_of(plane: ControlPlane, request: Any) -> Any:

@@ -8,7 +8,6 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.model.api.codec import encode
-from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.report.explanation.causes import Cause, CauseKind, object_cause
 from wavetank.report.explanation.history import History
@@ -31,9 +30,7 @@ def with_new_revision(history: History, workload: Any, causes: Sequence[Cause]) 
     pods = [plane.stored_object(Pod.kind, each.pod) for each in failing]
     if not pods or not all(pods) or not hasattr(workload.spec, "template"):
         return list(causes)
-    for index, write in history.writes(workload.kind, key_of(workload)):
-        if write.before is None:
-            break
+    for index, write in history.updates(workload):
         old, new = _fields(write.before.spec.template.spec), _fields(write.obj.spec.template.spec)
         changed = [each for each in {**old, **new} if old.get(each) != new.get(each)]
         running = [_fields(pod.spec) for pod in pods] if changed else []

@@ -39,6 +39,7 @@ from wavetank.report.explanation.causes import (
     display_name,
     object_cause,
     pod_cause,
+    service_cause,
     template_cause,
     workload_of,
 )
@@ -96,8 +97,10 @@ def explain_service(
     if not workloads and service.spec.selector:
         labels = ",".join(f"{key}={value}" for key, value in service.spec.selector.items())
         text = f"the selector {labels} of {display_name(name)} matches no pod"
-        kind, trigger = CauseKind.NO_ENDPOINTS, last_operation_on(history, name)
-        return (object_cause(kind, plane, service, text, "spec.selector", trigger, workload=""),)
+        trigger = last_operation_on(history, name)
+        return (
+            service_cause(CauseKind.NO_ENDPOINTS, plane, service, text, "spec.selector", trigger),
+        )
     causes = [each for one in workloads for each in explain_workload(history, one, is_up)]
     return _for_whole_service(history, service, causes)
 
@@ -200,7 +203,7 @@ def _explain_port_name(plane: ControlPlane, service: Service, port: ServicePort)
         return None
     text = f"no Ready pod has a {port.protocol} port named {port.target_port!r}, the targetPort"
     field = f"spec.ports[{service.spec.ports.index(port)}].targetPort"
-    return object_cause(CauseKind.NO_ENDPOINTS, plane, service, text, field, workload="")
+    return service_cause(CauseKind.NO_ENDPOINTS, plane, service, text, field)
 
 
 def _siblings(plane: ControlPlane, cause: Cause) -> Iterator[Pod]:
@@ -238,8 +241,7 @@ def _explain_late_health_checks(
     else:
         text = f"requests still enter on node {node}: {request.message}"
         fault = None if is_up else history.last_disturbance(lambda each: node in each.sentence())
-        kind = CauseKind.STALE_ROUTE
-        yield object_cause(kind, plane, service, text, "spec.type", fault, workload="")
+        yield service_cause(CauseKind.STALE_ROUTE, plane, service, text, "spec.type", fault)
     yield from explain_pod(history, pod)[:1] if pod else ()
 
 
@@ -259,8 +261,7 @@ def _explain_stale_route(
         text = f"{router} {state}, so it still routes to {pod.metadata.name}"
         fault = history.last_disturbance(lambda each: entry in each.sentence())
         fault = fault or fault_of(history, entry)
-        workload = workload_of(plane, pod)
-        yield Cause(kind=CauseKind.COMPONENT_DOWN, text=text, workload=workload, trigger=fault)
+        yield template_cause(CauseKind.COMPONENT_DOWN, plane, pod, text, trigger=fault)
         return
     deletion = find_deletion(history, pod)
     if deletion is None or not is_pod_serving(before := history.steps[deletion[0]].before, pod):
@@ -343,12 +344,11 @@ def _explain_local_policy(history: History, service: Any, why: str) -> Iterator[
     """Yield the traffic policy for which a node without a pod of the Service drops a request."""
     plane, fields = history.plane, ("externalTrafficPolicy", "internalTrafficPolicy")
     local = [each for each in fields if service and service.spec.rest.get(each) == "Local"]
-    kind = CauseKind.NO_ENDPOINTS
     if "externalTrafficPolicy is Local" in why:
         yield from _explain_excluded_nodes(history, service)
     elif len(local) == 1 and "local endpoint" in why:
         text = f"with {local[0]} Local, a node that has no Ready pod of the Service drops requests"
-        yield object_cause(kind, plane, service, text, f"spec.{local[0]}", workload="")
+        yield service_cause(CauseKind.NO_ENDPOINTS, plane, service, text, f"spec.{local[0]}")
 
 
 def _explain_excluded_nodes(history: History, service: Service) -> Iterator[Cause]:
@@ -365,5 +365,4 @@ def _explain_excluded_nodes(history: History, service: Service) -> Iterator[Caus
     )
     if all(EXCLUDE_LABEL in each.metadata.labels for each in nodes):
         text += f" for the label {EXCLUDE_LABEL}"
-    kind, field = CauseKind.NO_ENDPOINTS, "spec.externalTrafficPolicy"
-    yield object_cause(kind, plane, service, text, field, workload="")
+    yield service_cause(CauseKind.NO_ENDPOINTS, plane, service, text, "spec.externalTrafficPolicy")

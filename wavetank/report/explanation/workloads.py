@@ -259,8 +259,7 @@ def _explain_exposure(
         where = "other node" if kind is CauseKind.COLOCATED else "node in another zone"
         text += f", and no {where} could have kept one running: {lack}"
         advice = "more nodes" if kind is CauseKind.COLOCATED else "nodes in another zone"
-        kind, name = CauseKind.NO_OTHER_NODE, kind_and_key_of(workload)
-        return [Cause(kind=kind, text=text, workload=name, advice=advice)]
+        return [object_cause(CauseKind.NO_OTHER_NODE, plane, workload, text, advice=advice)]
     if not (
         spec.topology_spread_constraints or (spec.affinity and spec.affinity.pod_anti_affinity)
     ):
@@ -362,8 +361,8 @@ def _explain_stopped_controller(
     lacks_pods = sum(is_pod_serving(plane, each) for each in pods) < (desired_pods(workload) or 0)
     if lacks_pods and all(each.cache is None for each in plane.servers.values()):
         fault = history.last_disturbance(lambda each: stopped_by(each, "api server"))
-        kind, text = CauseKind.COMPONENT_DOWN, "the API server is down, so no pod is replaced"
-        yield Cause(kind=kind, text=text, workload=kind_and_key_of(workload), trigger=fault)
+        text = "the API server is down, so no pod is replaced"
+        yield object_cause(CauseKind.COMPONENT_DOWN, plane, workload, text, trigger=fault)
     needed = ["scheduler"] if any(not each.spec.node_name for each in active) else []
     if len(active) < (desired_pods(workload) or 0):
         owner = "ReplicaSet" if workload.kind == "Deployment" else workload.kind
@@ -373,5 +372,6 @@ def _explain_stopped_controller(
         if replicas and not any(each.up for each in replicas):
             crashes = [Crash(each.name) for each in replicas]
             fault = history.last_disturbance(crashes.__contains__)
-            kind, text = CauseKind.COMPONENT_DOWN, f"{name} is down"
-            yield Cause(kind=kind, text=text, workload=kind_and_key_of(workload), trigger=fault)
+            yield object_cause(
+                CauseKind.COMPONENT_DOWN, plane, workload, f"{name} is down", trigger=fault
+            )
