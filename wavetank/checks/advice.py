@@ -7,7 +7,7 @@ applied to a copy of the manifests, which is then checked again (``recheck``).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 
 from attrs import define, evolve, field
@@ -22,12 +22,12 @@ from wavetank.engine.fixes.candidates import Workloads
 from wavetank.engine.fixes.obstacles import HOLDS_DATA, LONE_STATEFUL_SET
 from wavetank.invariants.statements import FailureReason
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     autoscaler_of,
     kind_and_key_of,
-    selected_workloads,
 )
 from wavetank.model.cluster.config import KubeConfig
 
@@ -66,29 +66,28 @@ def review_findings(
     ``verify``: the lowest severity whose fixes are simulated. With None, no fix is tried at all,
     as for a finding that ``is_known``.
     """
-    resolver, chooser = (
-        _WorkloadResolver(manifests),
+    workloads, chooser = (
+        _workloads_by_object(manifests),
         _FixChooser(manifests, config, verify, is_known),
     )
     return [
         chooser.advise(with_cause_as_trigger(each, workload, manifests), workload)
-        for each in _drop_redundant_findings(findings, resolver)
-        for workload in (resolver.workload_of(each),)
+        for each in _drop_redundant_findings(list(findings), workloads, manifests)
+        for workload in (workloads.get(each.about),)
     ]
 
 
 def _drop_redundant_findings(
-    findings: Iterable[ManifestFinding], resolver: _WorkloadResolver
+    findings: Sequence[ManifestFinding], workloads: Mapping[str, Workload], manifests: Manifests
 ) -> Iterator[ManifestFinding]:
     """Yield the findings that neither repeat another finding nor follow from one."""
-    findings, manifests = list(findings), resolver.manifests
     explained = {each.about for each in findings if each.type.id in MISSING_POD_CAUSE_IDS}
     errors = (each for each in findings if each.weight is Severity.WRONG)
     podless = {each.about for each in errors if each.type.id in POD_BLOCKING_FINDING_IDS}
     reported_outages: set[tuple[str, str]] = set()
     deadlocked = {each.about for each in findings if each.type.id == "helm-hook-deadlock"}
     for finding in findings:
-        type_id, workload = finding.type.id, resolver.workload_of(finding)
+        type_id, workload = finding.type.id, workloads.get(finding.about)
         if type_id == "pods-never-ready" and finding.about in explained:
             continue
         if type_id == "install-waits-for-hook" and finding.about in deadlocked:
@@ -108,22 +107,17 @@ def _drop_redundant_findings(
         yield finding
 
 
-class _WorkloadResolver:
-    """Finds the one workload that a finding concerns."""
+def _workloads_by_object(manifests: Manifests) -> dict[str, Workload]:
+    """Return the one workload that a finding concerns, by the object that it is about.
 
-    def __init__(self, manifests: Manifests) -> None:
-        self.manifests = manifests
-        self.workloads = {kind_and_key_of(w.template_of): w for w in all_pod_sources(manifests)}
-        selecting = (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget"))
-        self.selecting = {kind_and_key_of(each): each for each in selecting}
-
-    def workload_of(self, finding: ManifestFinding) -> Workload | None:
-        """Return the finding's workload, or the only one that its object selects."""
-        if finding.about not in self.selecting:
-            return self.workloads.get(finding.about)
-        selected = selected_workloads(self.manifests, self.selecting[finding.about])
+    That is the workload itself, or the only server that a Service or a budget selects.
+    """
+    found = {each.kind_and_key: each for each in all_pod_sources(manifests)}
+    for name, selected in selections_of(manifests).items():
         servers = [each for each in selected if each.kind not in ("Job", "CronJob")]
-        return servers[0] if len(servers) == 1 else None
+        if len(servers) == 1:
+            found[name] = servers[0]
+    return found
 
 
 @define(slots=False)

@@ -20,6 +20,7 @@ from wavetank.invariants.operations.rollouts_and_drains import (
     service_keeps_ready_pod_during_operations,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.model.api.selectors import matches
@@ -125,8 +126,7 @@ def _finding_for(
     story = [
         f"{answer.service} has no ready endpoints when {events}: it {answer.describe_outage()}"
     ]
-    service = next(e for e in manifests.of_kind("Service") if kind_and_key_of(e) == answer.service)
-    workloads = selected_workloads(manifests, service)
+    workloads = selections_of(manifests)[answer.service]
     if found.service == answer.service:
         causes = (each for each in found.explanation.causes if each.kind in _STRUCTURAL_CAUSES)
         story += dict.fromkeys(map(str, causes))

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from attrs import evolve
 
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.locations import object_index
 from wavetank.checks.rules.cold_start import COLD_START_FINDINGS
 from wavetank.checks.rules.node_count import ROLLOUT_NEEDS_SPARE_NODE
 from wavetank.checks.rules.operations import DRAIN_BLOCKED, DRAIN_STUCK, ROLLOUT_STUCK
@@ -17,8 +18,8 @@ from wavetank.engine.answers import NO_ZONES, Answer, Answers, Question
 from wavetank.engine.questions import LIMIT_REACHED
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
-from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.search.assumptions.durations import short_name
 
 MAX_ROWS = 12
@@ -65,12 +66,13 @@ class AnswerTable(NamedTuple):
         cls, answers: Answers, findings: Sequence[ManifestFinding], manifests: Manifests
     ) -> AnswerTable:
         """Return the engine's answers, with the operations that these findings say never end."""
-        objects = (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget"))
-        selecting = {kind_and_key_of(each): each for each in objects}
+        selections, index = selections_of(manifests), object_index(manifests)
 
         def with_workloads(*names: str) -> set[str]:
-            found = (selected_workloads(manifests, selecting[e]) for e in names if e in selecting)
-            return {*names, *(workload.kind_and_key for each in found for workload in each)}
+            return {
+                *names,
+                *(each.kind_and_key for name in names for each in selections.get(name, ())),
+            }
 
         rows: dict[str, list[Answer]] = {}
         for answer in answers:
@@ -83,7 +85,7 @@ class AnswerTable(NamedTuple):
             rows.setdefault(answer.service, []).append(answer)
         return cls(
             tuple(
-                ServiceRow(name, service_role(manifests, selecting[name]), tuple(own))
+                ServiceRow(name, service_role(manifests, index.named(name)), tuple(own))
                 for name, own in rows.items()
             ),
             answers.assumed,

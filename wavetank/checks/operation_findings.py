@@ -68,11 +68,11 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import containers_of
+from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
-    selected_workloads,
 )
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
@@ -440,8 +440,5 @@ def _blamed_fields(failure: OperationFailure) -> tuple[str, ...]:
 
 
 def _backend_workloads(failure: OperationFailure) -> tuple[Workload, ...]:
-    objects = Manifests(failure.trace.config.objects)
-    services = (
-        each for each in objects.of_kind("Service") if kind_and_key_of(each) == failure.about
-    )
-    return tuple(workload for each in services for workload in selected_workloads(objects, each))
+    selections = selections_of(Manifests(failure.trace.config.objects))
+    return selections.get(failure.about, ()) if failure.about.startswith("Service ") else ()

@@ -17,7 +17,6 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, request_service, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.rollouts import services_of
 from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
@@ -35,6 +34,7 @@ from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     concurrent_containers_of,
 )
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,

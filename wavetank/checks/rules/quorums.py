@@ -18,7 +18,6 @@ from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.port_clashes import command_and_env_text
-from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.scripted_pods import pod_annotations_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.statements import (
@@ -31,6 +30,7 @@ from wavetank.manifests.inventory.container_settings import (
     image_name_of,
     probes_of,
 )
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, top_level_workloads
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.api.untyped_fields import nested_object

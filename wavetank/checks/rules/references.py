@@ -16,7 +16,6 @@ from wavetank.checks.call_graph import called_service, services_by_key
 from wavetank.checks.experiment import Experiment, request_ingress, request_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.rollouts import services_of
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     hpa_scales_up_under_load,
@@ -30,6 +29,7 @@ from wavetank.manifests.inventory.runtime_objects import (
     has_operator,
     sets_pod_labels,
 )
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.service_roles import exposures_of
 from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.inventory.workloads import (

@@ -25,7 +25,6 @@ from wavetank.checks.findings import (
     describe_similar_objects,
     refine_trigger,
 )
-from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.scripted_pods import declared_behaviours
 from wavetank.core.traces.record import build_trace
 from wavetank.engine.acceptance.finding_ids import ROLLOUT_DROPS_REQUESTS as ROLLOUT_DROPS_REQUESTS
@@ -37,6 +36,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import BEHAVIOUR_ANNOTATION_PREFIX
 from wavetank.manifests.inventory.calls import pod_from_template
 from wavetank.manifests.inventory.container_settings import config_maps_of
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.service_roles import exposures_of, follows_single_pod
 from wavetank.manifests.inventory.workloads import (
     ROLLING_UPDATE_KINDS,

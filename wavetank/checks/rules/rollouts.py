@@ -26,7 +26,6 @@ from wavetank.checks.rules.operations import (
     ROLLOUT_STUCK,
     max_unavailable_advice,
 )
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -54,6 +53,7 @@ from wavetank.invariants.statements import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.workloads import (
     Workload,
     daemon_sets_of,
@@ -64,7 +64,6 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.api.service import Service
 from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
-from wavetank.model.identity_cache import memoize_last_call
 
 RESUME_ADVICE = "remove spec.paused, or run kubectl rollout resume"
 
@@ -238,20 +237,6 @@ def _check_full_unavailability(
                 workload, serving[0], step_from_actions(rollout_action(workload.template_of))
             ),
         )
-
-
-def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
-    """Return the Services that select the workload's pods."""
-    return tuple(_index_services(manifests).get(workload.title, ()))
-
-
-@memoize_last_call
-def _index_services(manifests: Manifests) -> dict[str, list[Service]]:
-    return group_pairs(
-        (workload.title, service)
-        for service in manifests.of_kind("Service")
-        for workload in selected_workloads(manifests, service)
-    )
 
 
 def _exclusive_services(manifests: Manifests, workload: Workload) -> list[Service]:

@@ -11,11 +11,11 @@ from wavetank.checks.experiment import Experiment, request_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.grace_periods import sigkill_experiment
-from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.scripted_pods import with_scripted_containers
 from wavetank.invariants.operations.object_intent import service_request_reaches_listening_pod
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import containers_of, files_of, probes_of
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, job_spec_of
 from wavetank.model.api.pod import Container
 from wavetank.model.kubelet.container_scripts import arguments_of, depends_on_sigterm, probe_command

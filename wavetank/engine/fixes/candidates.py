@@ -25,10 +25,10 @@ from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.patches import Patch, build_patch
 from wavetank.manifests.fixes.workload_edits import holds_state
 from wavetank.manifests.inventory.attachments import single_node_claims
+from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.workloads import (
+    Workload,
     all_pod_sources,
-    kind_and_key_of,
-    selected_workloads,
 )
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.machine import CpuShortage
@@ -81,12 +81,10 @@ class Workloads:
         ranges: DurationRanges,
     ) -> None:
         self._targets: dict[str, list[Target]] = {}
-        self._behind: dict[str, list[str]] = {}
+        self._behind: dict[str, tuple[Workload, ...]] = {}
         self.behaviours, self._shortages = dict(behaviours), dict[str, CpuShortage]()
         for manifests in sources:
-            for obj in (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget")):
-                selected = selected_workloads(manifests, obj)
-                self._behind[kind_and_key_of(obj)] = [each.kind_and_key for each in selected]
+            self._behind |= selections_of(manifests)
             for each in all_pod_sources(manifests):
                 target = Target(each, manifests, self.behaviours, ranges, self._shortages)
                 self._targets.setdefault(each.kind_and_key, []).append(target)
@@ -112,7 +110,7 @@ class Workloads:
 
     def among(self, objects: Sequence[str]) -> list[str]:
         """Return the workloads among these objects, and those that Services or budgets select."""
-        behind = (name for each in objects for name in self._behind.get(each, ()))
+        behind = (each.kind_and_key for name in objects for each in self._behind.get(name, ()))
         return list(dict.fromkeys((*(each for each in objects if each in self), *behind)))
 
     def behind(self, services: Sequence[str]) -> list[str]:

@@ -1,0 +1,30 @@
+"""Which workloads the Services and PodDisruptionBudgets of the input select, and the reverse."""
+
+from __future__ import annotations
+
+from wavetank.core.support.relations import group_pairs
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
+from wavetank.model.api.service import Service
+from wavetank.model.identity_cache import memoize_last_call
+
+
+@memoize_last_call
+def selections_of(manifests: Manifests) -> dict[str, tuple[Workload, ...]]:
+    """Return the workloads that each Service and budget selects, by its kind and key."""
+    selecting = (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget"))
+    return {kind_and_key_of(each): selected_workloads(manifests, each) for each in selecting}
+
+
+def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
+    """Return the Services that select the workload's pods."""
+    return tuple(_index_services(manifests).get(workload.title, ()))
+
+
+@memoize_last_call
+def _index_services(manifests: Manifests) -> dict[str, list[Service]]:
+    return group_pairs(
+        (workload.title, service)
+        for service in manifests.of_kind("Service")
+        for workload in selected_workloads(manifests, service)
+    )
