@@ -16,6 +16,18 @@ def join_first(names: Sequence[str], limit: int = 3, separator: str = ", ") -> s
     return separator.join(names[:limit]) + more
 
 
+def join_with_others(names: Sequence[str], most: int = 3, separator: str = ", ") -> str:
+    """Join the first names and count the rest, as in ``a, b, c and 2 others``."""
+    more = f" and {format_count(len(names) - most, 'other')}" if len(names) > most else ""
+    return separator.join(names[:most]) + more
+
+
+def first_items(items: Sequence[str], limit: int) -> list[str]:
+    """Return up to ``limit`` items, and then one such as ``and 7 more`` if there are others."""
+    more = [f"and {len(items) - limit:,} more"] if len(items) > limit else []
+    return [*items[:limit], *more]
+
+
 def abbreviate_names(names: Iterable[str], most: int = 4) -> str:
     """Join up to ``most`` distinct names, as in ``a, b, c, d and 7 more``."""
     return join_first(list(dict.fromkeys(names)), most)

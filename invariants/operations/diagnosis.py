@@ -14,7 +14,7 @@ from wavetank.invariants.kube.oracle.filters import (
     MAX_SKEW_EXCEEDED,
     find_unfit_reason,
 )
-from wavetank.invariants.kube.oracle.pods import all_containers, is_ready, is_terminal
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     FailureReason,
@@ -38,7 +38,11 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.initial_state import is_pvc_binding_enabled
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.references import ConfigReference, env_references, volume_references
+from wavetank.model.kubelet.references import (
+    ConfigReference,
+    config_references,
+    volume_references,
+)
 from wavetank.model.semantic_types import Uid
 
 MAX_NODE_POD_PAIRS = 50_000
@@ -72,6 +76,11 @@ def describe_rejection(text: str, kind: str, response: Response) -> str:
     return attach_rejection_facts(
         response, text, RejectionDetails(kind, response.message, response.causes)
     )
+
+
+def message_about(name: str, predicate: str, *reasons: FailureReason) -> str:
+    """Return the message "NAME PREDICATE", with ``name`` recorded as the affected object."""
+    return attach_facts(f"{name} {predicate}", *reasons, about=name)
 
 
 @ghost("operations", start=lambda plane: RejectionsByWorkload(), sees=(Answered,))
@@ -138,11 +147,11 @@ def _is_reference_missing(plane: ControlPlane, reference: ConfigReference) -> bo
 
 def _missing_references(plane: ControlPlane, pod: Pod) -> list[str]:
     """Return the names of the ConfigMaps and Secrets that the pod needs, and that do not exist."""
-    needed = (
-        *volume_references(pod),
-        *(e for each in all_containers(pod.spec) for e in env_references(pod, each)),
-    )
-    return [each.key.rpartition("/")[2] for each in needed if _is_reference_missing(plane, each)]
+    return [
+        each.key.rpartition("/")[2]
+        for each in config_references(pod)
+        if _is_reference_missing(plane, each)
+    ]
 
 
 def _reason_for_waiting(plane: ControlPlane, pod: Pod, reason: str) -> FailureReason | None:

@@ -22,9 +22,10 @@ from wavetank.invariants.kube.oracle.public_facts import draining_nodes
 from wavetank.invariants.operations.diagnosis import (
     RejectionsByWorkload,
     explain_missing_pods,
+    message_about,
     refusals,
 )
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_with_others
 from wavetank.invariants.statements import (
     FailureReason,
     attach_facts,
@@ -92,8 +93,7 @@ def service_keeps_ready_pod_during_operations(
             if not any(
                 is_healthy(pod) and matches(selector, pod.metadata.labels) for pod in others
             ):
-                name = f"Service {key_of(service)}"
-                yield attach_facts(f"{name} has no ready endpoints", about=name)
+                yield message_about(f"Service {key_of(service)}", "has no ready endpoints")
                 yield attach_facts(
                     f"pod {event.key} was its last ready pod", objects=[f"Pod {event.key}"]
                 )
@@ -123,14 +123,14 @@ def planned_node_drain_completes(plane: ControlPlane) -> Iterator[str]:
         for budget in plane.objects(PodDisruptionBudget.kind):
             protected = pods_covered_by(budget, remaining)
             if protected:
-                name = f"{budget.kind} {key_of(budget)}"
-                yield attach_facts(
-                    f"{name} allows 0 disruptions", FailureReason.NO_DISRUPTIONS, about=name
+                yield message_about(
+                    f"{budget.kind} {key_of(budget)}",
+                    "allows 0 disruptions",
+                    FailureReason.NO_DISRUPTIONS,
                 )
                 yield from _describe_budget_wait(plane, budget)
-        names = ", ".join(key_of(pod) for pod in remaining[:3])
-        more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
-        yield f"pods still on node {node}: {names or 'none'}{more}"
+        names = join_with_others([key_of(pod) for pod in remaining])
+        yield f"pods still on node {node}: {names or 'none'}"
 
 
 def _pods_to_evict(plane: ControlPlane, node: NodeName) -> list[Pod]:
@@ -184,6 +184,11 @@ def long_running_workloads(plane: ControlPlane) -> Iterator[Any]:
                 yield owner
 
 
+def update_strategy_of(owner: Any) -> Any:
+    """Return the strategy by which a Deployment, StatefulSet or DaemonSet replaces its pods."""
+    return owner.spec.strategy if isinstance(owner, Deployment) else owner.spec.update_strategy
+
+
 def is_rollout_on_hold(owner: Any) -> bool:
     """Return whether the rollout is paused, OnDelete or partitioned, and so keeps old pods."""
     if isinstance(owner, Deployment):
@@ -219,7 +224,6 @@ def describe_missing_pods(
     updated = [pod for pod in pods if [c.image for c in pod.spec.containers] == images]
     ready = sum(map(is_healthy, updated))
     if ready < desired:
-        name = f"{owner.kind} {key_of(owner)}"
-        yield attach_facts(f"{name} {TOO_FEW_PODS_SUFFIX}", about=name)
+        yield message_about(f"{owner.kind} {key_of(owner)}", TOO_FEW_PODS_SUFFIX)
         yield f"{ready} of {desired:,} pods are up to date and ready"
         yield from (refused,) if refused else explain_missing_pods(plane, pods)

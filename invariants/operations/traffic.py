@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.network.requests import serving_pod_keys
+from wavetank.invariants.operations.diagnosis import message_about
 from wavetank.invariants.operations.rollouts_and_drains import workload_reaches_desired_ready_pods
 from wavetank.invariants.statements import (
     FailureReason,
@@ -39,9 +40,7 @@ def service_drops_no_requests_during_operations(
         if service is None or request.outcome.fate == ANSWERED or request.outcome.is_denied:
             continue
         if next(serving_pod_keys(after, service), None) is not None:
-            yield attach_facts(
-                f"Service {request.service} drops requests", about=f"Service {request.service}"
-            )
+            yield message_about(f"Service {request.service}", "drops requests")
             pod = after.object(Pod.kind, request.outcome.pod)
             # A pod that drops a request although it is not terminating is not listening yet.
             is_live_pod = pod is not None and not is_deleting(pod)

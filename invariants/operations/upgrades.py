@@ -17,6 +17,7 @@ from wavetank.invariants.operations.diagnosis import (
     RejectionsByWorkload,
     describe_rejection,
     explain_missing_pods,
+    message_about,
     refusals,
 )
 from wavetank.invariants.operations.rollouts_and_drains import (
@@ -39,7 +40,10 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.references import ConfigReference, env_references, volume_references
+from wavetank.model.kubelet.references import (
+    ConfigReference,
+    config_references,
+)
 from wavetank.model.services.ingress import ingress_routes
 
 STALLED_ROLLOUT_SUFFIX = "does not finish its rollout"
@@ -196,9 +200,7 @@ def _pod_from_template(obj: Any) -> Pod:
 def _required_references(pod: Pod) -> Iterator[ConfigReference]:
     """Yield the objects without which the pod cannot be created or started."""
     namespace, fields = pod.metadata.namespace, pod.spec.rest
-    yield from (each for each in volume_references(pod) if not each.optional)
-    for container in all_containers(pod.spec):
-        yield from (each for each in env_references(pod, container) if not each.optional)
+    yield from (each for each in config_references(pod) if not each.optional)
     for volume in fields.get("volumes") or ():
         if claim := volume.get("persistentVolumeClaim"):
             yield ConfigReference("PersistentVolumeClaim", f"{namespace}/{claim.get('claimName')}")
@@ -274,8 +276,7 @@ def upgrade_rollouts_complete(plane: ControlPlane, refused: RejectionsByWorkload
             and (is_rollout_on_hold(owner) or updated >= max(desired, total))
         ):
             continue
-        name = f"{owner.kind} {key_of(owner)}"
-        yield attach_facts(f"{name} {STALLED_ROLLOUT_SUFFIX}", about=name)
+        yield message_about(f"{owner.kind} {key_of(owner)}", STALLED_ROLLOUT_SUFFIX)
         yield f"{updated} of {desired:,} pods are updated, and {ready} pods are ready"
         pods = [
             pod

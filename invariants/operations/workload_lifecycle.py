@@ -10,12 +10,10 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
+from wavetank.invariants.operations.diagnosis import message_about
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.statements import (
-    attach_facts,
-)
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
-from wavetank.model.api.batch import CronJob, Job
+from wavetank.model.api.batch import CronJob, Job, JobSpec
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
@@ -56,7 +54,7 @@ def apply_does_not_undo_hpa_scale_up(
             if scaler.metadata.namespace == event.obj.metadata.namespace and (
                 (target.kind, target.name) == (event.kind, event.obj.metadata.name)
             ):
-                yield _message_about(
+                yield message_about(
                     f"{event.kind} {event.key}",
                     f"loses {old - new:,} of {old:,} pods under full load",
                 )
@@ -76,14 +74,14 @@ def drain_evicts_only_controller_managed_pods(
         if event.kind != Pod.kind or event.by != KUBECTL or event.before is None:
             continue
         if controller_of(event.obj) is None and not is_terminal(event.before):
-            yield _message_about(f"Pod {event.key}", "is not recreated")
+            yield message_about(f"Pod {event.key}", "is not recreated")
             yield "it has no controller"
 
 
 @eventually(
     "operations",
     source="Kubernetes documentation: Jobs, terminating a Job; CronJob, concurrency policy",
-    within=lambda plane: HANGING_JOB_ROUNDS if _hanging_jobs(plane) else 0,
+    within=lambda plane: HANGING_JOB_ROUNDS if any(_hanging_jobs(plane)) else 0,
 )
 def hung_job_is_eventually_terminated(plane: ControlPlane) -> Iterator[str]:
     """A Job whose containers hang is eventually terminated, and its CronJob keeps running.
@@ -91,50 +89,47 @@ def hung_job_is_eventually_terminated(plane: ControlPlane) -> Iterator[str]:
     Checked only for containers that are configured to hang.
     """
     by_owner: dict[str, list[Job]] = {}
-    hanging = _hanging_jobs(plane)
-    for job in hanging:
-        if not isinstance(job, Job):
-            continue
+    jobs, cron_jobs = _hanging_jobs(plane)
+    for job in jobs:
         if any(each.type in ("Complete", "Failed") for each in job.status.conditions):
             continue
         owner = controller_of(job)
         if owner is None:
-            yield _message_about(
+            yield message_about(
                 f"Job {key_of(job)}", "runs indefinitely if one of its containers hangs"
             )
         else:
             by_owner.setdefault(owner.uid, []).append(job)
-    for cron_job in hanging:
-        if not isinstance(cron_job, CronJob):
-            continue
+    for cron_job in cron_jobs:
         if plane.clock - cron_job.metadata.creation_timestamp < CRON_JOB_OBSERVATION_SECONDS:
-            yield _message_about(
+            yield message_about(
                 f"CronJob {key_of(cron_job)}", "has not been simulated for long enough"
             )
             continue
         running = by_owner.get(cron_job.metadata.uid, ())
         policy = cron_job.spec.concurrency_policy
         if policy == "Allow" and len(running) > 2:
-            yield _message_about(
+            yield message_about(
                 f"CronJob {key_of(cron_job)}", "keeps starting Jobs while none finishes"
             )
             yield f"{format_count(len(running), 'Job')} are running concurrently"
         elif policy == "Forbid" and any(_is_long_running_job(plane, job) for job in running):
-            yield _message_about(
+            yield message_about(
                 f"CronJob {key_of(cron_job)}", "never runs again if one of its Jobs hangs"
             )
             yield "concurrencyPolicy: Forbid skips new Jobs until the previous one finishes"
 
 
-def _hanging_jobs(plane: ControlPlane) -> tuple[Job | CronJob, ...]:
-    """Return the Jobs and CronJobs whose containers are configured to hang."""
-    jobs = ((job, job.spec) for job in plane.objects(Job.kind))
-    cron_jobs = ((each, each.spec.job_template.spec) for each in plane.objects(CronJob.kind))
-    return tuple(
-        obj
-        for obj, spec in (*jobs, *cron_jobs)
-        if spec.template.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
+def _hanging_jobs(plane: ControlPlane) -> tuple[list[Job], list[CronJob]]:
+    """Return the Jobs and the CronJobs whose containers are configured to hang."""
+    return (
+        [each for each in plane.objects(Job.kind) if _hangs(each.spec)],
+        [each for each in plane.objects(CronJob.kind) if _hangs(each.spec.job_template.spec)],
     )
+
+
+def _hangs(spec: JobSpec) -> bool:
+    return spec.template.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
 
 
 def _is_long_running_job(plane: ControlPlane, job: Job) -> bool:
@@ -193,15 +188,10 @@ def workload_pods_are_not_replaced_endlessly(
         owner_object = after.stored_object(owner.kind, f"{namespace}/{owner.name}")
         workload = (owner_object and controller_of(owner_object)) or owner
         outcome = f"fails ({event.obj.status.reason})" if is_terminal(event.obj) else "is evicted"
-        yield _message_about(
+        yield message_about(
             f"{workload.kind} {namespace}/{workload.name}", "replaces its pods in an endless loop"
         )
         yield (
             f"pod {event.key} {outcome} on node {event.obj.spec.node_name}, like the pods that it "
             "replaced"
         )
-
-
-def _message_about(name: str, predicate: str) -> str:
-    """Return the message "NAME PREDICATE", with ``name`` recorded as the affected object."""
-    return attach_facts(f"{name} {predicate}", about=name)

@@ -20,10 +20,9 @@ from wavetank.invariants.operations.rollouts_and_drains import (
     service_keeps_ready_pod_during_operations,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.selections import selections_of
+from wavetank.manifests.inventory.selections import selected_pods, selections_of
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
-from wavetank.model.api.selectors import matches
 from wavetank.report.explanation.causes import CauseKind
 from wavetank.report.run_summary import summarize_run
 
@@ -110,8 +109,7 @@ def _shares_node_in_dump(
     nodes = [
         pod.spec.node_name
         for each in workloads
-        for pod in manifests.of_kind("Pod")
-        if pod.metadata.namespace == each.namespace and matches(each.selector, pod.metadata.labels)
+        for pod in selected_pods(manifests, each.namespace, each.selector)
     ]
     return answer.question is Question.NODE_LOSS and len(nodes) > len(set(nodes) - {""}) == 1
 

@@ -11,11 +11,12 @@ from typing import Any
 
 from attrs import field, frozen
 
-from wavetank.checks.scripted_pods import advance_clock_actions
+from wavetank.checks.scripted_pods import advance_clock_actions, with_scripted_containers
 from wavetank.engine.client_requests import requests_to
 from wavetank.invariants.statements import (
     FailureReason,
 )
+from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service, ServicePort
@@ -25,6 +26,7 @@ from wavetank.model.cluster.recovery import recovery_round
 from wavetank.model.cluster.traffic import Browse, ingress_rule_url
 from wavetank.model.cluster.users import Drain
 from wavetank.model.interface import Action
+from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.ingress import ingress_routes
 from wavetank.search.timelines.disturbances import rollout_action as rollout_action
@@ -62,6 +64,19 @@ class Experiment:
     without: str = ""
     whole: bool = False
     triggers: Callable[[ControlPlane, ControlPlane], Iterable[str]] | None = None
+
+
+def scripted_experiment(
+    invariant: Callable[..., Any],
+    workload: Workload,
+    behaviours: Mapping[str, Behaviour],
+    steps: tuple[ExperimentStep, ...] = (),
+    says: FailureReason | str = "",
+    others: tuple[Any, ...] = (),
+) -> Experiment:
+    """Return an experiment with ``others`` and one replica whose containers have ``behaviours``."""
+    owner, settings = with_scripted_containers(workload, behaviours)
+    return Experiment(invariant, (*others, owner), steps, says, settings)
 
 
 def step_from_actions(*actions: Action) -> ExperimentStep:

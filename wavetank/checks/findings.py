@@ -18,7 +18,7 @@ from wavetank.engine.acceptance.finding_ids import Severity as Severity
 from wavetank.engine.acceptance.finding_ids import covering_triggers as covering_triggers
 from wavetank.engine.acceptance.finding_ids import refine_trigger as refine_trigger
 from wavetank.engine.operations.plans import OperationKind
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import join_with_others
 from wavetank.invariants.statements import (
     FailureReason,
 )
@@ -229,12 +229,6 @@ class SimilarObjects(str):
     """A line of an explanation that abbreviates a list of objects, and keeps all ``names``."""
 
     names: tuple[str, ...] = ()
-
-
-def join_with_others(names: Sequence[str], most: int = 3, separator: str = ", ") -> str:
-    """Join the first names and count the rest, as in ``a, b, c and 2 others``."""
-    more = f" and {format_count(len(names) - most, 'other')}" if len(names) > most else ""
-    return separator.join(names[:most]) + more
 
 
 def describe_similar_objects(others: Sequence[str], most: int = 3) -> tuple[str, ...]:

@@ -340,27 +340,21 @@ def _generic_template(invariant: str) -> _FindingTemplate:
 
 def _adapt_to_strategy(owner: Any, template: _FindingTemplate) -> _FindingTemplate:
     """Adapt the advice to the update strategy. With one pod an outage is only a warning."""
-    if isinstance(owner, Deployment):
-        if owner.spec.strategy.type != "Recreate":
-            return template
+    limits = owner.spec.update_strategy.rolling_update if isinstance(owner, DaemonSet) else None
+    if isinstance(owner, Deployment) and owner.spec.strategy.type == "Recreate":
         suggestion = "use strategy RollingUpdate, if old and new pods can run side by side"
-        return evolve(template, suggestion=suggestion, weight=Severity.WARNING)
-    if isinstance(owner, StatefulSet) and owner.spec.replicas == 1:
+    elif isinstance(owner, StatefulSet) and owner.spec.replicas == 1:
         suggestion = (
             "run at least two replicas: a StatefulSet stops a pod before it starts the replacement"
         )
-        return evolve(template, suggestion=suggestion, weight=Severity.WARNING)
-    if isinstance(owner, DaemonSet) and owner.status.desired_number_scheduled == 1:
+    elif isinstance(owner, DaemonSet) and owner.status.desired_number_scheduled == 1:
         suggestion = "set maxSurge: 1 and maxUnavailable: 0, if two of its pods can share a node"
-        return evolve(
-            template, assumes=(Assumption.NODES,), suggestion=suggestion, weight=Severity.WARNING
-        )
-    if isinstance(owner, DaemonSet):
-        limits = owner.spec.update_strategy.rolling_update
-        if limits is not None and limits.max_unavailable == "100%":  # its form of Recreate
-            suggestion = "lower maxUnavailable, if old and new pods can run side by side"
-            return evolve(template, suggestion=suggestion, weight=Severity.WARNING)
-    return template
+        template = evolve(template, assumes=(Assumption.NODES,))
+    elif limits is not None and limits.max_unavailable == "100%":  # its form of Recreate
+        suggestion = "lower maxUnavailable, if old and new pods can run side by side"
+    else:
+        return template
+    return evolve(template, suggestion=suggestion, weight=Severity.WARNING)
 
 
 def _adapt_to_evidence(failure: OperationFailure, template: _FindingTemplate) -> _FindingTemplate:

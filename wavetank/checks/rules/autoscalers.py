@@ -9,7 +9,6 @@ from attrs import evolve
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
-from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import hpa_scales_up_under_load
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.admission import AdmissionPolicy
@@ -25,6 +24,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.report.model_views.objects import brief_name
 
 HPA_METRIC_UNAVAILABLE = FindingType(
     "hpa-metric-unavailable",
@@ -60,9 +60,8 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 HPA_FIXED_REPLICAS,
                 (
-                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} has "
-                    f"minReplicas and maxReplicas both set to {spec.min_replicas}, so it cannot "
-                    "scale",
+                    f"{brief_name(scaler)} has minReplicas and maxReplicas both set to "
+                    f"{spec.min_replicas}, so it cannot scale",
                 ),
                 "raise maxReplicas",
                 Severity.WARNING,
@@ -128,14 +127,13 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
             each.name for each in measured if resource not in (*each.requests, *each.limits)
         ]
         if resource and "averageUtilization" in metric_target and without_request:
-            meta = scaler.metadata
             effect = " on that metric, and never down" * (len(scaler.spec.metrics) > 1)
             yield ManifestFinding(
                 HPA_METRIC_UNAVAILABLE,
                 (
-                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} scales on "
-                    f"{resource} utilization, but container {without_request[0]} of "
-                    f"{target.title} has no {resource} request, so it never scales{effect}",
+                    f"{brief_name(scaler)} scales on {resource} utilization, but container "
+                    f"{without_request[0]} of {target.title} has no {resource} request, so it "
+                    f"never scales{effect}",
                 ),
                 f"set resources.requests.{resource} on every container",
                 about=kind_and_key_of(target.template_of),

@@ -9,7 +9,7 @@ from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, drain_first_node
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity, join_with_others
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.operations import (
     ALLOW_ONE_DISRUPTION_ADVICE,
     DRAIN_BLOCKED,
@@ -21,13 +21,12 @@ from wavetank.checks.rules.references import (
     find_intended_workload,
 )
 from wavetank.core.support.relations import group_pairs
-from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     pdb_does_not_allow_evicting_all_pods,
     pdb_selects_at_least_one_pod,
 )
 from wavetank.invariants.operations.rollouts_and_drains import planned_node_drain_completes
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_with_others
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.budgets import (
     KINDS_WITHOUT_SCALE,
@@ -44,6 +43,7 @@ from wavetank.manifests.inventory.custom_pods import (
     may_run_in,
     selector_refers_to,
 )
+from wavetank.manifests.inventory.selections import selected_pods
 from wavetank.manifests.inventory.workloads import (
     Workload,
     autoscaler_of,
@@ -52,7 +52,7 @@ from wavetank.manifests.inventory.workloads import (
     top_level_workloads,
 )
 from wavetank.manifests.resource import Resource
-from wavetank.model.api.selectors import matches
+from wavetank.report.model_views.objects import brief_name
 
 PDB_SELECTS_NO_PODS = FindingType(
     "pdb-selects-no-pods", "PodDisruptionBudget selects no pods", "a budget guards nobody"
@@ -96,9 +96,7 @@ def _blocks_drains_of_known_pods(
     manifests: Manifests, budget: Any, selected: Sequence[Workload]
 ) -> bool:
     """Return whether the budget selects pods of the input, and allows none to be evicted."""
-    namespace, selector = budget.metadata.namespace, budget.spec.selector
-    pods = (each.metadata for each in manifests.of_kind("Pod"))
-    count = sum(each.namespace == namespace and matches(selector, each.labels) for each in pods)
+    count = len(selected_pods(manifests, budget.metadata.namespace, budget.spec.selector))
     owned = _as_owned_pods(selected) or [OwnedPods("", count, None)]
     return any(each.pods for each in owned) and blocks_drains(budget, owned)
 
@@ -167,9 +165,8 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
     If the workload that it resembles has a budget of its own, it is a spare and only a note.
     """
     meta, selector = budget.metadata, budget.spec.selector
-    if any(may_protect(manifests, budget, each) for each in manifests.resources) or any(
-        pod.metadata.namespace == meta.namespace and matches(selector, pod.metadata.labels)
-        for pod in manifests.of_kind("Pod")
+    if any(may_protect(manifests, budget, each) for each in manifests.resources) or selected_pods(
+        manifests, meta.namespace, selector
     ):
         return
     closest = find_closest_workload(manifests, budget, selector.match_labels if selector else {})
@@ -182,9 +179,8 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
     yield ManifestFinding(
         PDB_SELECTS_NO_PODS,
         (
-            "the selector of "
-            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} matches no "
-            "pods in these manifests, so it would protect none",
+            f"the selector of {brief_name(budget)} matches no pods in these manifests, so it would "
+            "protect none",
             *map(describe_labels, closest),
             *([f"the operator of {opaque.title} may create such pods"] if opaque else ()),
         ),
@@ -230,7 +226,6 @@ def _check_allowed_disruptions(
         )
     if expected == 0 or not blocks_drains(budget, owned):
         return
-    meta = budget.metadata
     pods = "the only pod" if expected == 1 else f"all {expected:,} pods"
     owners = join_with_others([each.title for each in selected], separator=" and ")
     healthy = "is healthy" if expected == 1 else "are healthy"
@@ -247,8 +242,7 @@ def _check_allowed_disruptions(
     yield ManifestFinding(
         DRAIN_BLOCKED,
         (
-            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} ({limit}) "
-            f"allows 0 disruptions although {pods} of {owners} "
+            f"{brief_name(budget)} ({limit}) allows 0 disruptions although {pods} of {owners} "
             f"{healthy}: a drain of {which_nodes} never "
             "completes",
             *(

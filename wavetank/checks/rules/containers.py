@@ -7,14 +7,24 @@ annotation declares, and to need some memory. One that the kubelet refuses is al
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, wait_seconds
+from wavetank.checks.experiment import (
+    ExpectedName,
+    Experiment,
+    ExperimentStep,
+    fair_rounds,
+    scripted_experiment,
+    wait_seconds,
+)
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.scripted_pods import declared_behaviours, with_scripted_containers
+from wavetank.checks.scripted_pods import (
+    declared_behaviours,
+)
 from wavetank.invariants.kube.oracle.containers import container_statuses
 from wavetank.invariants.operations.object_intent import (
     deployment_slow_start_meets_progress_deadline,
@@ -25,7 +35,7 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
-from wavetank.manifests.inventory.container_settings import containers_of
+from wavetank.manifests.inventory.container_settings import containers_of, workload_containers
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -101,6 +111,21 @@ def check_container_behaviour(manifests: Manifests) -> Iterator[ManifestFinding]
             yield from _check_progress_deadline(workload, behaviours)
 
 
+def _restart_experiment(
+    workload: Workload,
+    by_image: dict[str, Behaviour],
+    steps: tuple[ExperimentStep, ...] = OBSERVATION_STEPS,
+    **settings: Any,
+) -> Experiment:
+    """Return an experiment in which a container of one replica is restarted repeatedly."""
+    return Experiment(
+        healthy_container_does_not_restart_loop,
+        (with_capped_replicas(workload.template_of, 1),),
+        steps,
+        settings={"behaviours": FrozenMap(by_image), **settings},
+    )
+
+
 def _check_post_start_hooks(
     workload: Workload, behaviours: dict[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
@@ -109,21 +134,14 @@ def _check_post_start_hooks(
         behaviour = behaviours.get(container.image, Behaviour())
         run = ContainerRun(container.name, behaviour=behaviour, is_precise=True)
         if why := why_post_start_fails(container, run):
-            owner = with_capped_replicas(workload.template_of, 1)
-            settings = {"behaviours": FrozenMap({container.image: behaviour})}
             yield ManifestFinding(
                 CONTAINERS_KILLED,
                 (f"the postStart hook of container {run.name} of {workload.title} fails: {why}",),
                 "correct the postStart hook, or remove it",
                 subject=f"container {run.name}",
-                about=kind_and_key_of(owner),
+                about=workload.kind_and_key,
                 field_path=path,
-                experiment=Experiment(
-                    healthy_container_does_not_restart_loop,
-                    (owner,),
-                    OBSERVATION_STEPS,
-                    settings=settings,
-                ),
+                experiment=_restart_experiment(workload, {container.image: behaviour}),
             )
 
 
@@ -134,22 +152,17 @@ def _check_hangs(workload: Workload) -> Iterator[ManifestFinding]:
         name = container.name
         if name in declared and declared[name].hangs_after is not None:
             script = _without_hangs(declared) | {name: declared[name]}
-            owner, settings = with_scripted_containers(workload, script)
             yield ManifestFinding(
                 LIVENESS_PROBE_MISSING,
                 (f"container {name} of {workload.title} stops responding and is never restarted",),
                 "use an httpGet or exec livenessProbe, since a tcpSocket probe passes during a hang"
                 if container.liveness_probe and container.liveness_probe.rest.get("tcpSocket")
                 else "add a livenessProbe",
-                about=kind_and_key_of(owner),
+                about=workload.kind_and_key,
                 subject=f"container {name}",
                 field_path=path,
-                experiment=Experiment(
-                    liveness_probe_restarts_hung_container,
-                    (owner,),
-                    OBSERVATION_STEPS,
-                    "",
-                    settings,
+                experiment=scripted_experiment(
+                    liveness_probe_restarts_hung_container, workload, script, OBSERVATION_STEPS
                 ),
             )
 
@@ -162,8 +175,6 @@ def _check_restart_loops(
     workload: Workload, behaviours: dict[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     """Suspect repeated restarts, other than those of a hung container, which are intended."""
-    owner = with_capped_replicas(workload.template_of, 1)
-    settings = {"behaviours": FrozenMap(_without_hangs(behaviours)), "durations": SLOWEST_START}
     fix_by_cause, declared = {}, behaviours.values()
     if any(each.liveness_probe or startup_probe(each) for each in workload.spec.containers):
         fix_by_cause["by its liveness or startup probe"] = (
@@ -186,12 +197,9 @@ def _check_restart_loops(
             "its annotation declares",
         ),
         "; ".join(fix_by_cause.values()),
-        about=kind_and_key_of(owner),
-        experiment=Experiment(
-            healthy_container_does_not_restart_loop,
-            (owner,),
-            OBSERVATION_STEPS,
-            settings=settings,
+        about=workload.kind_and_key,
+        experiment=evolve(
+            _restart_experiment(workload, _without_hangs(behaviours), durations=SLOWEST_START),
             triggers=_restart_causes,
         ),
     )
@@ -217,11 +225,9 @@ def _check_tiny_memory_limit(
     workload: Workload, behaviours: dict[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     """Suspect a memory limit with no unit, or with the CPU suffix: 512m is half a byte."""
-    owner = with_capped_replicas(workload.template_of, 1)
     for each in workload.spec.containers:
         limit = each.resources.limits.get("memory", 0)
         if 0 < limit < MIN_MEMORY_BYTES and each.image not in behaviours:
-            settings = {"behaviours": FrozenMap({each.image: Behaviour(memory=MIN_MEMORY_BYTES)})}
             yield ManifestFinding(
                 CONTAINERS_KILLED,
                 (
@@ -230,9 +236,9 @@ def _check_tiny_memory_limit(
                 ),
                 "write the memory limit in Mi or Gi: the suffix m means a thousandth of a byte",
                 subject=f"container {each.name}",
-                about=kind_and_key_of(owner),
-                experiment=Experiment(
-                    healthy_container_does_not_restart_loop, (owner,), fair_rounds(6), "", settings
+                about=workload.kind_and_key,
+                experiment=_restart_experiment(
+                    workload, {each.image: Behaviour(memory=MIN_MEMORY_BYTES)}, fair_rounds(6)
                 ),
             )
 
@@ -262,7 +268,7 @@ def _check_progress_deadline(
             ),
             "raise progressDeadlineSeconds",
             triggers=(f"container {name}" for name in slow),
-            about=kind_and_key_of(owner),
+            about=workload.kind_and_key,
             experiment=Experiment(
                 deployment_slow_start_meets_progress_deadline,
                 (owner,),
@@ -279,26 +285,25 @@ def _check_progress_deadline(
 
 def check_kubelet_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report each container that the model's kubelet refuses to create."""
-    for workload in all_pod_sources(manifests):
-        for path, container in containers_of(workload):
-            for field, reason, why, fix in _refusals_of(workload, container):
-                is_deployed = release_index_of(manifests).is_deployed(workload.template_of)
-                is_final = is_deployed and not PLACEHOLDER.search(container.image)
-                name = f"container {container.name}"
-                yield ManifestFinding(
-                    CONTAINER_REFUSED,
-                    (f"{name} of {workload.title} never starts ({reason}): {why}",),
-                    fix,
-                    assumes=Assumption.FINAL.unless(field != "image" or is_final),
-                    about=workload.kind_and_key,
-                    subject=f"{name} {field}",
-                    field_path=f"{path}.{field}",
-                    experiment=Experiment(
-                        workload_pods_are_created_and_scheduled,
-                        (workload.template_of,),
-                        says=ExpectedName(reason),
-                    ),
-                )
+    for workload, path, container in workload_containers(manifests):
+        for field, reason, why, fix in _refusals_of(workload, container):
+            is_deployed = release_index_of(manifests).is_deployed(workload.template_of)
+            is_final = is_deployed and not PLACEHOLDER.search(container.image)
+            name = f"container {container.name}"
+            yield ManifestFinding(
+                CONTAINER_REFUSED,
+                (f"{name} of {workload.title} never starts ({reason}): {why}",),
+                fix,
+                assumes=Assumption.FINAL.unless(field != "image" or is_final),
+                about=workload.kind_and_key,
+                subject=f"{name} {field}",
+                field_path=f"{path}.{field}",
+                experiment=Experiment(
+                    workload_pods_are_created_and_scheduled,
+                    (workload.template_of,),
+                    says=ExpectedName(reason),
+                ),
+            )
 
 
 def _refusals_of(workload: Workload, container: Container) -> Iterator[tuple[str, str, str, str]]:

@@ -28,6 +28,7 @@ from wavetank.invariants.statements import (
     FailureReason,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import pod_from_template
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
 from wavetank.manifests.inventory.initial_objects import BLANK_SECRET_VALUE
 from wavetank.manifests.inventory.placeholders import (
@@ -226,7 +227,6 @@ def _with_similar_name_hint(
 def report_missing_dependency(workload: Workload, needed: ConfigReference) -> ManifestFinding:
     """Return the warning for an absent dependency, with an experiment that denies it."""
     kind, name, owner = needed.kind, needed.key.rpartition("/")[2], workload.template_of
-    pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
     is_data = kind in ("ConfigMap", "Secret")
     if is_data:
         experiment = Experiment(
@@ -265,7 +265,9 @@ def report_missing_dependency(workload: Workload, needed: ConfigReference) -> Ma
         Severity.WARNING,
         about=kind_and_key_of(owner),
         missing=needed.name,
-        blames=("env",) if is_data and needed not in volume_references(pod) else (kind,),
+        blames=("env",)
+        if is_data and needed not in volume_references(pod_from_template(workload))
+        else (kind,),
         experiment=experiment,
     )
 

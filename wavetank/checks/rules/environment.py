@@ -14,16 +14,17 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.admission import AdmissionPolicy
+from wavetank.manifests.inventory.calls import pod_from_template
 from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     concurrent_containers_of,
     containers_of,
     environment_of,
     pod_spec_path,
+    workload_containers,
 )
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Container, Pod
+from wavetank.model.api.pod import Container
 from wavetank.model.api.quantity import format_resource_quantity, parse_quantity
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
 
@@ -40,29 +41,28 @@ NOT_SIMULATED_REMARK = "(read from the manifest, not simulated)"
 
 def check_duplicate_env_vars(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn of variables whose first value is never used. ``$(NAME)`` may build on it."""
-    for workload in all_pod_sources(manifests):
-        for path, container in containers_of(workload):
-            unused: dict[str, Any] = {}
-            for index, variable in enumerate(container.rest.get("env") or ()):
-                name = variable["name"]
-                for used in re.findall(r"\$\(([^()]+)\)", str(variable.get("value"))):
-                    unused.pop(used, None)
-                if name in unused:
-                    is_same = unused[name] == variable
-                    effect = "with the same value" if is_same else "and the later entry wins"
-                    yield ManifestFinding(
-                        ENV_DUPLICATE,
-                        (
-                            f"container {container.name} of {workload.title} sets {name} twice, "
-                            f"{effect} {NOT_SIMULATED_REMARK}",
-                        ),
-                        "remove one of the two entries",
-                        Severity.NOTE if is_same else Severity.WARNING,
-                        about=kind_and_key_of(workload.template_of),
-                        subject=f"container {container.name} variable {name}",
-                        field_path=f"{path}.env[{index}]",
-                    )
-                unused[name] = variable
+    for workload, path, container in workload_containers(manifests):
+        unused: dict[str, Any] = {}
+        for index, variable in enumerate(container.rest.get("env") or ()):
+            name = variable["name"]
+            for used in re.findall(r"\$\(([^()]+)\)", str(variable.get("value"))):
+                unused.pop(used, None)
+            if name in unused:
+                is_same = unused[name] == variable
+                effect = "with the same value" if is_same else "and the later entry wins"
+                yield ManifestFinding(
+                    ENV_DUPLICATE,
+                    (
+                        f"container {container.name} of {workload.title} sets {name} twice, "
+                        f"{effect} {NOT_SIMULATED_REMARK}",
+                    ),
+                    "remove one of the two entries",
+                    Severity.NOTE if is_same else Severity.WARNING,
+                    about=kind_and_key_of(workload.template_of),
+                    subject=f"container {container.name} variable {name}",
+                    field_path=f"{path}.env[{index}]",
+                )
+            unused[name] = variable
 
 
 class HeapLimit(NamedTuple):
@@ -140,8 +140,11 @@ def check_heap_limits(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn of a JVM, Node.js or Go heap that leaves no memory for the rest of the process."""
     admission = AdmissionPolicy(manifests)
     for workload in all_pod_sources(manifests):
-        pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
-        spec = admission.review(pod).spec if admission.has_policy else pod.spec
+        spec = (
+            admission.review(pod_from_template(workload)).spec
+            if admission.has_policy
+            else workload.spec
+        )
         limits = {c.name: c.limits.get("memory") for c in spec.init_containers + spec.containers}
         for path, container in containers_of(workload):
             limit = limits.get(container.name) or (

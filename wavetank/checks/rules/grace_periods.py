@@ -6,12 +6,11 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.checks.experiment import ExpectedName, Experiment, wait_seconds
+from wavetank.checks.experiment import ExpectedName, Experiment, scripted_experiment, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import (
     declared_behaviours,
-    with_scripted_containers,
     zero_time_fair_round,
 )
 from wavetank.invariants.operations.pod_intent import containers_stop_gracefully
@@ -85,11 +84,14 @@ def sigkill_experiment(
     workload: Workload, container: Container, behaviour: Behaviour
 ) -> Experiment:
     """Return an experiment in which a pod is deleted, and this container has to be killed."""
-    owner, settings = with_scripted_containers(workload, {container.name: behaviour})
     seconds = workload.spec.termination_grace_period_seconds + MIN_GRACE_PERIOD_SECONDS
     steps = (_delete_first_pod, zero_time_fair_round, *wait_seconds(seconds))
-    return Experiment(
-        containers_stop_gracefully, (owner,), steps, ExpectedName(container.name), settings
+    return scripted_experiment(
+        containers_stop_gracefully,
+        workload,
+        {container.name: behaviour},
+        steps,
+        ExpectedName(container.name),
     )
 
 

@@ -35,6 +35,7 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.admission import AdmissionPolicy
+from wavetank.manifests.inventory.calls import pod_from_template
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -43,8 +44,7 @@ from wavetank.manifests.inventory.workloads import (
     scales_from_zero,
     selected_workloads,
 )
-from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import Ask
@@ -115,7 +115,7 @@ def _check_rejected_job_pods(manifests: Manifests, workload: Workload) -> Iterat
 def _check_no_eligible_node(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect that no node accepts the workload's pods, even when empty."""
     owner, nodes = workload.template_of, {key_of(each): each for each in manifests.of_kind("Node")}
-    pod = Pod(ObjectMeta(workload.name, workload.namespace, labels=workload.labels), workload.spec)
+    pod = pod_from_template(workload)
     if not nodes or not all(find_unfit_reason(pod, node, nodes, ()) for node in nodes.values()):
         return
     is_daemon = workload.kind == "DaemonSet"

@@ -10,10 +10,12 @@ from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import merge_similar_findings
-from wavetank.checks.experiment import Experiment, fair_rounds
+from wavetank.checks.experiment import Experiment, fair_rounds, scripted_experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.scripted_pods import declared_behaviours, with_scripted_containers
+from wavetank.checks.scripted_pods import (
+    declared_behaviours,
+)
 from wavetank.invariants.feasibility.problem import host_ports_of, node_affinity_terms
 from wavetank.invariants.operations.object_intent import (
     healthy_container_does_not_restart_loop,
@@ -178,10 +180,7 @@ def _container_ports(
 def _report_port_conflict(
     workload: Workload, first: Container, second: Container, path: str, port: int, is_certain: bool
 ) -> ManifestFinding:
-    binding = Behaviour(binds=(port,))
-    owner, settings = with_scripted_containers(
-        workload, {first.name: binding, second.name: binding}
-    )
+    script = dict.fromkeys((first.name, second.name), Behaviour(binds=(port,)))
     is_server = workload.spec.restart_policy == "Always"
     effect = "the one that starts second exits with 'address already in use'"
     return ManifestFinding(
@@ -198,11 +197,11 @@ def _report_port_conflict(
         about=kind_and_key_of(workload.template_of),
         subject=f"port {port}",
         field_path=f"{path}.ports",
-        experiment=Experiment(
-            healthy_container_does_not_restart_loop, (owner,), fair_rounds(3), "", settings
+        experiment=scripted_experiment(
+            healthy_container_does_not_restart_loop, workload, script, fair_rounds(3)
         )
         if is_server
-        else Experiment(job_eventually_completes, (owner,), (), "", settings),
+        else scripted_experiment(job_eventually_completes, workload, script),
     )
 
 

@@ -7,7 +7,7 @@ and only if the container lists other ports. A named port must be listed.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
 from typing import Any
 
@@ -29,10 +29,11 @@ from wavetank.invariants.statements import (
     FailureReason,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.calls import decoded_secret_values
+from wavetank.manifests.inventory.calls import decoded_secret_values, pod_from_template
 from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     concurrent_containers_of,
+    workload_containers,
 )
 from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.workloads import (
@@ -41,8 +42,7 @@ from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
     selected_workloads,
 )
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Container, ContainerPort, Pod, Probe
+from wavetank.model.api.pod import Container, ContainerPort, Probe
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.frozen_map import FrozenMap
@@ -106,27 +106,33 @@ _AUXILIARY_PORT_NAME_PATTERN = re.compile("metric|prom|stats|monitor|webhook|ppr
 
 def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for probes and Services whose port no container lists."""
-    for workload in all_pod_sources(manifests):
-        for container in _long_running_containers(workload):
-            probes_by_port = group_pairs((_probe_and_port(container, e)[1], e) for e in PROBE_TYPES)
-            for port, names in probes_by_port.items():
-                if not _is_port_likely_open(manifests, workload, container, port):
-                    finding = _report_probe(workload, container, names)
-                    is_chosen = _is_dedicated_health_port(manifests, container, names[0])
-                    yield evolve(finding, weight=Severity.NOTE) if is_chosen else finding
+    for workload, _, container in workload_containers(manifests, concurrent_containers_of):
+        probes_by_port = group_pairs((_probe_and_port(container, e)[1], e) for e in PROBE_TYPES)
+        for port, names in probes_by_port.items():
+            if not _is_port_likely_open(manifests, workload, container, port):
+                finding = _report_probe(workload, container, names)
+                is_chosen = _is_dedicated_health_port(manifests, container, names[0])
+                yield evolve(finding, weight=Severity.NOTE) if is_chosen else finding
     for service in manifests.of_kind("Service"):
         serving = selected_workloads(manifests, service)
         for port in service.spec.ports if serving else ():
             yield from _check_target_port(manifests, serving, service, port)
 
 
-def _long_running_containers(workload: Workload) -> tuple[Container, ...]:
-    return tuple(each for _, each in concurrent_containers_of(workload))
+def _long_running_containers(*workloads: Workload) -> list[Container]:
+    return [each for workload in workloads for _, each in concurrent_containers_of(workload)]
 
 
 def _declared_ports(*workloads: Workload) -> tuple[int, ...]:
-    containers = (each for workload in workloads for each in _long_running_containers(workload))
-    return tuple(sorted({port.container_port for each in containers for port in each.ports}))
+    return tuple(
+        sorted(
+            {
+                port.container_port
+                for each in _long_running_containers(*workloads)
+                for port in each.ports
+            }
+        )
+    )
 
 
 def declares_port(workload: Workload, port: Any) -> bool:
@@ -144,8 +150,7 @@ _REMOTE_PORT_PATTERN = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
 
 def _is_port_mentioned(manifests: Manifests, workload: Workload, port: int) -> bool:
     """Return whether the port appears in a command line, environment or configuration file."""
-    pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
-    referenced = {each.name for each in config_references(pod)}
+    referenced = {each.name for each in config_references(pod_from_template(workload))}
     settings = [
         each.rest.get(name)
         for each in _long_running_containers(workload)
@@ -296,17 +301,12 @@ def _are_non_probe_ports_exposed(
 ) -> bool:
     """Return whether Services reach all of the workload's ports, except those for probes."""
     services = (each for each in services_of(manifests, workload) if each.spec.cluster_ip != "None")
-    exposed = [port for each in services for port in each.spec.ports]
     wanted = [each for each in ports if not re.search("probe|health", each.name)]
-    return bool(wanted) and all(
-        any(_targets_container_port(s, (p,)) for s in exposed) for p in wanted
-    )
+    return bool(wanted) and _reach_all_ports(services, wanted)
 
 
-def _services_reach_all_ports(
-    manifests: Manifests, workload: Workload, ports: Sequence[ContainerPort]
-) -> bool:
-    exposed = [port for each in services_of(manifests, workload) for port in each.spec.ports]
+def _reach_all_ports(services: Iterable[Service], ports: Sequence[ContainerPort]) -> bool:
+    exposed = [port for each in services for port in each.spec.ports]
     return all(any(_targets_container_port(each, (port,)) for each in exposed) for port in ports)
 
 
@@ -316,7 +316,7 @@ def _has_unexposed_probe_port(manifests: Manifests, workload: Workload) -> bool:
         _probe_and_port(container, name)[1] in (port.container_port, port.name)
         and not re.search("probe|health|admin|manage", port.name)
         and not _AUXILIARY_PORT_NAME_PATTERN.search(port.name)
-        and not _services_reach_all_ports(manifests, workload, (port,))
+        and not _reach_all_ports(services_of(manifests, workload), (port,))
         for container in workload.spec.containers
         for port in container.ports
         for name in PROBE_TYPES
@@ -355,9 +355,8 @@ def _check_target_port(
     manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
 ) -> Iterator[ManifestFinding]:
     meta, target = service.metadata, port.target_port or port.port
-    ports = [
-        each for workload in serving for c in _long_running_containers(workload) for each in c.ports
-    ]
+    containers = _long_running_containers(*serving)
+    ports = [each for container in containers for each in container.ports]
     if _targets_container_port(port, ports) or target in INJECTED_SIDECAR_PORT_NAMES:
         return
     is_headless = service.spec.cluster_ip == "None"
@@ -366,7 +365,6 @@ def _check_target_port(
     if isinstance(target, int) and is_secondary and _AUXILIARY_PORT_NAME_PATTERN.search(port.name):
         return  # programs open such ports by default
     if isinstance(target, int):
-        containers = [each for workload in serving for each in _long_running_containers(workload)]
         probed = {_probe_and_port(each, name)[1] for each in containers for name in PROBE_TYPES}
         is_open = target in probed or any(
             _is_port_mentioned(manifests, each, target) for each in serving
@@ -382,7 +380,7 @@ def _check_target_port(
         or _are_non_probe_ports_exposed(manifests, serving[0], ports)
     ):
         severity = Severity.WARNING  # probably for a feature that is switched off
-    elif is_secondary and _services_reach_all_ports(manifests, serving[0], ports):
+    elif is_secondary and _reach_all_ports(services_of(manifests, serving[0]), ports):
         severity = Severity.NOTE  # no declared port can have been meant
     elif isinstance(target, int) and _has_copied_ports(manifests, serving[0]):
         severity = Severity.NOTE
@@ -413,9 +411,7 @@ def _check_target_port(
 
 def service_request_experiment(service: Service, port: ServicePort, *some: Workload) -> Experiment:
     """Return an experiment in which clients call a Service port once these pods could be ready."""
-    probes = [
-        each.readiness_probe for workload in some for each in _long_running_containers(workload)
-    ]
+    probes = [each.readiness_probe for each in _long_running_containers(*some)]
     delay = max((each.initial_delay_seconds for each in probes if each is not None), default=0)
     return Experiment(
         service_request_reaches_listening_pod,

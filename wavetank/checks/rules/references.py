@@ -29,7 +29,7 @@ from wavetank.manifests.inventory.runtime_objects import (
     has_operator,
     sets_pod_labels,
 )
-from wavetank.manifests.inventory.selections import services_of
+from wavetank.manifests.inventory.selections import selected_pods, services_of
 from wavetank.manifests.inventory.service_roles import exposures_of
 from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.inventory.workloads import (
@@ -39,7 +39,7 @@ from wavetank.manifests.inventory.workloads import (
     selected_workloads,
 )
 from wavetank.manifests.releases import release_index_of
-from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.services.ingress import ingress_routes
 
 NO_SCALE_TARGET = FindingType(
@@ -108,13 +108,9 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
         meta = service.metadata
         if not service.spec.selector or service.spec.type == "ExternalName":
             continue
-        selector = LabelSelector(service.spec.selector)
         if selected_workloads(manifests, service):
             continue
-        if any(
-            pod.metadata.namespace == meta.namespace and matches(selector, pod.metadata.labels)
-            for pod in manifests.of_kind("Pod")
-        ):
+        if selected_pods(manifests, meta.namespace, LabelSelector(service.spec.selector)):
             continue
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
         closest = find_closest_workload(manifests, service, service.spec.selector)

@@ -32,6 +32,7 @@ from wavetank.engine.answers import Answer, Answers, Question
 from wavetank.engine.client_requests import failing_rollout
 from wavetank.engine.fixes.probe_remedies import MIN_SLEEP_SECONDS
 from wavetank.engine.questions import annotated_behaviours, answer_questions
+from wavetank.invariants.operations.rollouts_and_drains import update_strategy_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import BEHAVIOUR_ANNOTATION_PREFIX
 from wavetank.manifests.inventory.calls import pod_from_template
@@ -296,8 +297,7 @@ def _hook_config(manifests: Manifests, workload: Workload) -> list[Any]:
 def _lifecycle_signature(served: _Served) -> Hashable:
     """Return how the workload's pods become ready and stop, and how they are replaced."""
     workload, serving = served.workload, served.containers
-    spec = workload.template_of.spec
-    strategy = spec.strategy if workload.kind == "Deployment" else spec.update_strategy
+    strategy = update_strategy_of(workload.template_of)
     containers = tuple(
         (
             each in serving,

@@ -18,7 +18,7 @@ from wavetank.checks.experiment import (
     step_from_actions,
 )
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import Fix, ManifestFinding, Severity, join_with_others
+from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.rules.operations import (
     ADD_BUDGET_ADVICE,
     DRAIN_OUTAGE,
@@ -46,7 +46,7 @@ from wavetank.invariants.operations.object_intent import workload_pods_are_creat
 from wavetank.invariants.operations.rollouts_and_drains import (
     service_keeps_ready_pod_during_operations,
 )
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_with_others
 from wavetank.invariants.statements import (
     FailureReason,
 )

@@ -32,7 +32,7 @@ from wavetank.invariants.feasibility import (
 from wavetank.invariants.feasibility.deadline import TimeLeft
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.preemption import possible_victims
-from wavetank.invariants.feasibility.problem import hard_spread_constraints
+from wavetank.invariants.feasibility.problem import PlacementProblem, hard_spread_constraints
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
@@ -119,9 +119,9 @@ def _with_victims_pending(wanted: PodDemand, steps: Sequence[PlacementStep]) -> 
     removals = [step for step in steps if step.count < 0]
     victims = Counter(s.group for s in removals if not s.group.tied and s.group.spec.priority >= 0)
     replacements = (evolve(group, count=count) for group, count in victims.items())
-    after = copy(wanted)
-    after.problem = apply_steps(wanted.problem, removals, (*wanted.problem.groups, *replacements))
-    return after
+    return _with_problem(
+        wanted, apply_steps(wanted.problem, removals, (*wanted.problem.groups, *replacements))
+    )
 
 
 def _report_preemption(
@@ -155,15 +155,17 @@ def _check_next_cron_job_runs(wanted: PodDemand, left: TimeLeft) -> Iterator[Man
     """Report the CronJobs whose next run fits only by preempting running pods."""
     for group in with_next_jobs(wanted).problem.groups[len(wanted.problem.groups) :]:
         if left() > 0 and possible_victims(wanted.problem, (group,)):
-            with_job = _with_pod_groups(wanted, (*wanted.problem.groups, group))
+            with_job = _with_problem(
+                wanted, evolve(wanted.problem, groups=(*wanted.problem.groups, group))
+            )
             answer = _solve_placement(with_job, left, Question(preempt=True))
             if isinstance(answer, Feasible):
                 yield from _report_preemption(wanted.manifests, answer.steps)
 
 
-def _with_pod_groups(wanted: PodDemand, groups: Sequence[PodGroup]) -> PodDemand:
+def _with_problem(wanted: PodDemand, problem: PlacementProblem) -> PodDemand:
     changed = copy(wanted)
-    changed.problem = evolve(wanted.problem, groups=tuple(groups))
+    changed.problem = problem
     return changed
 
 
@@ -180,7 +182,9 @@ def _report_infeasible(
     if any(hard_spread_constraints(g.spec) for g in groups) and any(
         n.spec.taints for n in wanted.nodes
     ):
-        honouring = _with_pod_groups(wanted, list(map(_with_taints_policy_honor, groups)))
+        honouring = _with_problem(
+            wanted, evolve(wanted.problem, groups=tuple(map(_with_taints_policy_honor, groups)))
+        )
         if isinstance(_solve_placement(honouring, left), Feasible):
             suggestion = HONOR_TAINTS_ADVICE
     for reasons in (answer.reasons, *answer.further):

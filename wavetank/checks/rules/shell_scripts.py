@@ -7,16 +7,19 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.checks.experiment import Experiment, request_service
+from wavetank.checks.experiment import Experiment, request_service, scripted_experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.grace_periods import sigkill_experiment
-from wavetank.checks.scripted_pods import with_scripted_containers
 from wavetank.invariants.operations.object_intent import service_request_reaches_listening_pod
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.container_settings import containers_of, files_of, probes_of
+from wavetank.manifests.inventory.container_settings import (
+    files_of,
+    probes_of,
+    workload_containers,
+)
 from wavetank.manifests.inventory.selections import services_of
-from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, job_spec_of
+from wavetank.manifests.inventory.workloads import Workload, job_spec_of
 from wavetank.model.api.pod import Container
 from wavetank.model.kubelet.container_scripts import arguments_of, depends_on_sigterm, probe_command
 from wavetank.model.kubelet.hooks import POST_START, hook_command
@@ -48,20 +51,19 @@ _SLOW_START = Behaviour(opens_after=600)
 
 def check_shell_scripts(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the findings about each container's scripts."""
-    for workload in all_pod_sources(manifests):
-        for path, container in containers_of(workload):
-            files = files_of(manifests, workload, container)
-            for finding in (
-                *_check_sigterm(workload, container, files),
-                *_check_probes(manifests, workload, container, files),
-                *_check_waits(workload, container, files),
-            ):
-                yield evolve(
-                    finding,
-                    about=workload.kind_and_key,
-                    subject=f"container {container.name} {finding.subject}".strip(),
-                    field_path=f"{path}.{finding.field_path}",
-                )
+    for workload, path, container in workload_containers(manifests):
+        files = files_of(manifests, workload, container)
+        for finding in (
+            *_check_sigterm(workload, container, files),
+            *_check_probes(manifests, workload, container, files),
+            *_check_waits(workload, container, files),
+        ):
+            yield evolve(
+                finding,
+                about=workload.kind_and_key,
+                subject=f"container {container.name} {finding.subject}".strip(),
+                field_path=f"{path}.{finding.field_path}",
+            )
 
 
 def _shell_of_image(container: Container) -> str:
@@ -140,14 +142,14 @@ def _early_request_experiment(
     manifests: Manifests, workload: Workload, container: Container
 ) -> Experiment | None:
     """Return an experiment in which a request reaches the container before it listens."""
-    owner, settings = with_scripted_containers(workload, {container.name: _SLOW_START})
     experiments = (
-        Experiment(
+        scripted_experiment(
             service_request_reaches_listening_pod,
-            (service, owner),
+            workload,
+            {container.name: _SLOW_START},
             (request_service(service, port),),
             "does not listen",
-            settings,
+            others=(service,),
         )
         for service in services_of(manifests, workload)
         for port in service.spec.ports

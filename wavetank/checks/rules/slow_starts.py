@@ -10,10 +10,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from wavetank.checks.experiment import Experiment, wait_seconds
+from wavetank.checks.experiment import scripted_experiment, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.scripted_pods import declared_behaviours, with_scripted_containers
+from wavetank.checks.scripted_pods import (
+    declared_behaviours,
+)
 from wavetank.invariants.operations.object_intent import healthy_container_does_not_restart_loop
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import (
@@ -22,8 +24,9 @@ from wavetank.manifests.inventory.container_settings import (
     image_name_of,
     is_database,
     probes_of,
+    workload_containers,
 )
-from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
+from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.pod import Container
 from wavetank.model.kubelet.container_scripts import arguments_of
 from wavetank.model.kubelet.durations import startup_limits
@@ -46,37 +49,35 @@ _MIGRATION = re.compile(r"(?<![-/\w])(migrate|db:migrate|db upgrade|alembic upgr
 
 def check_slow_starts(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report each liveness probe without a startup probe that allows little time for the start."""
-    for workload in all_pod_sources(manifests):
-        for path, container in concurrent_containers_of(workload):
-            probes = probes_of(container)
-            if "startupProbe" in probes or not _needs_listening(container):
-                continue
-            (limit,) = startup_limits(container)
-            signs = list(_signs_of_slow_start(manifests, workload, container, limit))
-            if not signs or container.name in declared_behaviours(workload):
-                continue
-            is_likely = len(signs) > 1 and _readiness_delay(container) > limit
-            slow = Behaviour(opens_after=2 * limit + SHORT_START_SECONDS)
-            owner, settings = with_scripted_containers(workload, {container.name: slow})
-            yield ManifestFinding(
-                PROBE_KILLS_SLOW_START,
-                (
-                    f"container {container.name} of {workload.title} {' and '.join(signs)}, but "
-                    f"its liveness probe restarts it if it needs over {limit:,} seconds to start",
-                ),
-                "add a startupProbe that covers the longest start",
-                Severity.WARNING if is_likely else Severity.NOTE,
-                about=workload.kind_and_key,
-                subject=f"container {container.name}",
-                field_path=f"{path}.livenessProbe",
-                is_conditional=True,
-                experiment=Experiment(
-                    healthy_container_does_not_restart_loop,
-                    (owner,),
-                    wait_seconds(slow.opens_after) * 8,
-                    settings=settings,
-                ),
-            )
+    for workload, path, container in workload_containers(manifests, concurrent_containers_of):
+        probes = probes_of(container)
+        if "startupProbe" in probes or not _needs_listening(container):
+            continue
+        (limit,) = startup_limits(container)
+        signs = list(_signs_of_slow_start(manifests, workload, container, limit))
+        if not signs or container.name in declared_behaviours(workload):
+            continue
+        is_likely = len(signs) > 1 and _readiness_delay(container) > limit
+        slow = Behaviour(opens_after=2 * limit + SHORT_START_SECONDS)
+        yield ManifestFinding(
+            PROBE_KILLS_SLOW_START,
+            (
+                f"container {container.name} of {workload.title} {' and '.join(signs)}, but "
+                f"its liveness probe restarts it if it needs over {limit:,} seconds to start",
+            ),
+            "add a startupProbe that covers the longest start",
+            Severity.WARNING if is_likely else Severity.NOTE,
+            about=workload.kind_and_key,
+            subject=f"container {container.name}",
+            field_path=f"{path}.livenessProbe",
+            is_conditional=True,
+            experiment=scripted_experiment(
+                healthy_container_does_not_restart_loop,
+                workload,
+                {container.name: slow},
+                wait_seconds(slow.opens_after) * 8,
+            ),
+        )
 
 
 def _needs_listening(container: Container) -> bool:

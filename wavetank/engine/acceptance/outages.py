@@ -15,8 +15,13 @@ from attrs import define, field, frozen
 from wavetank.core.traces.objects_read import unrecorded_queries
 from wavetank.engine.acceptance import finding_ids as ids
 from wavetank.engine.acceptance.entries import Acceptance, covers_object
+from wavetank.invariants.operations.rollouts_and_drains import update_strategy_of
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import Workload, selected_workloads
+from wavetank.manifests.inventory.workloads import (
+    ROLLING_UPDATE_KINDS,
+    Workload,
+    selected_workloads,
+)
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.cluster.cluster import ControlPlane
@@ -194,14 +199,9 @@ def _outage_of(kind: ids.FindingType, failure: FailingRequest, plane: ControlPla
     has_survivor = any(_is_undisturbed(plane, each) for each in serving)
     if drop and has_survivor and not is_rollout and not is_single:
         return Outage(kind, (drop,))
-    is_recreate = any(_strategy(each).type == "Recreate" for each in workloads)
+    is_recreate = any(update_strategy_of(each.template_of).type == "Recreate" for each in workloads)
     cause = ids.outage_trigger(is_single=is_single, is_rollout=is_rollout, is_recreate=is_recreate)
     return Outage(kind, (cause,))
-
-
-def _strategy(workload: Workload) -> Any:
-    spec = workload.template_of.spec
-    return spec.strategy if workload.kind == "Deployment" else spec.update_strategy
 
 
 def _replaces_all_pods_at_once(workload: Workload) -> bool:
@@ -246,8 +246,11 @@ def _pods(plane: ControlPlane, service: str) -> list[Pod]:
 
 def _workloads(plane: ControlPlane, service: str) -> tuple[Workload, ...]:
     obj = plane.stored_object("Service", service)
-    kinds = ("Deployment", "StatefulSet", "DaemonSet")
-    return selected_workloads(_as_manifests(*map(plane.objects, kinds)), obj) if obj else ()
+    return (
+        selected_workloads(_as_manifests(*map(plane.objects, ROLLING_UPDATE_KINDS)), obj)
+        if obj
+        else ()
+    )
 
 
 @memoize_recent_calls(8)

@@ -8,7 +8,6 @@ from typing import Any
 
 from wavetank.engine.fixes.obstacles import find_obstacle
 from wavetank.engine.fixes.proposals import (
-    KINDS_WITH_PODS,
     NO_PROPOSAL,
     REPLICATED_KINDS,
     Proposal,
@@ -23,6 +22,7 @@ from wavetank.manifests.fixes.workload_edits import (
     spread_edits,
 )
 from wavetank.manifests.inventory.workloads import (
+    POD_SOURCE_KINDS,
     all_pod_sources,
 )
 from wavetank.model.api.codec import encode
@@ -215,7 +215,7 @@ NODE_SPREAD = Remedy(lambda of, _: _spread(of, HOSTNAME_LABEL, "nodes"), REPLICA
 ZONE_SPREAD = Remedy(lambda of, _: _spread(of, ZONE_LABEL, "zones"), REPLICATED_KINDS)
 HONOUR_TAINTS = Remedy(_honour_taints, REPLICATED_KINDS)
 ANTI_AFFINITY = Remedy(_anti_affinity, REPLICATED_KINDS)
-PRIORITY = Remedy(_priority, KINDS_WITH_PODS, strengths=2)
+PRIORITY = Remedy(_priority, POD_SOURCE_KINDS, strengths=2)
 CAPACITY_TYPE_SPREAD = Remedy(_capacity_type_spread, REPLICATED_KINDS)
 OFF_SPOT_NODES = Remedy(_off_spot_nodes, (*REPLICATED_KINDS, "Job", "CronJob", "Pod"))
 HEADROOM = Remedy(_headroom, REPLICATED_KINDS, strengths=2)

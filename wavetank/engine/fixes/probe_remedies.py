@@ -6,7 +6,6 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.engine.fixes.proposals import (
-    KINDS_WITH_PODS,
     Proposal,
     Remedy,
     Target,
@@ -18,9 +17,8 @@ from wavetank.manifests.fixes.workload_edits import (
 from wavetank.manifests.inventory.container_settings import (
     config_maps_of,
 )
-from wavetank.manifests.inventory.workloads import (
-    selected_workloads,
-)
+from wavetank.manifests.inventory.selections import services_of
+from wavetank.manifests.inventory.workloads import POD_SOURCE_KINDS
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.kubelet.durations import startup_limits
@@ -40,9 +38,8 @@ _PROBE_HANDLERS = ("httpGet", "tcpSocket", "grpc", "exec")
 
 def _pre_stop_sleep(target: Target, _: int) -> Proposal:
     lag = target.ranges.endpoints.most if target.ranges.endpoints else 0
-    caveat, services = "", filter(checks_local_endpoints, target.manifests.of_kind("Service"))
-    is_balanced = any(target.workload in selected_workloads(target.manifests, e) for e in services)
-    if is_balanced and (checks := target.ranges.load_balancer):
+    caveat, services = "", services_of(target.manifests, target.workload)
+    if any(map(checks_local_endpoints, services)) and (checks := target.ranges.load_balancer):
         lag += checks.most
         caveat = f"the load balancer is assumed to drop a node within {checks.most} s"
     seconds, longest, edits = max(MIN_SLEEP_SECONDS, lag + SLEEP_MARGIN_SECONDS), 0, []
@@ -68,8 +65,7 @@ def _probe_handler(target: Target, container: Container, behaviour: Behaviour) -
             return {name: thaw(probe.rest[name])}
     targets = (
         port.target_port or port.port
-        for service in target.manifests.of_kind("Service")
-        if target.workload in selected_workloads(target.manifests, service)
+        for service in services_of(target.manifests, target.workload)
         for port in service.spec.ports
     )
     declared = [each.container_port for each in container.ports if each.protocol == "TCP"]
@@ -172,7 +168,7 @@ def _probe_ports(target: Target, _: int) -> Proposal:
 
 PRE_STOP_SLEEP = Remedy(_pre_stop_sleep)
 READINESS_PROBE = Remedy(lambda of, _: _new_probes(of, "readiness", "a readinessProbe"))
-PROBE_TIMEOUTS = Remedy(_probe_timeouts, KINDS_WITH_PODS)
-PROBE_PORTS = Remedy(_probe_ports, KINDS_WITH_PODS)
-STARTUP_PROBE = Remedy(_startup_probe, KINDS_WITH_PODS)
+PROBE_TIMEOUTS = Remedy(_probe_timeouts, POD_SOURCE_KINDS)
+PROBE_PORTS = Remedy(_probe_ports, POD_SOURCE_KINDS)
+STARTUP_PROBE = Remedy(_startup_probe, POD_SOURCE_KINDS)
 LIVENESS_PROBE = Remedy(lambda of, _: _new_probes(of, "liveness", "a livenessProbe"))

@@ -30,7 +30,6 @@ MARGIN_PERCENT = 50
 
 _TAG = re.compile(r"(:[^/@]*)?(@.*)?$")
 REPLICATED_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
-KINDS_WITH_PODS = (*REPLICATED_KINDS, "DaemonSet", "Job", "CronJob", "Pod")
 
 
 @frozen

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from wavetank.engine.fixes.proposals import (
-    KINDS_WITH_PODS,
     NO_PROPOSAL,
     Proposal,
     Remedy,
@@ -14,6 +13,7 @@ from wavetank.manifests.inventory.container_settings import (
     containers_of,
 )
 from wavetank.manifests.inventory.workloads import (
+    POD_SOURCE_KINDS,
     representative_pod,
 )
 from wavetank.model.cluster.load import server_of
@@ -106,9 +106,9 @@ def _fitting_memory_limit(target: Target, _: int) -> Proposal:
     return Proposal(text, tuple(edits), caveat, verb="set", is_guess=True)
 
 
-HIGHER_MEMORY_LIMIT = Remedy(_higher_memory_limit, KINDS_WITH_PODS, strengths=3)
-FIRST_MEMORY_LIMIT = Remedy(_first_memory_limit, KINDS_WITH_PODS)
-MEMORY_REQUEST = Remedy(_memory_request, KINDS_WITH_PODS)
+HIGHER_MEMORY_LIMIT = Remedy(_higher_memory_limit, POD_SOURCE_KINDS, strengths=3)
+FIRST_MEMORY_LIMIT = Remedy(_first_memory_limit, POD_SOURCE_KINDS)
+MEMORY_REQUEST = Remedy(_memory_request, POD_SOURCE_KINDS)
 MORE_CPU = Remedy(_more_cpu)
-REQUEST_UP_TO_LIMIT = Remedy(_request_up_to_limit, KINDS_WITH_PODS)
-FITTING_MEMORY_LIMIT = Remedy(_fitting_memory_limit, KINDS_WITH_PODS)
+REQUEST_UP_TO_LIMIT = Remedy(_request_up_to_limit, POD_SOURCE_KINDS)
+FITTING_MEMORY_LIMIT = Remedy(_fitting_memory_limit, POD_SOURCE_KINDS)

@@ -13,6 +13,7 @@ from wavetank.engine.fixes.proposals import (
     Remedy,
     Target,
 )
+from wavetank.invariants.operations.rollouts_and_drains import update_strategy_of
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.workload_edits import (
     SIDE_BY_SIDE_CAVEAT,
@@ -74,7 +75,7 @@ def _surge(target: Target, _: int) -> Proposal:
 def _one_at_a_time(target: Target, _: int) -> Proposal:
     """Lower a ``maxUnavailable`` above 1. This needs no surge pod, but a second replica."""
     is_deployment = target.workload.kind == "Deployment"
-    strategy = target.spec.strategy if is_deployment else target.spec.update_strategy
+    strategy = update_strategy_of(target.workload.template_of)
     present = strategy.rolling_update and strategy.rolling_update.max_unavailable
     if target.workload.replicas == 1 or present in (None, 0, "0%", 1):
         return NO_PROPOSAL

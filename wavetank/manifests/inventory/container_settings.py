@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import Workload
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests.origins import pod_template_prefix
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container
@@ -43,6 +43,13 @@ def concurrent_containers_of(workload: Workload) -> Iterator[tuple[str, Containe
     for path, each in containers_of(workload):
         if each.restart_policy == "Always" or "initContainers" not in path:
             yield path, each
+
+
+def workload_containers(
+    manifests: Manifests, of: Callable[[Workload], Iterator[tuple[str, Container]]] = containers_of
+) -> Iterator[tuple[Workload, str, Container]]:
+    """Yield (workload, field path, container) for the containers ``of`` every workload."""
+    return ((workload, *each) for workload in all_pod_sources(manifests) for each in of(workload))
 
 
 def command_line_of(container: Container) -> str:

@@ -1,10 +1,12 @@
-"""Which workloads the Services and PodDisruptionBudgets of the input select, and the reverse."""
+"""What the Services and PodDisruptionBudgets of the input select."""
 
 from __future__ import annotations
 
 from wavetank.core.support.relations import group_pairs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
 from wavetank.model.identity_cache import memoize_last_call
 
@@ -14,6 +16,17 @@ def selections_of(manifests: Manifests) -> dict[str, tuple[Workload, ...]]:
     """Return the workloads that each Service and budget selects, by its kind and key."""
     selecting = (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget"))
     return {kind_and_key_of(each): selected_workloads(manifests, each) for each in selecting}
+
+
+def selected_pods(
+    manifests: Manifests, namespace: str, selector: LabelSelector | None
+) -> list[Pod]:
+    """Return the Pod objects of the input that a selector in this namespace matches."""
+    return [
+        each
+        for each in manifests.of_kind(Pod.kind)
+        if each.metadata.namespace == namespace and matches(selector, each.metadata.labels)
+    ]
 
 
 def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
