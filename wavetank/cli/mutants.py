@@ -30,7 +30,7 @@ from wavetank.cli.terminal import (
 )
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.relations import group_by
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import first_items, format_count
 
 EPILOG = """\
 examples:
@@ -180,9 +180,7 @@ def run(options: argparse.Namespace) -> int:
     if options.format == "json":
         print(json.dumps([_to_json(each) for each in tested], indent=2))
     else:
-        print_lines(failing[:MAX_LISTED_FAILURES])
-        if len(failing) > MAX_LISTED_FAILURES:
-            print_line(f"and {len(failing) - MAX_LISTED_FAILURES} more")
+        print_lines(first_items(failing, MAX_LISTED_FAILURES))
         _print_results(loadable, judges)
         print_result(
             f"{detected} of {format_count(len(loadable), 'mutant')} detected, seed {options.seed}; "

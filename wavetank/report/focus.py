@@ -13,11 +13,12 @@ from itertools import groupby, takewhile
 from attrs import evolve, frozen
 
 from wavetank.core.defects.bank import put_back
-from wavetank.core.scene import Arrow, Event, Fact, Fate, MessageKind, Note
+from wavetank.core.scene import Arrow, Event, Fate, MessageKind, Note
 from wavetank.core.support.relations import group_pairs, reachable
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
+from wavetank.invariants.plurals import first_items
 from wavetank.report.divergence import Divergence, find_divergence
 from wavetank.report.model_views.object_changes import (
     describe_actual_pod_state,
@@ -147,13 +148,12 @@ class EventRanker:
 
     def _names(self, name: str) -> bool:
         if name not in self._is_named:
-            key = name.rpartition(" ")[2]
-            if name.startswith(_NODE_LEASE_PREFIX):  # named after its node, which is what is meant
-                key = name
             self._is_named[name] = (
-                self.relevance.names(key)
-                if key == name and " " in name
-                else self.relevance.of_fact(Fact(name, about=key))
+                self.relevance.names(name)
+                if name.startswith(
+                    _NODE_LEASE_PREFIX
+                )  # named after its node, which is what is meant
+                else self.relevance.names_object(name.rpartition(" ")[2])
             )
         return self._is_named[name]
 
@@ -302,11 +302,9 @@ def _merge_watch_events(highlights: Sequence[ScoredEvent]) -> Iterator[ScoredEve
     for _, group in groupby(highlights, _watch_link_key):
         run = list(group)
         texts = list(dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score)))
-        if len(texts) > _MAX_MERGED_EVENTS:
-            texts[_MAX_MERGED_EVENTS:] = [f"and {len(texts) - _MAX_MERGED_EVENTS:,} more"]
         event = evolve(
             run[0].event,
-            message=", ".join(texts),
+            message=", ".join(first_items(texts, _MAX_MERGED_EVENTS)),
             about=tuple(dict.fromkeys(name for h in run for name in h.event.about)),
         )
         yield run[0] if len(run) == 1 else ScoredEvent(event, max(h.score for h in run))

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 
 from wavetank.core.scene import Fate
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import first_items, format_count
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Send
 from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
@@ -48,9 +48,7 @@ def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
         for number in group:
             step = steps[number]
             yield from ((f"  {call}", False) for call in step.calls)
-            text = step.text
-            if step.faults:
-                text += f" [fault: {', '.join(dict.fromkeys(step.faults))}]"
+            text = step.text + step.fault_tag
             if clocks[number] != clocks[number - 1]:
                 text += f" ({clocks[number] - clocks[0]} s in all)"
             yield truncate_line(f"  {number:>{width}}. {text}"), True
@@ -95,7 +93,5 @@ def _is_routine_with_real_components(focus: EventRanker, number: int) -> bool:
 
 
 def _truncated_lines(lines: Sequence[str], prefix: str) -> Iterator[tuple[str, bool]]:
-    shown = lines if len(lines) <= MAX_DETAIL_LINES else lines[: MAX_DETAIL_LINES - 1]
-    yield from ((truncate_line(prefix + line), False) for line in shown)
-    if len(shown) < len(lines):
-        yield f"{prefix}and {len(lines) - len(shown)} more", False
+    limit = MAX_DETAIL_LINES if len(lines) <= MAX_DETAIL_LINES else MAX_DETAIL_LINES - 1
+    return ((truncate_line(prefix + line), False) for line in first_items(lines, limit))

@@ -35,9 +35,10 @@ class EvidenceMatcher:
 
     def of_fact(self, fact: Fact) -> bool:
         """Return whether the evidence names the object that the fact describes."""
-        return self._names_object(fact.about)
+        return self.names_object(fact.about)
 
-    def _names_object(self, key: str) -> bool:
+    def names_object(self, key: str) -> bool:
+        """Return whether the evidence has an object's key, or its name alone."""
         namespace, _, name = key.rpartition("/")
         return self.names(key) or (bool(namespace) and self.names(name))
 
@@ -47,7 +48,7 @@ class EvidenceMatcher:
         """
         if len(fact.listed) <= MAX_LISTED:
             return fact.text
-        sample = sorted(fact.listed, key=lambda name: not self._names_object(name))[
+        sample = sorted(fact.listed, key=lambda name: not self.names_object(name))[
             :LISTED_SAMPLE_SIZE
         ]
         return f"{len(fact.listed):,}, among them {', '.join(sample)}"

@@ -9,7 +9,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import first_items, format_count
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -103,15 +103,8 @@ def _format_value(value: Any) -> str:
         parts = [f"{key} {each}" for key, each in value.items() if each]
         return ", ".join(parts) or "none"
     if isinstance(value, tuple):
-        return _format_list(value)
+        return "; ".join(first_items([*map(_format_item, value)], MAX_LISTED_OBJECTS)) or "none"
     return f"{value:,}" if isinstance(value, int) else str(value)
-
-
-def _format_list(values: tuple[Any, ...]) -> str:
-    parts = [_format_item(each) for each in values[:MAX_LISTED_OBJECTS]]
-    if len(values) > MAX_LISTED_OBJECTS:
-        parts.append(f"and {format_count(len(values) - MAX_LISTED_OBJECTS, 'other')}")
-    return "; ".join(parts) or "none"
 
 
 def _format_item(value: Any) -> str:

@@ -74,7 +74,6 @@ def format_key_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
             continue
         for number in group:
             step = timeline.steps[number]
-            fault = f" [fault: {', '.join(dict.fromkeys(step.faults))}]" if step.faults else ""
             before = timeline.steps[number - 1].state
             text = (
                 step.text
@@ -82,7 +81,7 @@ def format_key_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
                 else timeline.scene.describe_action(before, step.action)
             )
             yield from ((f"  {call}", False) for call in step.calls)
-            yield truncate_line(f"  {number:>{width}}. {text}{fault}"), True
+            yield truncate_line(f"  {number:>{width}}. {text}{step.fault_tag}"), True
             for index, each in enumerate(summaries[number]):
                 if (number, index) in details:
                     yield (

@@ -95,6 +95,11 @@ class Step:
         """Whether the action expands to other actions."""
         return any(each.action != self.action for each in self.small)
 
+    @property
+    def fault_tag(self) -> str:
+        """The suffix of the step's title that names its faults, or "" if it has none."""
+        return f" [fault: {', '.join(dict.fromkeys(self.faults))}]" if self.faults else ""
+
     def events(self) -> Iterator[Event]:
         """Yield all events in order, then the state changes."""
         for small in self.small:
@@ -321,11 +326,10 @@ class Timeline:
 
 def _change_notes(before: Iterable[Card], after: Sequence[Card]) -> Iterator[Note]:
     """Yield one note for each drawn lane whose major facts changed."""
-    drawn = {card.lane for card in after if card.drawn}
     was = {card.lane: card for card in before}
     for card in after:
         old = was.get(card.lane)
-        if card.lane not in drawn or old is None or old == card:
+        if not card.drawn or old is None or old == card:
             continue
         facts = [(each, each.now or each.was) for each in diff_cards((old,), (card,))]
         major = [(change, fact) for change, fact in facts if fact is not None and not fact.minor]

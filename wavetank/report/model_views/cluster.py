@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.plurals import format_count
-from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import ZONE_LABEL
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -85,8 +85,7 @@ def _pod_rows_for_node(plane: ControlPlane, node: str, pods: list[Any]) -> Itera
     sandboxes = {each.uid: each for each in machine.pods.values()} if machine else {}
     for pod in pods:
         owner, sandbox = controller_of(pod), sandboxes.pop(pod.metadata.uid, None)
-        is_deleting = pod.metadata.deletion_timestamp is not None
-        phase = "Terminating" if is_deleting else pod.status.phase
+        phase = "Terminating" if is_deleting(pod) else pod.status.phase
         notes, actual_state = [], describe_actual_pod_state(plane, pod)
         if phase == "Running":
             notes.append("ready" if pod.status.ready else "not ready")

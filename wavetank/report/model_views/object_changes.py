@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import Any
 
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import is_active
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -42,9 +43,8 @@ def describe_object(plane: ControlPlane, obj: Any) -> str:
 
 
 def _describe_api_state(obj: Any) -> str:
-    is_deleting = obj.metadata.deletion_timestamp is not None
     return ", ".join(
-        filter(None, (summarize_main_fields(obj), "terminating" if is_deleting else ""))
+        filter(None, (summarize_main_fields(obj), "terminating" if is_deleting(obj) else ""))
     )
 
 

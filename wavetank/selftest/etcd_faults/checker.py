@@ -22,6 +22,7 @@ from wavetank.invariants.etcd.lease_bounds import LeaseTracker
 from wavetank.invariants.etcd.specification import KeySpace
 from wavetank.invariants.histories.conflict import find_minimal_conflict
 from wavetank.invariants.histories.offline import check_linearizability
+from wavetank.invariants.plurals import first_items
 from wavetank.invariants.renamed import present_name
 from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.mvcc import Event
@@ -156,12 +157,8 @@ def check_history(lines: Sequence[HistoryLine]) -> LiveResult:
 
 
 def _summarize_guarantee(name: str, violations: list[str]) -> GuaranteeResult:
-    if len(violations) > MAX_VIOLATIONS_SHOWN and not name.startswith("linearizable"):
-        violations = [
-            *violations[:MAX_VIOLATIONS_SHOWN],
-            f"and {len(violations) - MAX_VIOLATIONS_SHOWN:,} more",
-        ]
-    return GuaranteeResult(name, tuple(violations))
+    limit = len(violations) if name.startswith("linearizable") else MAX_VIOLATIONS_SHOWN
+    return GuaranteeResult(name, tuple(first_items(violations, limit)))
 
 
 def _check_linearizability(lines: Sequence[HistoryLine], undecided: list[str]) -> list[str]:

@@ -13,6 +13,7 @@ from hypothesis.stateful import invariant
 
 from wavetank.core.traces.objects_read import REQUEST_QUERY
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.plurals import first_items
 from wavetank.model.api.kind_names import QueryError
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -206,9 +207,7 @@ class RequestClaim(Claim):
         return EndedViolation(self._describe(failures, service), times[0] + seconds)
 
     def _describe(self, failures: Sequence[FailingRequest], service: str) -> str:
-        lines = [str(each) for each in failures[:MAX_LISTED_FAILURES]]
-        if len(failures) > len(lines):
-            lines.append(f"and {len(failures) - len(lines)} more")
+        lines = first_items([*map(str, failures)], MAX_LISTED_FAILURES)
         return "\n  ".join((f"requests to {service or self._target_name} fail:", *lines))
 
 
