@@ -320,5 +320,4 @@ def _check_keys(
             )
 
 
-FINDING_TYPES = (MISSING_DEPENDENCY, MISSING_KEY)
 STATIC_CHECKS = (check_dependencies,)

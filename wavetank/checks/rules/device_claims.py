@@ -99,5 +99,4 @@ def _report_missing_reference(
     )
 
 
-FINDING_TYPES = (DEVICE_CLAIM_MISSING, DEVICES_ASSUMED)
 STATIC_CHECKS = (check_device_claims,)

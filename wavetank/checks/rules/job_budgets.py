@@ -95,5 +95,4 @@ def _report_pdb_selects_job(
     )
 
 
-FINDING_TYPES = (PDB_SELECTS_JOB_PODS,)
 CONFIRMED_CHECKS = (check_job_budgets,)
