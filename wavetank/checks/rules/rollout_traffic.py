@@ -25,7 +25,6 @@ from wavetank.checks.findings import (
     describe_similar_objects,
     refine_trigger,
 )
-from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.scripted_pods import declared_behaviours
 from wavetank.core.traces.record import build_trace
 from wavetank.engine.acceptance.finding_ids import ROLLOUT_DROPS_REQUESTS as ROLLOUT_DROPS_REQUESTS
@@ -33,10 +32,12 @@ from wavetank.engine.answers import Answer, Answers, Question
 from wavetank.engine.client_requests import failing_rollout
 from wavetank.engine.fixes.probe_remedies import MIN_SLEEP_SECONDS
 from wavetank.engine.questions import annotated_behaviours, answer_questions
+from wavetank.invariants.operations.rollouts_and_drains import update_strategy_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import BEHAVIOUR_ANNOTATION_PREFIX
 from wavetank.manifests.inventory.calls import pod_from_template
 from wavetank.manifests.inventory.container_settings import config_maps_of
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.service_roles import exposures_of, follows_single_pod
 from wavetank.manifests.inventory.workloads import (
     ROLLING_UPDATE_KINDS,
@@ -296,8 +297,7 @@ def _hook_config(manifests: Manifests, workload: Workload) -> list[Any]:
 def _lifecycle_signature(served: _Served) -> Hashable:
     """Return how the workload's pods become ready and stop, and how they are replaced."""
     workload, serving = served.workload, served.containers
-    spec = workload.template_of.spec
-    strategy = spec.strategy if workload.kind == "Deployment" else spec.update_strategy
+    strategy = update_strategy_of(workload.template_of)
     containers = tuple(
         (
             each in serving,

@@ -18,7 +18,7 @@ from wavetank.checks.experiment import (
     step_from_actions,
 )
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import Fix, ManifestFinding, Severity, join_with_others
+from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.rules.operations import (
     ADD_BUDGET_ADVICE,
     DRAIN_OUTAGE,
@@ -26,7 +26,6 @@ from wavetank.checks.rules.operations import (
     ROLLOUT_STUCK,
     max_unavailable_advice,
 )
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -47,13 +46,14 @@ from wavetank.invariants.operations.object_intent import workload_pods_are_creat
 from wavetank.invariants.operations.rollouts_and_drains import (
     service_keeps_ready_pod_during_operations,
 )
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_with_others
 from wavetank.invariants.statements import (
     FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.selections import services_of
 from wavetank.manifests.inventory.workloads import (
     Workload,
     daemon_sets_of,
@@ -64,7 +64,6 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.api.service import Service
 from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
-from wavetank.model.identity_cache import memoize_last_call
 
 RESUME_ADVICE = "remove spec.paused, or run kubectl rollout resume"
 
@@ -240,20 +239,6 @@ def _check_full_unavailability(
         )
 
 
-def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
-    """Return the Services that select the workload's pods."""
-    return tuple(_index_services(manifests).get(workload.title, ()))
-
-
-@memoize_last_call
-def _index_services(manifests: Manifests) -> dict[str, list[Service]]:
-    return group_pairs(
-        (workload.title, service)
-        for service in manifests.of_kind("Service")
-        for workload in selected_workloads(manifests, service)
-    )
-
-
 def _exclusive_services(manifests: Manifests, workload: Workload) -> list[Service]:
     """Return the Services that only this workload backs."""
     return [
@@ -328,6 +313,5 @@ def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-FINDING_TYPES = (DEPLOYMENT_PAUSED, ROLLOUT_TOO_SLOW, ROLLOUT_UNDECIDED)
 STATIC_CHECKS = (check_paused_deployments, check_single_replicas, check_slow_rollouts)
 CONFIRMED_CHECKS = (check_daemon_set_surge,)
