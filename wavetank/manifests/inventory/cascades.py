@@ -18,6 +18,7 @@ from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
     representative_pod,
+    resolve_workload_name,
     selected_workloads,
     with_annotation,
 )
@@ -135,14 +136,9 @@ def _workloads(config: KubeConfig) -> dict[str, Any]:
 
 
 def _workload_named(config: KubeConfig, option: str, name: Any) -> str:
-    workloads = _workloads(config)
-    found = [t for t, each in workloads.items() if name in (t, key_of(each), each.metadata.name)]
-    if len(found) > 1:
-        raise BadInput(f"{option}: {name!r} is ambiguous; write {' or '.join(map(repr, found))}")
-    if not found:
-        hint = did_you_mean(str(name), [each.metadata.name for each in workloads.values()])
-        raise BadInput(f"{option}: no Deployment, StatefulSet or DaemonSet is named {name!r}{hint}")
-    return found[0]
+    return resolve_workload_name(
+        option, name, _workloads(config), "Deployment, StatefulSet or DaemonSet"
+    )
 
 
 def _annotated(config: KubeConfig, name: str, text_of: Callable[[Any], str | None]) -> KubeConfig:

@@ -12,8 +12,13 @@ from attrs import define, field
 
 from wavetank.core.support.relations import group_pairs, reachable
 from wavetank.invariants.feasibility.problem import anti_affinity_of
+from wavetank.manifests.inventory.attachments import claim_names
 from wavetank.manifests.inventory.cascades import declared_needs
-from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    pod_selector_of,
+    representative_pod,
+)
 from wavetank.model.api.affinity import label_selector_in_field, namespace_selector_of
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import controller_of
@@ -21,7 +26,6 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import SERVICE_NAME_LABEL
-from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.apiserver.admission.limit_ranger import (
     apply_limit_range_defaults,
     limit_range_items,
@@ -258,9 +262,8 @@ class DependencyGraph:
         for pod in unit.pods:
             if pod.spec.rest.get("resourceClaims"):
                 yield "devices"
+            yield from (f"PersistentVolumeClaim {unit.namespace}/{e}" for e in claim_names(pod))
             for volume in pod.spec.rest.get("volumes") or ():
-                if claim := string_field(nested_object(volume, _CLAIM_SOURCE), "claimName"):
-                    yield f"PersistentVolumeClaim {unit.namespace}/{claim}"
                 yield from (f"{kind} disks" for kind in _INLINE_DISKS if kind in volume)
         if has_volumes(unit) and self._are_volumes_limited:
             yield "volumes"
@@ -273,7 +276,6 @@ class DependencyGraph:
         return has_free or bool(self.plane.stored_objects("CSINode"))
 
 
-_CLAIM_SOURCE = "persistentVolumeClaim"
 _INLINE_DISKS = ("gcePersistentDisk", "awsElasticBlockStore", "iscsi", "rbd")
 
 
@@ -281,7 +283,9 @@ def has_volumes(unit: Unit) -> bool:
     """Return whether a workload's pods mount PersistentVolumeClaims."""
     volumes = (each for pod in unit.pods for each in pod.spec.rest.get("volumes") or ())
     has_templates = getattr(getattr(unit.obj, "spec", None), "volume_claim_templates", ())
-    return bool(has_templates) or any(_CLAIM_SOURCE in e or "ephemeral" in e for e in volumes)
+    return bool(has_templates) or any(
+        "persistentVolumeClaim" in e or "ephemeral" in e for e in volumes
+    )
 
 
 def may_have_labels(unit: Unit, selector: LabelSelector) -> bool:
@@ -295,12 +299,7 @@ def _selector_of(obj: Any) -> LabelSelector | None:
     """Return the selector by which an object finds its pods, if it has one."""
     if obj.kind == "NetworkPolicy":
         return label_selector_in_field(obj.spec.rest, "podSelector") or LabelSelector()
-    selector = getattr(getattr(obj, "spec", None), "selector", None)
-    if obj.kind == "PersistentVolumeClaim" or selector is None:
-        return None
-    if isinstance(selector, LabelSelector):
-        return selector
-    return LabelSelector(selector) if selector else None
+    return None if obj.kind == "PersistentVolumeClaim" else pod_selector_of(obj)
 
 
 def _strings_in(value: Any) -> Iterator[str]:

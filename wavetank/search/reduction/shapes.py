@@ -16,7 +16,12 @@ from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.manifests import Manifests
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.inventory.cascades import has_load_or_need
-from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of
+from wavetank.manifests.inventory.workloads import (
+    Workload,
+    kind_and_key_of,
+    pod_selector_of,
+    scale_target_of,
+)
 from wavetank.model.api.codec import decode
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import PodSpec
@@ -64,22 +69,19 @@ def shapes_of(objects: Callable[[str], Sequence[Any]]) -> dict[str, str]:
             and matches(selector, owner.spec.template.labels)
         ]
 
-    def relate(obj: Any, selector: LabelSelector | None, description: str) -> None:
+    def relate(obj: Any, description: str) -> None:
         """An object that selects several workloads is named, since it ties them together."""
-        names = selected(selector, obj.metadata.namespace)
+        names = selected(pod_selector_of(obj), obj.metadata.namespace)
         for name in names:
             related[name].append(description if len(names) == 1 else kind_and_key_of(obj))
 
     for service in objects("Service"):
-        if service.spec.selector:
-            relate(service, LabelSelector(service.spec.selector), service.kind)
+        relate(service, service.kind)
     for budget in objects("PodDisruptionBudget"):
         spec = encode_object(budget)["spec"] | {"selector": None}
-        relate(budget, budget.spec.selector, json.dumps(spec, sort_keys=True))
+        relate(budget, json.dumps(spec, sort_keys=True))
     for scaler in objects("HorizontalPodAutoscaler"):
-        ref = scaler.spec.scale_target_ref
-        target = f"{ref.kind} {scaler.metadata.namespace}/{ref.name}"
-        related.get(target, []).append(kind_and_key_of(scaler))
+        related.get(scale_target_of(scaler), []).append(kind_and_key_of(scaler))
     specs = {name: _relevant_spec(owner) for name, owner in owners.items()}
     for name, spec in specs.items():
         for term in _affinity_and_spread_terms(spec["template"]):
@@ -185,5 +187,5 @@ def _without_keys(fields: dict[str, Any], keys: frozenset[str] | set[str]) -> di
 def _affinity_and_spread_terms(data: Any) -> Iterator[dict[str, Any]]:
     """Yield the affinity terms and spread constraints in JSON data."""
     for _, value in walk_values(data):
-        if isinstance(value, dict) and value.get("labelSelector") is not None:
+        if isinstance(value, dict) and isinstance(value.get("labelSelector"), dict):
             yield value
