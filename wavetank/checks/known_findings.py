@@ -18,7 +18,7 @@ from attrs import frozen
 
 from wavetank.checks.acceptance import Acceptance
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.temporary_files import write_temporary
+from wavetank.core.support.temporary_files import replace_atomically
 from wavetank.engine.acceptance.config_file import CONFIG_VERSION, read_config
 from wavetank.manifests.fixes.yaml_text import YamlDocument, apply_splices
 
@@ -63,11 +63,8 @@ def write_acceptances(path: Path, acceptances: Sequence[Acceptance]) -> int:
         newline = next((each for each in ("\r\n", "\n", "\r") if each in text), "\n")
         text = text.removeprefix(mark).replace(newline, "\n")
         changed = _with_entries(text, [new[key] for key in sorted(new)])
-        target = path.resolve()
-        temporary = write_temporary(mark + changed.replace("\n", newline), target.parent)
-        if target.exists():
-            temporary.chmod(target.stat().st_mode)
-        temporary.replace(target)
+        mode = path.stat().st_mode if path.exists() else 0o644
+        replace_atomically(path.resolve(), mark + changed.replace("\n", newline), mode)
     except OSError as error:
         raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
     except (ValueError, yaml.YAMLError):

@@ -19,7 +19,9 @@ from wavetank.cli.options import (
 from wavetank.cli.terminal import print_detail, print_line, print_lines, print_result, status_line
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import require_posix
-from wavetank.core.support.temporary_files import link_if_absent, write_temporary
+from wavetank.core.support.temporary_files import (
+    create_under_free_name,
+)
 from wavetank.core.traces.saving import why_not_writable
 from wavetank.core.variants.restrictions import fault_label
 from wavetank.invariants.plurals import format_count
@@ -161,20 +163,8 @@ def _report(result: LiveResult, saved: Path | None, options: argparse.Namespace)
 
 def _save_history(lines: list[HistoryLine], seed: int, folder: Path) -> Path:
     """Write the history atomically to a new file and return its path."""
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-        temporary = write_temporary(format_history(lines), folder)
-    except OSError as error:
-        raise BadInput(f"--save {folder}: cannot be written: {error.strerror}") from None
-    try:
-        for attempt in range(10_000):
-            suffix = f"-{attempt}" if attempt else ""
-            path = folder / f"live-{seed}{suffix}.jsonl"
-            if link_if_absent(path, temporary):
-                return path
-    finally:
-        temporary.unlink(missing_ok=True)
-    raise BadInput(f"--save {folder}: too many histories with this seed; use another directory")
+    names = (f"live-{seed}{f'-{number}' if number else ''}.jsonl" for number in range(10_000))
+    return create_under_free_name(format_history(lines), folder, names, f"--save {folder}")
 
 
 def _print_findings(result: LiveResult) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
 
@@ -12,12 +12,16 @@ class BadInput(Exception):
 
 
 @contextmanager
-def errors_at(where: str, *kinds: type[Exception]) -> Iterator[None]:
-    """Raise an error of these ``kinds`` from the block as ``BadInput``, prefixed with ``where``."""
+def errors_at(where: str, *kinds: type[Exception], advice: str = "") -> Iterator[None]:
+    """Raise an error of these ``kinds`` from the block as ``BadInput``: ``where: reason; advice``.
+
+    The reason of an ``OSError`` omits its number and its file, which ``where`` should name.
+    """
     try:
         yield
     except kinds as error:
-        raise BadInput(f"{where}: {error}") from None
+        reason = getattr(error, "strerror", None) or error
+        raise BadInput(f"{where}: {reason}" + (f"; {advice}" if advice else "")) from None
 
 
 MAX_NAME_LENGTH = 100
@@ -36,6 +40,15 @@ def did_you_mean(word: str, known: Iterable[str]) -> str:
     if not close:
         return ""
     return "; did you mean " + " or ".join(repr(written[name]) for name in close) + "?"
+
+
+def require_known(noun: str, name: object, known: Collection[str], where: str = "") -> None:
+    """Raise ``BadInput`` for an unknown name, with the closest names and all valid ones."""
+    if name not in known:
+        raise BadInput(
+            f"{where and f'{where}: '}unknown {noun} {truncate_name(str(name))!r}"
+            f"{did_you_mean(str(name), known)}; choose from: {', '.join(known) or 'none'}"
+        )
 
 
 def truncate_name(name: str) -> str:

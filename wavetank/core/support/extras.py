@@ -7,7 +7,10 @@ from importlib.util import find_spec
 from wavetank.core.support.errors import BadInput
 
 
-def require_package(feature: str, package: str) -> None:
-    """Raise ``BadInput`` if the package is not installed."""
+def require_package(feature: str, package: str, *also_needed: str) -> None:
+    """Raise ``BadInput`` if the package is not installed. Its fix adds ``also_needed``."""
     if find_spec(package) is None:
-        raise BadInput(f"{feature} needs {package}, which is not installed: pip install {package}")
+        raise BadInput(
+            f"{feature} needs {package}, which is not installed: "
+            f"pip install {' '.join((package, *also_needed))}"
+        )

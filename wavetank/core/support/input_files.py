@@ -7,7 +7,7 @@ import os
 from pathlib import Path
 from typing import IO
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.input_warnings import report_warning
 
 MEBIBYTE = 2**20
@@ -33,14 +33,11 @@ def read_text(path: Path, limit: int = MAX_FILE_BYTES, *, lenient: bool = False)
 
 def read_bytes(path: Path, limit: int = MAX_FILE_BYTES) -> bytes:
     """Return a file's content. Raises ``BadInput`` if it is unreadable or exceeds ``limit``."""
-    try:
-        with path.open("rb") as file:
-            size = os.fstat(file.fileno()).st_size
-            if size > limit:
-                raise too_large_error(str(path), limit)
-            return file.read() if size else read_stream(file, str(path), limit)
-    except OSError as error:
-        raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
+    with errors_at(f"{path}: cannot be read", OSError), path.open("rb") as file:
+        size = os.fstat(file.fileno()).st_size
+        if size > limit:
+            raise too_large_error(str(path), limit)
+        return file.read() if size else read_stream(file, str(path), limit)
 
 
 def read_stream(stream: IO[bytes], name: str, limit: int = MAX_FILE_BYTES) -> bytes:

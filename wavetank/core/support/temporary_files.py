@@ -4,28 +4,55 @@ from __future__ import annotations
 
 import os
 import tempfile
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
+from wavetank.core.support.errors import BadInput, errors_at
 
-def write_temporary(text: str, folder: Path) -> Path:
+
+def write_temporary(text: str, folder: Path, mode: int = 0o644) -> Path:
     """Write ``text`` to a new temporary file in ``folder`` and return its path."""
     handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
     path = Path(name)
     try:
         with os.fdopen(handle, "w", encoding="utf-8") as file:
             file.write(text)
-        path.chmod(0o644)
+        path.chmod(mode)
     except BaseException:
         path.unlink(missing_ok=True)
         raise
     return path
 
 
-def replace_atomically(path: Path, text: str) -> None:
+def replace_atomically(path: Path, text: str, mode: int = 0o644) -> None:
     """Write ``text`` to a temporary file, and move that to ``path``."""
-    temporary = write_temporary(text, path.parent)
+    temporary = write_temporary(text, path.parent, mode)
     try:
         temporary.replace(path)
+    finally:
+        temporary.unlink(missing_ok=True)
+
+
+def create_under_free_name(
+    text: str,
+    folder: Path,
+    names: Iterable[str],
+    where: str,
+    may_reuse: Callable[[Path], bool] = lambda path: False,
+) -> Path:
+    """Write ``text`` atomically under the first name that is free, and return the path.
+
+    An existing file that ``may_reuse`` accepts is returned instead. Raises ``BadInput``, which
+    starts with ``where``.
+    """
+    with errors_at(f"{where}: cannot be written", OSError):
+        folder.mkdir(parents=True, exist_ok=True)
+        temporary = write_temporary(text, folder)
+    try:
+        for path in (folder / name for name in names):
+            if link_if_absent(path, temporary) or may_reuse(path):
+                return path
+        raise BadInput(f"{where}: too many files of the same name; use another directory")
     finally:
         temporary.unlink(missing_ok=True)
 
