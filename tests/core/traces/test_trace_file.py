@@ -78,7 +78,7 @@ BAD = {
     ),
     "missing field": (_trace_json_without("evidence"), "$.evidence: the field is missing"),
     "wrong type": (_trace_json_with(actions={}), "$.actions"),
-    "wrong evidence": (_trace_json_with(evidence=[1]), "$.evidence: expected a list of strings"),
+    "wrong evidence": (_trace_json_with(evidence=[1]), "$.evidence[0]: expected a string, found 1"),
     "wrong made_by": (_trace_json_with(made_by={"python": 3}), "$.made_by"),
     "unknown model": (
         _trace_json_with(**{"layer": "raff"}),  # noqa: PIE804 (the stored key)

@@ -12,6 +12,7 @@ import re
 import types
 import typing
 import unicodedata
+from collections.abc import Collection, Iterable
 from enum import Enum
 from functools import cache
 from typing import Any
@@ -31,6 +32,17 @@ from wavetank.model.type_structure import unwrap_newtype
 
 _API_CLASSES = frozenset(row.cls for row in KIND_TABLE)
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
+
+
+TYPE_DESCRIPTIONS: dict[Any, str] = {
+    str: "a string",
+    int: "a whole number",
+    bool: "true or false",
+    dict: "an object",
+    list: "a list",
+    (str, type(None)): "a string or null",
+    (int, type(None)): "a whole number or null",
+}
 
 
 def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
@@ -107,8 +119,7 @@ def from_json_data(kind: Any, data: Any, where: str, path: str) -> Any:
     if attrs.has(kind):
         return _build_object(kind, data, where, path)
     if origin is tuple:
-        if not isinstance(data, list):
-            raise BadInput(f"{where}: {path}: expected a list, found {short_repr(data)}")
+        check_type(list, data, where, path)
         inner = typing.get_args(kind)
         if len(inner) == 2 and inner[1] is Ellipsis:
             inner = (inner[0],) * len(data)
@@ -119,8 +130,7 @@ def from_json_data(kind: Any, data: Any, where: str, path: str) -> Any:
             for i, (each, item) in enumerate(zip(inner, data, strict=True))
         )
     if origin is FrozenMap:
-        if not isinstance(data, dict):
-            raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
+        check_type(dict, data, where, path)
         key_kind, value_kind = typing.get_args(kind)
         return FrozenMap(
             {
@@ -131,6 +141,25 @@ def from_json_data(kind: Any, data: Any, where: str, path: str) -> Any:
             }
         )
     return _build_scalar(kind, data, where, path)
+
+
+def check_type(kind: Any, data: Any, where: str, path: str) -> None:
+    """Raise ``BadInput`` unless JSON data is an instance of ``kind``. A boolean is no number."""
+    if not isinstance(data, kind) or (isinstance(data, bool) and kind is not bool):
+        expected = TYPE_DESCRIPTIONS.get(kind, kind)
+        raise BadInput(f"{where}: {path}: expected {expected}, found {short_repr(data)}")
+
+
+def check_field_names(
+    given: Collection[str], known: Collection[str], required: Iterable[str], where: str, path: str
+) -> None:
+    """Raise ``BadInput`` if an object has an unknown field, or lacks a required one."""
+    for name in given:
+        if name not in known:
+            raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, known)}")
+    for name in required:
+        if name not in given:
+            raise BadInput(f"{where}: {path}.{name}: the field is missing")
 
 
 def _is_api_class(kind: Any) -> bool:
@@ -175,15 +204,7 @@ def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
         raise BadInput(f"{where}: {path}: expected one of {values}, found {short_repr(data)}")
     if kind is Any:
         return data
-    if kind is bool or isinstance(data, bool):
-        matches = kind is bool and isinstance(data, bool)
-    else:
-        matches = isinstance(data, kind)
-    if not matches:
-        names = {int: "a whole number", str: "a string", bool: "true or false"}
-        raise BadInput(
-            f"{where}: {path}: expected {names.get(kind, kind)}, found {short_repr(data)}"
-        )
+    check_type(kind, data, where, path)
     if isinstance(data, str) and (found := _SURROGATE.search(data)):
         raise BadInput(f"{where}: {path}: expected text, found the character {found[0]!r}")
     return data
@@ -236,19 +257,15 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
 
 
 def _build_object(kind: Any, data: Any, where: str, path: str) -> Any:
-    if not isinstance(data, dict):
-        raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
+    check_type(dict, data, where, path)
     fields = {f.name: f for f in attrs.fields(kind) if f.init}
-    for name in data:
-        if name not in fields:
-            raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, fields)}")
+    required = (name for name, each in fields.items() if each.default is attrs.NOTHING)
+    check_field_names(data, fields, required, where, path)
     hints = _type_hints(kind)
-    values = {}
-    for name, attribute in fields.items():
-        if name in data:
-            values[name] = from_json_data(hints[name], data[name], where, f"{path}.{name}")
-        elif attribute.default is attrs.NOTHING:
-            raise BadInput(f"{where}: {path}.{name}: the field is missing")
+    values = {
+        name: from_json_data(hints[name], value, where, f"{path}.{name}")
+        for name, value in data.items()
+    }
     try:
         return kind(**values)
     except ValueError as error:

@@ -24,13 +24,14 @@ from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large_error
 from wavetank.core.support.temporary_files import (
-    link_if_absent,
+    create_under_free_name,
     replace_atomically,
-    write_temporary,
 )
 from wavetank.core.traces.bounds import check_config
 from wavetank.core.traces.codec import (
+    check_field_names,
     check_printable_text,
+    check_type,
     escape_text,
     from_json_data,
     to_json_data,
@@ -66,14 +67,6 @@ FIELD_TYPES = {
     "machine": dict,
     "objects_read": list,
     "explanation": list,
-}
-TYPE_DESCRIPTIONS: dict[Any, str] = {
-    str: "a string",
-    int: "a whole number",
-    dict: "an object",
-    list: "a list",
-    (str, type(None)): "a string or null",
-    (int, type(None)): "a whole number or null",
 }
 VERDICTS = ("violated", "livelock", "not_reached", "held")
 
@@ -320,28 +313,18 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
             f"{where}: $.version: {version!r}; this wavetank reads versions 1 to {TRACE_VERSION}"
             + ("; the file was made by a newer one" if newer else "")
         )
-    for name in parts:
-        if name not in FIELD_TYPES:
-            raise BadInput(f"{where}: $.{name}: unknown field{did_you_mean(name, FIELD_TYPES)}")
+    check_field_names(parts, FIELD_TYPES, FIELD_TYPES, where, "$")
     for name, kind in FIELD_TYPES.items():
-        if name not in parts:
-            raise BadInput(f"{where}: $.{name}: the field is missing")
-        if not isinstance(parts[name], kind) or isinstance(parts[name], bool):  # type: ignore[arg-type]
-            raise BadInput(
-                f"{where}: $.{name}: expected {TYPE_DESCRIPTIONS[kind]}, "
-                f"found {short_repr(parts[name])}"
-            )
+        check_type(kind, parts[name], where, f"$.{name}")
     if parts["verdict"] not in VERDICTS:
         raise BadInput(f"{where}: $.verdict: expected one of {', '.join(VERDICTS)}")
-    if not all(isinstance(item, str) for item in parts["made_by"].values()):
-        raise BadInput(f"{where}: $.made_by: expected names with strings")
+    texts = {"$.driver": parts["driver"]}
+    texts |= {f"$.made_by.{name}": item for name, item in parts["made_by"].items()}
     for name in ("evidence", "digests", "manifests", "objects_read"):
-        if not all(isinstance(item, str) for item in parts[name]):
-            raise BadInput(f"{where}: $.{name}: expected a list of strings")
-        for position, item in enumerate(parts[name]):
-            check_printable_text(item, where, f"$.{name}[{position}]")
-    for name, item in (("driver", parts["driver"]), *parts["made_by"].items()):
-        check_printable_text(item, where, f"$.{name}")
+        texts |= {f"$.{name}[{position}]": item for position, item in enumerate(parts[name])}
+    for path, item in texts.items():
+        check_type(str, item, where, path)
+        check_printable_text(item, where, path)
     if len(parts["digests"]) not in (0, len(parts["actions"]) + 1):
         raise BadInput(
             f"{where}: $.digests: expected one for the start and one for each of the "
@@ -397,20 +380,10 @@ def save_trace(trace: Trace, folder: Path) -> Path:
     )
     if _reuse_file(folder / f"{released_file_name}.json", trace):
         return folder / f"{released_file_name}.json"
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-        temporary = write_temporary(dump_trace(trace), folder)
-    except OSError as error:
-        raise BadInput(f"{folder}: cannot be written: {error.strerror}") from None
-    try:
-        for attempt in range(1, 1000):
-            name = trace_name(trace) + ("" if attempt == 1 else f"-{attempt}")
-            path = folder / f"{name}.json"
-            if link_if_absent(path, temporary) or _reuse_file(path, trace):
-                return path
-        raise BadInput(f"{folder}: too many traces of the same name")
-    finally:
-        temporary.unlink(missing_ok=True)
+    names = (f"{trace_name(trace)}{f'-{n}' if n > 1 else ''}.json" for n in range(1, 1000))
+    return create_under_free_name(
+        dump_trace(trace), folder, names, str(folder), lambda path: _reuse_file(path, trace)
+    )
 
 
 def refresh_trace_digests(trace: Trace, path: Path) -> None:
@@ -424,11 +397,9 @@ def refresh_trace_digests(trace: Trace, path: Path) -> None:
 def replace_file(path: Path, text: str) -> None:
     """Replace a file's content atomically. Raises ``BadInput`` if it cannot be written."""
     target = path.resolve()
-    try:
+    with errors_at(f"{path}: cannot be written", OSError):
         target.parent.mkdir(parents=True, exist_ok=True)
         replace_atomically(target, text)
-    except OSError as error:
-        raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
 
 
 def _reuse_file(path: Path, trace: Trace) -> bool:

@@ -12,8 +12,8 @@ from typing import Any, Union, get_args, get_origin, get_type_hints
 import attrs
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
-from wavetank.core.traces.codec import from_json_data
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.traces.codec import check_field_names, check_type, from_json_data
 from wavetank.model.api.affinity import (
     Affinity,
     NodeAffinity,
@@ -190,8 +190,7 @@ OLD_DEFAULTS: dict[type[Any], JsonFields] = {
 
 def decode_old_object(data: Any, where: str, path: str) -> Any:
     """Return the API object that a trace of 07ac9cd9 holds as JSON. Only nodes have no ``kind``."""
-    if not isinstance(data, dict):
-        raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
+    check_type(dict, data, where, path)
     kind = data.get("kind", "Node")
     classes = {name: row.cls for name, row in KINDS.items()} | {"CustomResource": CustomResource}
     if not isinstance(kind, str) or kind not in classes:
@@ -232,11 +231,8 @@ def _decode_old_value(hint: Any, data: Any, where: str, path: str) -> Any:
     known = {f.name: annotations[f.name] for f in attrs.fields(hint)}
     known |= layout.removed if layout else {}
     values = dict(OLD_DEFAULTS.get(hint, {}))
+    required = (f.name for f in attrs.fields(hint) if f.default is attrs.NOTHING)
+    check_field_names(values | data, known, required, where, path)
     for name, value in data.items():
-        if name not in known:
-            raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, known)}")
         values[name] = _decode_old_value(known[name], value, where, f"{path}.{name}")
-    for field in attrs.fields(hint):
-        if field.default is attrs.NOTHING and field.name not in values:
-            raise BadInput(f"{where}: {path}.{field.name}: the field is missing")
     return hint(**(layout.converted(values) if layout else values))
