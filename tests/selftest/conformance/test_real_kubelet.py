@@ -50,5 +50,5 @@ def test_every_written_scenario_is_recorded() -> None:
 
 def test_invalid_scenario_line_is_reported(tmp_path: Path) -> None:
     (path := tmp_path / "bad.jsonl").write_text('{"name": "one"}\n')
-    with pytest.raises(BadInput, match=r"bad.jsonl:1: expected an object with the field node"):
+    with pytest.raises(BadInput, match=r"bad.jsonl:1: \$ has no field 'node'"):
         list(read_scenarios(path))

@@ -9,10 +9,10 @@ import pytest
 
 from wavetank.cli import main
 from wavetank.selftest.conformance.controllers.decision_files import (
-    find_recordings,
     read_cases,
     run_decision,
 )
+from wavetank.selftest.conformance.json_lines import find_recordings
 
 OWN = Path(__file__).parent / "controllers"
 

@@ -86,9 +86,9 @@ def test_a_difference_is_shown_and_counted(
     [
         ("", "the file is empty"),
         ("{", ":1: invalid JSON"),
-        ("[]", ":1: expected an object with id and steps"),
-        ('{"steps": [{}]}', "steps[0]: expected an object with request and response"),
-        ('{"steps": [{"request": {}, "response": {}}]}', "steps[0]: expected a method, a path"),
+        ("[]", ":1: $: expected an object, found a list"),
+        ('{"steps": [{}]}', "steps[0] has no field 'request'"),
+        ('{"steps": [{"request": {}, "response": {}}]}', "steps[0].request has no field 'method'"),
     ],
 )
 def test_invalid_recording_is_reported_with_its_line(

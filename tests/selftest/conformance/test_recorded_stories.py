@@ -34,7 +34,7 @@ def test_model_matches_the_recorded_scenarios(stories: dict) -> None:
     ("right", "wrong", "code", "said"),
     [
         ('"status.replicas": 2', '"status.replicas": 7', 1, "-ReplicaSet web: status.replicas = 7"),
-        ('"POST", "ReplicaSet"', '"POST", "Ship"', 2, "story.jsonl:1: rounds[0]: expected"),
+        ('"POST", "ReplicaSet"', '"POST", "Ship"', 2, "story.jsonl:1: $.rounds[0]: expected"),
     ],
 )
 def test_invalid_or_differing_scenario_is_reported(

@@ -10,10 +10,22 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 
 RECORDING_SUFFIXES = (".jsonl", ".jsonl.gz")
 """File name endings of recordings."""
+
+
+def find_recordings(path: Path, suffixes: tuple[str, ...] = RECORDING_SUFFIXES) -> tuple[Path, ...]:
+    """Return the file itself, or a directory's recordings by name. Raises :class:`BadInput`."""
+    if not path.is_dir():
+        return (path,)
+    found = tuple(sorted(each for each in path.iterdir() if each.name.endswith(suffixes)))
+    if not found:
+        raise BadInput(
+            f"{path}: no recordings in this directory; expected files *{' or *'.join(suffixes)}"
+        )
+    return found
 
 
 def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
@@ -34,10 +46,8 @@ def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
         raise BadInput(f"{path}: the file is empty; expected {a_line} per line")
     for number, line in enumerate(lines, 1):
         if line.strip():
-            try:
+            with errors_at(f"{path}:{number}: invalid JSON", ValueError, RecursionError):
                 yield number, json.loads(line)
-            except (ValueError, RecursionError) as error:
-                raise BadInput(f"{path}:{number}: invalid JSON: {error}") from None
 
 
 @contextmanager
@@ -51,10 +61,8 @@ def recording_writer(path: Path | None) -> Iterator[list[Any]]:
     if path is None:
         yield lines
         return
-    try:
+    with errors_at(str(path), OSError, advice="expected the name of a new file"):
         path.touch(exist_ok=False)
-    except OSError as error:
-        raise BadInput(f"{path}: {error.strerror}; expected the name of a new file") from None
     try:
         yield lines
     finally:

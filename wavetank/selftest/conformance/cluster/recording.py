@@ -13,53 +13,38 @@ from difflib import unified_diff
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.release import RELEASES
 from wavetank.selftest.conformance.cluster.replay import OPTIONAL_CONTROLLERS
+from wavetank.selftest.conformance.json_fields import JsonField
 from wavetank.selftest.conformance.json_lines import read_json_lines
 
 
 def read_scenarios(path: Path) -> Iterator[Any]:
     """Yield the scenarios of a file. Raises :class:`BadInput` with the file and line."""
     for number, scenario in read_json_lines(path, "one recorded scenario"):
-        match scenario:
-            case {"name": str(), "release": str(), "begins": int(), "kinds": [*_], "rounds": [*_]}:
-                problem = _validate_scenario(scenario)
-            case _:
-                problem = "expected an object with name, release, begins, kinds and rounds"
-        if problem:
-            raise BadInput(f"{path}:{number}: {problem}")
+        _validate_scenario(JsonField(scenario, f"{path}:{number}: $"))
         yield scenario
 
 
-def _validate_scenario(scenario: Any) -> str:
-    if scenario["release"] not in RELEASES:
-        return f"release: expected one of {', '.join(RELEASES)}"
-    if not all(str(kind) in KINDS for kind in scenario["kinds"]):
-        return "kinds: expected built-in kinds such as Pod"
-    extra_controllers = scenario.get("besides", [])
-    if not isinstance(extra_controllers, list) or not all(
-        str(each) in OPTIONAL_CONTROLLERS for each in extra_controllers
-    ):
-        return (
-            "besides: expected a list of controllers; choose from: "
-            f"{', '.join(OPTIONAL_CONTROLLERS)}"
-        )
+def _validate_scenario(scenario: JsonField) -> None:
+    scenario.get("name").of_type(str)
+    scenario.get("release").one_of(RELEASES)
+    scenario.get("begins").of_type(int)
+    for kind in scenario.get("kinds").items():
+        kind.require(str(kind.value) in KINDS, "a built-in kind such as Pod")
+    for controller in scenario.get("besides").items() if scenario.has("besides") else ():
+        controller.one_of(OPTIONAL_CONTROLLERS)
     # Moves and unchanged objects refer to the previous round's snapshot by index.
     indexes = range(0)
-    for number, each in enumerate(scenario["rounds"]):
-        match each:
-            case {"moves": [*moves], "seen": [*seen]} if all(
-                isinstance(obj, dict) or obj in indexes for obj in seen
-            ) and all(_is_valid_move(move, indexes) for move in moves):
-                indexes = range(len(seen))
-            case _:
-                return (
-                    f"rounds[{number}]: expected the fields moves and seen, referring only to "
-                    "recorded objects"
-                )
-    return ""
+    for each in scenario.get("rounds").items():
+        moves, seen = each.get("moves").of_type(list), each.get("seen").of_type(list)
+        each.require(
+            all(isinstance(obj, dict) or obj in indexes for obj in seen)
+            and all(_is_valid_move(move, indexes) for move in moves),
+            "the fields moves and seen, referring only to recorded objects",
+        )
+        indexes = range(len(seen))
 
 
 def _is_valid_move(move: Any, indexes: range) -> bool:

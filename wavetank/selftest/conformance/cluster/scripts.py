@@ -50,7 +50,7 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.support.errors import BadInput, errors_at, truncate_name
 from wavetank.core.support.script_words import Notation, stored_word, unknown_command_hint
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, VERB_BY_HTTP_METHOD
@@ -89,18 +89,14 @@ def read_script(path: Path) -> list[ScenarioSpec]:
                 raise BadInput(f"{path}: uses: expected a file with a mapping of macros")
     for name, scenario in stories.items():
         settings = script | (scenario if isinstance(scenario, dict) else {"rounds": scenario})
-        try:
+        with errors_at(f"{path}: scenario {name}", ValueError, TypeError, yaml.YAMLError):
             specs.append(_parse_scenario(f"{path.stem}-{name}", settings, macros))
-        except (ValueError, TypeError, yaml.YAMLError) as error:
-            raise BadInput(f"{path}: scenario {name}: {error}") from error
     return specs
 
 
 def _load_yaml(path: Path) -> Any:
-    try:
+    with errors_at(str(path), OSError, ValueError, yaml.YAMLError):
         return yaml.safe_load(path.read_text(encoding="utf-8"))
-    except (OSError, ValueError, yaml.YAMLError) as error:
-        raise BadInput(f"{path}: {error}") from error
 
 
 def _parse_scenario(name: str, settings: Any, macros: Any) -> ScenarioSpec:

@@ -22,7 +22,7 @@ from wavetank.selftest.conformance.controllers.replicaset_scale_down import (
     REPLICASET_SCALE_DOWN_DECISION,
 )
 from wavetank.selftest.conformance.controllers.statefulset import STATEFULSET_DECISION
-from wavetank.selftest.conformance.json_lines import RECORDING_SUFFIXES, read_json_lines
+from wavetank.selftest.conformance.json_lines import read_json_lines
 
 DECISION_KINDS: tuple[DecisionKind, ...] = (
     JOB_DECISION,
@@ -34,19 +34,6 @@ DECISION_KINDS: tuple[DecisionKind, ...] = (
     STATEFULSET_DECISION,
 )
 """All kinds of recorded controller decision."""
-
-
-def find_recordings(path: Path) -> tuple[Path, ...]:
-    """Return the file itself, or a directory's recordings by name. Raises :class:`BadInput`."""
-    if not path.is_dir():
-        return (path,)
-    found = tuple(sorted(each for each in path.iterdir() if each.name.endswith(RECORDING_SUFFIXES)))
-    if not found:
-        raise BadInput(
-            f"{path}: no recordings in this directory; "
-            f"expected files *{' or *'.join(RECORDING_SUFFIXES)}"
-        )
-    return found
 
 
 def read_cases(

@@ -12,10 +12,10 @@ from attrs import frozen
 from wavetank.selftest.conformance.controllers.decision import DecisionCase, DecisionResult
 from wavetank.selftest.conformance.controllers.decision_files import (
     DECISION_KINDS,
-    find_recordings,
     read_cases,
     run_decision,
 )
+from wavetank.selftest.conformance.json_lines import find_recordings
 from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
 

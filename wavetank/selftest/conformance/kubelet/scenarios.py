@@ -26,6 +26,7 @@ from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.selftest.conformance.json_fields import JsonField
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
 
@@ -150,11 +151,8 @@ def read_scenarios(path: Path) -> Iterator[Any]:
     fields = {"name": str, "node": str, "begins": int, "seconds": int, "images": dict}
     fields |= {"static": list, "moves": list, "seen": list}
     for number, scenario in read_json_lines(path, "one recorded scenario"):
-        for name, type in fields.items():
-            if not isinstance(scenario, dict) or not isinstance(scenario.get(name), type):
-                raise BadInput(
-                    f"{path}:{number}: expected an object with the field {name} ({type.__name__})"
-                )
+        for name, kind in fields.items():
+            JsonField(scenario, f"{path}:{number}: $").get(name).of_type(kind)
         with errors_at(f"{path}:{number}: images", AttributeError, TypeError, ValueError):
             behaviours_by_image(scenario)
         if not all(map(_is_valid_move, scenario["moves"])):

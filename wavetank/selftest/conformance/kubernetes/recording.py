@@ -18,8 +18,9 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, errors_at, short_repr
+from wavetank.core.support.errors import errors_at
 from wavetank.model.apiserver.admission.config import plugins
+from wavetank.selftest.conformance.json_fields import JsonField
 from wavetank.selftest.conformance.json_lines import read_json_lines
 
 OTHER_WRITERS_STEP = "OTHERS"
@@ -102,11 +103,7 @@ def read_recording(path: Path) -> Iterator[RequestSequence]:
 
 def parse_sequence(data: Any, at: str = "", number: int = 1) -> RequestSequence:
     """Parse a line of a recording. Raises :class:`BadInput` with the location ``at``."""
-    if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
-        raise BadInput(f"{at}: expected an object with id and steps")
-    steps = tuple(
-        _parse_step(step, f"{at}: steps[{index}]") for index, step in enumerate(data["steps"])
-    )
+    steps = tuple(map(_parse_step, JsonField(data, f"{at}: $").get("steps").items()))
     name, release = str(data.get("id", number)), str(data.get("release", ""))
     parse_admission_plugins(plugin_changes := str(data.get("plugins", "")), at)
     return RequestSequence(name, number, steps, release, plugin_changes)
@@ -121,29 +118,18 @@ def parse_admission_plugins(said: str, at: str = "") -> tuple[str, ...]:
         return plugins(enabled, [word[1:] for word in said.split() if word[0] == "-"])
 
 
-def _parse_step(data: Any, location: str) -> RecordedRequest:
-    request = data.get("request") if isinstance(data, dict) else None
-    response = data.get("response") if isinstance(data, dict) else None
-    if not isinstance(request, dict) or not isinstance(response, dict):
-        raise BadInput(f"{location}: expected an object with request and response")
-    method, path, code = request.get("method"), request.get("path"), response.get("code")
-    if not isinstance(method, str) or not isinstance(path, str) or not isinstance(code, int):
-        found = short_repr([method, path, code])
-        raise BadInput(f"{location}: expected a method, a path and a code, found {found}")
-    params = request.get("params") or {}
-    events = response.get("events") or []
-    if not isinstance(params, dict) or not isinstance(events, list):
-        raise BadInput(f"{location}: expected params as an object, and events as a list")
+def _parse_step(step: JsonField) -> RecordedRequest:
+    request, response = step.get("request"), step.get("response")
     return RecordedRequest(
-        method,
-        path,
-        {str(key): str(value) for key, value in params.items()},
-        request.get("body"),
-        str(request.get("contentType") or "application/json"),
-        code,
-        response.get("body"),
-        tuple(events),
-        response.get("warnings"),
-        response.get("verbatim") is True,
-        response.get("differs") is True,
+        request.get("method").of_type(str),
+        request.get("path").of_type(str),
+        {str(key): str(value) for key, value in request.get("params", {}).of_type(dict).items()},
+        request.value.get("body"),
+        str(request.get("contentType", "application/json").value),
+        response.get("code").of_type(int),
+        response.value.get("body"),
+        tuple(response.get("events", []).of_type(list)),
+        response.value.get("warnings"),
+        response.value.get("verbatim") is True,
+        response.value.get("differs") is True,
     )

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import require_known
+from wavetank.core.support.extras import require_package
 from wavetank.invariants.plurals import format_count
 from wavetank.model.apiserver.release import RELEASES, V1_20, Release
 from wavetank.selftest.conformance.kubernetes.recording import RequestSequence, read_recording
@@ -40,12 +41,9 @@ class ApiServerSuite(Suite[RequestSequence, RequestResult]):
         release = self.release_for(case.release)
         if not self.http:
             return replay_sequence(case, release)
-        try:
-            from wavetank.selftest.conformance.kubernetes.http_replay import serve_api_server
-        except ModuleNotFoundError as error:
-            if error.name != "h11":
-                raise
-            raise BadInput("--http needs h11, which is not installed: pip install h11") from None
+        require_package("--http", "h11")
+        from wavetank.selftest.conformance.kubernetes.http_replay import serve_api_server
+
         with serve_api_server(release) as server:
             return replay_sequence(case, release, server)
 
@@ -72,10 +70,5 @@ def _count_known_differences(report: SuiteReport[RequestSequence, RequestResult]
 
 
 def _lookup_release(name: str) -> Release:
-    if name not in RELEASES:
-        name, known = truncate_name(name), ", ".join(sorted(RELEASES))
-        raise BadInput(
-            f"unknown release {name!r}{did_you_mean(name, RELEASES)}; choose --release from: "
-            f"{known}"
-        )
+    require_known("release", name, sorted(RELEASES), "--release")
     return RELEASES[name]

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import re
+
 from attrs import frozen
 
 from wavetank.selftest.conformance.raft.go_text import ParseError
+
+_ARGUMENT = re.compile(r"([^ =]+)(?:=(\(|[^ ]*))?")
+"""Matches a key, and its single value or the parenthesis that opens its list."""
 
 
 @frozen
@@ -19,20 +24,14 @@ def parse_directive(line: str) -> tuple[str, tuple[Argument, ...]]:
     """Return the command and its arguments in order. A key may be repeated."""
     command, _, rest = line.strip().partition(" ")
     arguments = []
-    rest = rest.strip()
-    while rest:
-        end = min((rest.index(mark) for mark in " =" if mark in rest), default=len(rest))
-        key, rest = rest[:end], rest[end:]
-        if not key:
+    while rest := rest.strip():
+        if (found := _ARGUMENT.match(rest)) is None:
             raise ParseError(f"cannot parse the arguments at {rest!r}")
-        values: tuple[str, ...] = ()
-        if rest.startswith("=("):
-            values, rest = _parse_value_list(rest[2:])
-        elif rest.startswith("="):
-            value, _, rest = rest[1:].partition(" ")
-            values = (value,)
+        (key, value), rest = found.groups(), rest[found.end() :]
+        values: tuple[str, ...] = () if value is None else (value,)
+        if value == "(":
+            values, rest = _parse_value_list(rest)
         arguments.append(Argument(key, values))
-        rest = rest.strip()
     return command, tuple(arguments)
 
 

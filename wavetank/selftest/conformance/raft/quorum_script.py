@@ -145,12 +145,10 @@ def _run_committed(case: QuorumCase, acknowledged: Mapping[MemberId, Index]) -> 
     for node in voters:
         acked = acknowledged.get(node, 0)
         if 0 < acked < index:  # the commit index must not depend on how far this voter lags
-            lowered = committed_index(voters, {**acknowledged, node: Index(acked - 1)})
-            if lowered != index:
-                yield f"{_format_index(lowered)} <-- overlaying {node}->{acked}"
-            lowered = committed_index(voters, {**acknowledged, node: Index(0)})
-            if lowered != index:
-                yield f"{_format_index(lowered)} <-- overlaying {node}->0"
+            for lower, shown in ((acked - 1, acked), (0, 0)):
+                lowered = committed_index(voters, {**acknowledged, node: Index(lower)})
+                if lowered != index:
+                    yield f"{_format_index(lowered)} <-- overlaying {node}->{shown}"
     yield f"{_format_index(index)}\n"
 
 

@@ -8,9 +8,11 @@ trailing backslash continues it. The output ends at a blank line or, if it start
 
 from __future__ import annotations
 
+from collections import deque
+from collections.abc import Iterator
 from pathlib import Path
 
-from attrs import field, frozen, mutable
+from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.model.semantic_types import MemberId
@@ -63,96 +65,62 @@ def read_script(path: Path) -> tuple[ScriptBlock, ...]:
     """Return the blocks of a script, in order. Raises :class:`BadInput` if it is malformed."""
     with errors_at(f"{path}: cannot be read", OSError, UnicodeDecodeError):
         text = path.read_bytes().decode("utf-8-sig")
-    lines = tuple(line.removesuffix("\r") for line in text.split("\n"))
-    return _ScriptParser(str(path), lines[:-1] if lines[-1] == "" else lines).blocks()
+    lines = deque(line.removesuffix("\r") for line in text.removesuffix("\n").split("\n"))
+    return tuple(_take_blocks(lines, str(path)))
 
 
-@mutable
-class _ScriptParser:
-    """Parses the lines of one file. ``position`` is the index of the next line."""
-
-    file: str
-    lines: tuple[str, ...]
-    position: int = 0
-    subtests: list[str] = field(factory=list)
-
-    def blocks(self) -> tuple[ScriptBlock, ...]:
-        found = []
-        while self.position < len(self.lines):
-            line = self.lines[self.position].strip()
-            if not line or line.startswith("#"):
-                self.position += 1
-            else:
-                block = self._block()
-                if block is not None:
-                    found.append(block)
-        if self.subtests:
-            raise BadInput(f"{self.file}: subtest {self.subtests[-1]!r} has no 'subtest end'")
-        return tuple(found)
-
-    def _block(self) -> ScriptBlock | None:
-        """Parse the block that starts at the next line. Return None for a ``subtest`` line."""
-        number = self.position + 1
-        where = f"{self.file}:{number}"
-        directive = self._directive()
-        try:
+def _take_blocks(lines: deque[str], file: str) -> Iterator[ScriptBlock]:
+    """Remove the lines of a file, and yield its blocks."""
+    line_count, subtests = len(lines), list[str]()
+    while lines:
+        directive = lines.popleft().strip()
+        number = line_count - len(lines)
+        where = f"{file}:{number}"
+        if not directive or directive.startswith("#"):
+            continue
+        while directive.endswith("\\") and lines:
+            directive = f"{directive[:-1]} {lines.popleft().strip()}"
+        form = "expected a command and arguments key, key=value or key=(value, ...)"
+        with errors_at(where, ParseError, advice=form):
             command, arguments = parse_directive(directive)
-        except ParseError as error:
-            raise BadInput(
-                f"{where}: {error}; expected a command and arguments "
-                "key, key=value or key=(value, ...)"
-            ) from None
         if command == "subtest":
-            self._subtest(where, arguments)
-            return None
-        input_start = self.position
-        while self.position < len(self.lines) and self.lines[self.position] != SEPARATOR:
-            self.position += 1
-        if self.position == len(self.lines):
+            _open_or_end_subtest(subtests, arguments, where)
+        elif SEPARATOR not in lines:
             raise BadInput(f"{where}: {directive!r} has no {SEPARATOR!r} line before its output")
-        text = "\n".join(self.lines[input_start : self.position]).strip()
-        self.position += 1
-        expected = self._expected(where)
-        return ScriptBlock(self.file, number, directive, command, arguments, text, expected)
-
-    def _directive(self) -> str:
-        text = self._next_line().strip()
-        while text.endswith("\\") and self.position < len(self.lines):
-            text = f"{text[:-1]} {self._next_line().strip()}"
-        return text
-
-    def _next_line(self) -> str:
-        self.position += 1
-        return self.lines[self.position - 1]
-
-    def _subtest(self, where: str, arguments: tuple[Argument, ...]) -> None:
-        if not arguments:
-            raise BadInput(f"{where}: expected 'subtest NAME' or 'subtest end'")
-        name = arguments[0].key
-        if name != "end":
-            self.subtests.append(name)
-        elif not self.subtests:
-            raise BadInput(f"{where}: 'subtest end' without a matching 'subtest NAME'")
         else:
-            open_name = self.subtests.pop()
-            if len(arguments) > 1 and arguments[1].key != open_name:
-                raise BadInput(f"{where}: expected the end of subtest {open_name!r}")
+            text = "\n".join(iter(lines.popleft, SEPARATOR)).strip()
+            expected = "".join(f"{line}\n" for line in _take_output(lines, where))
+            yield ScriptBlock(file, number, directive, command, arguments, text, expected)
+    if subtests:
+        raise BadInput(f"{file}: subtest {subtests[-1]!r} has no 'subtest end'")
 
-    def _expected(self, where: str) -> str:
-        """Parse the expected output that starts at the next line."""
-        begin = self.position
-        if self.lines[begin : begin + 1] == (SEPARATOR,):
-            return self._expected_with_blank_lines(where)
-        while self.position < len(self.lines) and self.lines[self.position].strip():
-            self.position += 1
-        return "".join(f"{line}\n" for line in self.lines[begin : self.position])
 
-    def _expected_with_blank_lines(self, where: str) -> str:
-        begin = self.position + 1
-        for end in range(begin, len(self.lines) - 1):
-            if self.lines[end : end + 2] == (SEPARATOR, SEPARATOR):
-                self.position = end + 2
-                return "".join(f"{line}\n" for line in self.lines[begin:end])
-        raise BadInput(
-            f"{where}: output that starts with two {SEPARATOR!r} lines must also end with two"
-        )
+def _open_or_end_subtest(subtests: list[str], arguments: tuple[Argument, ...], where: str) -> None:
+    if not arguments:
+        raise BadInput(f"{where}: expected 'subtest NAME' or 'subtest end'")
+    name = arguments[0].key
+    if name != "end":
+        subtests.append(name)
+    elif not subtests:
+        raise BadInput(f"{where}: 'subtest end' without a matching 'subtest NAME'")
+    else:
+        open_name = subtests.pop()
+        if len(arguments) > 1 and arguments[1].key != open_name:
+            raise BadInput(f"{where}: expected the end of subtest {open_name!r}")
+
+
+def _take_output(lines: deque[str], where: str) -> list[str]:
+    """Remove and return the expected output, which starts at the first line."""
+    output: list[str] = []
+    if not lines or lines[0] != SEPARATOR:
+        while lines and lines[0].strip():
+            output.append(lines.popleft())
+        return output
+    lines.popleft()
+    while lines:
+        output.append(lines.popleft())
+        if output[-2:] == [SEPARATOR, SEPARATOR]:
+            return output[:-2]
+    raise BadInput(
+        f"{where}: output that starts with two {SEPARATOR!r} lines must also end with two"
+    )

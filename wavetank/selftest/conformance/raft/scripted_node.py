@@ -11,6 +11,7 @@ from attrs import define, evolve, field
 
 from wavetank.model.evolve import evolve as evolve_node
 from wavetank.model.raft.configure import apply_conf_change
+from wavetank.model.raft.group.disk import save_ready
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.logger import LogRecord
 from wavetank.model.raft.message import Message, MessageType, is_local_target
@@ -141,19 +142,20 @@ class ScriptedNode:
         self, hard: HardState | None, entries: tuple[Entry, ...], snapshot: Snapshot | None
     ) -> None:
         """Write the hard state, entries or snapshot to the storage."""
-        stable = self.stable
-        if hard is not None:
-            stable = evolve(stable, term=hard.term, vote=hard.vote, commit=hard.commit)
-        self.stable = stable
+        self.stable = stable = save_ready(self.stable, Ready(hard_state=hard))
         if snapshot is None or not snapshot.index:
-            self.stable = evolve(stable, log=_append_entries(stable.log, entries))
-            return
-        if entries:
+            if entries and entries[0].index > stable.log.last_index + 1:
+                raise AssertionError(
+                    f"missing log entry [last: {stable.log.last_index}, "
+                    f"append at: {entries[0].index}]"
+                )
+            self.stable = save_ready(stable, Ready(entries=entries))
+        elif entries:
             raise RaftError(ERR_SNAPSHOT_WITH_ENTRIES)
-        if snapshot.index <= stable.snapshot.index:
+        elif snapshot.index <= stable.snapshot.index:
             raise RaftError(ERR_SNAP_OUT_OF_DATE)
-        log = Log((), snapshot.index, snapshot.term)
-        self.stable = evolve(stable, log=log, snapshot=snapshot)
+        else:
+            self.stable = save_ready(stable, Ready(snapshot=snapshot))
 
     def apply(self, entry: Entry) -> None:
         """Apply a committed entry and update the application's snapshot."""
@@ -173,15 +175,3 @@ class ScriptedNode:
             raise RaftError(ERR_COMPACTED)
         self.stable = evolve(self.stable, log=log.compact(upto))
         self.node = evolve_node(self.node, log=self.node.log.compact(upto))
-
-
-def _append_entries(log: Log, entries: tuple[Entry, ...]) -> Log:
-    """Return the stored log with these entries, which overwrite it from their first index on."""
-    entries = tuple(entry for entry in entries if entry.index > log.compacted)
-    if not entries:
-        return log
-    if entries[0].index > log.last_index + 1:
-        raise AssertionError(
-            f"missing log entry [last: {log.last_index}, append at: {entries[0].index}]"
-        )
-    return log.overwritten(entries)

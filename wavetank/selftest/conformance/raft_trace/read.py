@@ -12,8 +12,10 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
+from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.model.api.causes import describe_json_value
 from wavetank.model.semantic_types import Index, MemberId, Term
+from wavetank.selftest.conformance.json_fields import JsonField
 from wavetank.selftest.conformance.raft_trace.event import (
     CONF_CHANGE_ACTIONS,
     EVENT_NAME_ALIASES,
@@ -50,14 +52,13 @@ def parse_trace(
         if not line.strip():
             continue
         location = SourceLocation(file, number)
-        found = _extract_event_json(line, location)
-        if found is None:
-            continue
-        name = found.get("name") if isinstance(found, dict) else None
-        if passed_over is not None and isinstance(name, str) and name not in KNOWN_EVENT_NAMES:
-            passed_over[name] += 1
-            continue
-        events.append(_EventFieldReader(location).event(found))
+        with errors_at(location.sentence(), BadInput):
+            found = _extract_event_json(line)
+            name = found.get("name") if isinstance(found, dict) else None
+            if passed_over is not None and isinstance(name, str) and name not in KNOWN_EVENT_NAMES:
+                passed_over[name] += 1
+            elif found is not None:
+                events.append(_parse_event(JsonField(found, "event"), location))
     if not events:
         raise BadInput(
             f"{file}: no state trace events; expected lines like "
@@ -66,146 +67,77 @@ def parse_trace(
     return tuple(events)
 
 
-def _extract_event_json(line: str, location: SourceLocation) -> Any:
+def _extract_event_json(line: str) -> Any:
     """Return the event in a line as JSON data, or None if the line has none."""
     try:
         value = json.loads(line)
     except ValueError as error:
-        raise BadInput(
-            f"{location.sentence()}: invalid JSON ({error}); expected one object per line"
-        ) from (None)
+        raise BadInput(f"invalid JSON ({error}); expected one object per line") from None
     except RecursionError:
-        raise BadInput(f"{location.sentence()}: nested too deeply; expected an event") from None
+        raise BadInput("nested too deeply; expected an event") from None
     if not isinstance(value, dict):
-        raise BadInput(f"{location.sentence()}: expected an object, found {_describe_value(value)}")
+        raise BadInput(f"expected an object, found {describe_json_value(value)}")
     if "event" in value:
         return value["event"] if value.get("tag", "trace") == "trace" else None
     return value if "name" in value and "nid" in value else None
 
 
-def _describe_value(value: object) -> str:
-    kinds: dict[type, str] = {
-        dict: "an object",
-        list: "a list",
-        str: f"the string {value!r}",
-        bool: f"{str(value).lower()}",
-        type(None): "null",
-    }
-    return kinds.get(type(value), f"the number {value}")
+def _parse_id(field: JsonField) -> MemberId:
+    is_valid = isinstance(field.value, str) and field.value.isascii() and field.value.isdigit()
+    return MemberId(int(field.require(is_valid, 'a quoted ID such as "1"')))
 
 
-class _EventFieldReader:
-    """Parses the fields of one line, and reports errors with its location."""
+def _parse_ids(field: JsonField) -> tuple[MemberId, ...]:
+    return tuple(sorted(map(_parse_id, field.items())))
 
-    def __init__(self, place: SourceLocation) -> None:
-        self.place = place
 
-    def type_error(self, where: str, expected: str, value: object) -> BadInput:
-        return BadInput(
-            f"{self.place.sentence()}: {where}: expected {expected}, found {_describe_value(value)}"
-        )
+def _parse_event(event: JsonField, place: SourceLocation) -> TracingEvent:
+    name = event.get("name").one_of(KNOWN_EVENT_NAMES)
+    name = EVENT_NAME_ALIASES.get(name, name)
+    state, conf, properties = event.get("state"), event.get("conf"), event.get("prop", {})
+    conf.require(isinstance(conf.value, list) and len(conf.value) == 2, "two lists of IDs")
+    voters, outgoing = conf.items()
+    has_message = event.value.get("msg") is not None
+    if has_message != (name in EVENTS_WITH_MESSAGE):
+        verb = "must not" if has_message else "must"
+        raise BadInput(f"event.msg: a {name} event {verb} have a 'msg' field")
+    change = (event if event.value.get("cc") else properties).get("cc", {})
+    changes = change.get("changes", [])
+    changes.require(changes.value or name != "ChangeConf", "a list of at least one change")
+    applied = "applied" if event.has("applied") else "Applied"
+    return TracingEvent(
+        name,
+        _parse_id(event.get("nid")),
+        Term(state.get("term").number()),
+        _parse_id(state.get("vote")),
+        Index(state.get("commit").number()),
+        event.get("role").one_of(ROLES),
+        event.get("log").number(),
+        (_parse_ids(voters), _parse_ids(outgoing)),
+        _parse_message(event.get("msg")) if has_message else None,
+        tuple(
+            (_parse_id(each.get("nid")), each.get("action").one_of(CONF_CHANGE_ACTIONS))
+            for each in changes.items()
+        ),
+        _parse_ids(change.get("newconf", [])),
+        properties.get("match").number() if properties.has("match") else None,
+        properties.get("next").number() if properties.has("next") else None,
+        event.get(applied).number() if event.has(applied) else None,
+        place,
+    )
 
-    def object(self, value: Any, where: str) -> dict[str, Any]:
-        if not isinstance(value, dict):
-            raise self.type_error(where, "an object", value)
-        return value
 
-    def get(self, value: dict[str, Any], name: str, where: str) -> Any:
-        if name not in value:
-            raise BadInput(f"{self.place.sentence()}: {where} has no field {name!r}")
-        return value[name]
-
-    def number(self, value: dict[str, Any], name: str, where: str) -> int:
-        found = self.get(value, name, where)
-        if type(found) is not int or found < 0:
-            raise self.type_error(f"{where}.{name}", "a non-negative integer", found)
-        return found
-
-    def id(self, found: Any, where: str) -> MemberId:
-        """Parse a member ID, which is a decimal number in quotes."""
-        if isinstance(found, str) and found.isascii() and found.isdigit():
-            return MemberId(int(found))
-        raise self.type_error(where, 'a quoted ID such as "1"', found)
-
-    def ids(self, found: Any, where: str) -> tuple[MemberId, ...]:
-        if not isinstance(found, list):
-            raise self.type_error(where, "a list of IDs", found)
-        return tuple(sorted(self.id(each, where) for each in found))
-
-    def one_of(self, found: Any, where: str, known: tuple[str, ...]) -> str:
-        if not isinstance(found, str):
-            raise self.type_error(where, "a string", found)
-        if found not in known:
-            raise BadInput(
-                f"{self.place.sentence()}: {where}: unknown value "
-                f"{found!r}{did_you_mean(found, known)}; choose from: {', '.join(known)}"
-            )
-        return found
-
-    def event(self, found: Any) -> TracingEvent:
-        value = self.object(found, "event")
-        name = self.one_of(self.get(value, "name", "event"), "event.name", KNOWN_EVENT_NAMES)
-        name = EVENT_NAME_ALIASES.get(name, name)
-        state = self.object(self.get(value, "state", "event"), "event.state")
-        conf = self.get(value, "conf", "event")
-        if not isinstance(conf, list) or len(conf) != 2:
-            raise self.type_error("event.conf", "two lists of IDs", conf)
-        message = value.get("msg")
-        if (message is not None) != (name in EVENTS_WITH_MESSAGE):
-            requirement = (
-                "must have a 'msg' field" if message is None else "must not have a 'msg' field"
-            )
-            raise BadInput(f"{self.place.sentence()}: event.msg: a {name} event {requirement}")
-        properties = self.object(value.get("prop") or {}, "event.prop")
-        change = value.get("cc") or properties.get("cc") or {}
-        applied = "applied" if "applied" in value else "Applied"
-        return TracingEvent(
-            name,
-            self.id(self.get(value, "nid", "event"), "event.nid"),
-            Term(self.number(state, "term", "event.state")),
-            self.id(self.get(state, "vote", "event.state"), "event.state.vote"),
-            Index(self.number(state, "commit", "event.state")),
-            self.one_of(self.get(value, "role", "event"), "event.role", ROLES),
-            self.number(value, "log", "event"),
-            (self.ids(conf[0], "event.conf[0]"), self.ids(conf[1], "event.conf[1]")),
-            None if message is None else self.message(message),
-            self.changes(change, name),
-            self.ids(self.object(change, "cc").get("newconf") or [], "cc.newconf"),
-            self.number(properties, "match", "event.prop") if "match" in properties else None,
-            self.number(properties, "next", "event.prop") if "next" in properties else None,
-            self.number(value, applied, "event") if applied in value else None,
-            self.place,
-        )
-
-    def message(self, found: Any) -> TraceMessage:
-        where = "event.msg"
-        value = self.object(found, where)
-        reject = self.get(value, "reject", where)
-        if not isinstance(reject, bool):
-            raise self.type_error(f"{where}.reject", "true or false", reject)
-        return TraceMessage(
-            self.one_of(self.get(value, "type", where), f"{where}.type", MESSAGE_TYPES),
-            Term(self.number(value, "term", where)),
-            self.id(self.get(value, "from", where), f"{where}.from"),
-            self.id(self.get(value, "to", where), f"{where}.to"),
-            self.number(value, "entries", where),
-            Term(self.number(value, "logTerm", where)),
-            Index(self.number(value, "index", where)),
-            Index(self.number(value, "commit", where)),
-            self.id(self.get(value, "vote", where), f"{where}.vote"),
-            reject,
-            Index(self.number(value, "rejectHint", where)),
-        )
-
-    def changes(self, found: Any, name: str) -> tuple[tuple[int, str], ...]:
-        changes = self.object(found, "cc").get("changes") or []
-        if not isinstance(changes, list) or (name == "ChangeConf" and not changes):
-            raise self.type_error("cc.changes", "a list of at least one change", changes)
-        return tuple(self.change(self.object(each, "cc.changes")) for each in changes)
-
-    def change(self, value: dict[str, Any]) -> tuple[int, str]:
-        where = "cc.changes"
-        member = self.id(self.get(value, "nid", where), f"{where}.nid")
-        return member, self.one_of(
-            self.get(value, "action", where), f"{where}.action", CONF_CHANGE_ACTIONS
-        )
+def _parse_message(message: JsonField) -> TraceMessage:
+    return TraceMessage(
+        message.get("type").one_of(MESSAGE_TYPES),
+        Term(message.get("term").number()),
+        _parse_id(message.get("from")),
+        _parse_id(message.get("to")),
+        message.get("entries").number(),
+        Term(message.get("logTerm").number()),
+        Index(message.get("index").number()),
+        Index(message.get("commit").number()),
+        _parse_id(message.get("vote")),
+        message.get("reject").of_type(bool),
+        Index(message.get("rejectHint").number()),
+    )

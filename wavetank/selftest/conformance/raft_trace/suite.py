@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.selftest.conformance.json_lines import find_recordings
 from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 from wavetank.selftest.conformance.raft_trace.read import read_trace
 from wavetank.selftest.conformance.raft_trace.validate import Assumptions, validate_trace
@@ -32,11 +33,8 @@ class TraceSuite(Suite[TraceFile, TraceResult]):
     ) -> None:
         self.assumptions, self.skipped = assumptions or Assumptions(), skipped
 
-    def find_files(self, path: Path) -> list[Path]:
-        files = sorted(path.glob("*.ndjson")) if path.is_dir() else [path]
-        if not files:
-            raise BadInput(f"{path}: no .ndjson files in this directory; expected state traces")
-        return files
+    def find_files(self, path: Path) -> Sequence[Path]:
+        return find_recordings(path, self.suffixes)
 
     def read(self, path: Path) -> list[TraceFile]:
         return [(str(path), read_trace(str(path), self.skipped))]

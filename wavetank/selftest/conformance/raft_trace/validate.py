@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import product
 from time import perf_counter
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -147,6 +148,13 @@ def _validate_with_config(
     peak_states = 0
     event_counts: Counter[MemberId] = Counter()
     with_unknown_logs = nodes_with_unknown_logs(events)
+
+    def result(outcome: TraceStatus, explained: int, **failure: Any) -> TraceResult:
+        seconds = perf_counter() - started
+        return TraceResult(
+            outcome, file, len(events), explained, nodes, peak_states, seconds, **failure
+        )
+
     for number, coming in enumerate(with_lookahead(events)):
         event = coming[0]
         event_counts[event.node] += 1
@@ -159,40 +167,13 @@ def _validate_with_config(
                     f"; however, node {event.node} starts with a non-empty log whose terms were "
                     "assumed to be equal"
                 )
-            seconds = perf_counter() - started
-            return TraceResult(
-                outcome,
-                file,
-                len(events),
-                number,
-                nodes,
-                peak_states,
-                seconds,
-                event,
-                possible,
-                why,
-            )
+            return result(outcome, number, event=event, possible=possible, why=why)
         size = search.size
         peak_states = max(peak_states, size)
         if size > assumptions.states:
             why = f"{size:,} candidate states exceed the limit of {assumptions.states:,}"
-            seconds = perf_counter() - started
-            return TraceResult(
-                TraceStatus.UNDECIDED,
-                file,
-                len(events),
-                number,
-                nodes,
-                peak_states,
-                seconds,
-                event,
-                (),
-                why,
-            )
-    seconds = perf_counter() - started
-    return TraceResult(
-        TraceStatus.EXPLAINED, file, len(events), len(events), nodes, peak_states, seconds
-    )
+            return result(TraceStatus.UNDECIDED, number, event=event, why=why)
+    return result(TraceStatus.EXPLAINED, len(events))
 
 
 def nodes_with_unknown_logs(events: Sequence[TracingEvent]) -> set[MemberId]:
