@@ -74,7 +74,7 @@ def load_cluster(
     Unless there is a script, invalid samples are added to ``skipped``. ``supplied`` gets the
     placeholders.
     """
-    from wavetank.cli.repository_options import parse_values_files
+    from wavetank.manifests.files import parse_values_files
     from wavetank.manifests.inventory.required_configuration import with_required_entries
     from wavetank.programs.operators.installation import load_operator_cluster
     from wavetank.programs.operators.manager import manager_in_config, operator_user
@@ -88,7 +88,7 @@ def load_cluster(
         notes.append,
         skipped if options.script is None else None,
         watches_own_namespace=options.watches_own_namespace,
-        values=parse_values_files(options.values),
+        values=tuple(parse_values_files(options.values, "--values")),
         supplied=supplied,
     )
     objects = with_required_entries(config.objects, options.sample_secrets, supplied)

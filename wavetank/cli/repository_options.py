@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.manifests.files import parse_values_files
 from wavetank.manifests.repository import ReadOptions
 
 
@@ -31,7 +32,7 @@ def add_repository_options(parser: argparse.ArgumentParser) -> None:
 
 def read_options_of(options: argparse.Namespace, configured: ReadOptions) -> ReadOptions:
     """Add the command line's options to those of the configuration file. Raises ``BadInput``."""
-    values = parse_values_files(options.values)
+    values = tuple(parse_values_files(options.values, "--values"))
     sources = _parse_key_value_pairs("--source", "URL=DIRECTORY", options.source)
     for folder in sources.values():
         if not Path(folder).is_dir():
@@ -49,17 +50,6 @@ def read_options_of(options: argparse.Namespace, configured: ReadOptions) -> Rea
         {**configured.sources, **sources},
         base_values=None if configured.base_values is None else (*configured.base_values, *values),
     )
-
-
-def parse_values_files(texts: Sequence[str]) -> list[tuple[str, str]]:
-    """Return the chart ("" for all) and the file of each ``--values``. Raises ``BadInput``."""
-    values = [(chart, file) for each in texts for chart, _, file in [each.rpartition("=")]]
-    for chart, file in values:
-        if not Path(file).is_file():
-            raise BadInput(f"--values {file}: no such file")
-        if chart and not Path(chart, "Chart.yaml").is_file():
-            raise BadInput(f"--values {chart}: expected a directory with a Chart.yaml")
-    return values
 
 
 def _parse_key_value_pairs(flag: str, form: str, texts: Sequence[str]) -> dict[str, str]:

@@ -77,6 +77,12 @@ def git_root(path: str) -> str:
     return path
 
 
+def git_variables() -> dict[str, str]:
+    """Return the environment without what Git sets for a hook, which would override ``-C``."""
+    hook_variables = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
+    return {name: value for name, value in os.environ.items() if name not in hook_variables}
+
+
 def _links_in(path: str) -> list[str]:
     """Return where the symbolic links among the components of a path really are."""
     whole = Path(path).absolute()
@@ -89,10 +95,8 @@ def _is_tracked(link: str) -> bool:
     folder, name = os.path.split(link)
     if not git_root(folder):
         return False
-    hook_variables = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
-    env = {key: value for key, value in os.environ.items() if key not in hook_variables}
     command = ("git", "--literal-pathspecs", "-C", folder, "ls-files", "--", name)
     try:
-        return bool(subprocess.run(command, env=env, capture_output=True, check=True).stdout)
+        return bool(subprocess.check_output(command, env=git_variables(), stderr=subprocess.PIPE))
     except (OSError, subprocess.CalledProcessError):
         return True

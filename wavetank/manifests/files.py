@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 
 from wavetank.core.support.bundled_files import resolve_bundled
@@ -88,3 +88,20 @@ def render_command_hint(paths: Sequence[str]) -> str:
                     f"{found.parent}`"
                 )
     return ""
+
+
+def parse_values_files(
+    entries: Iterable[str | Path], option: str, resolve: Callable[[str], str] = str
+) -> Iterator[tuple[str, str]]:
+    """Yield the chart ("" for all) and the file of each ``[CHART=]FILE``. Raises ``BadInput``.
+
+    ``option`` starts an error message, and ``resolve`` finds a relative path.
+    """
+    for entry in entries:
+        chart, _, file = entry.rpartition("=") if isinstance(entry, str) else ("", "", str(entry))
+        chart, path = chart and resolve(chart), resolve(file)
+        if not Path(path).is_file():
+            raise BadInput(f"{option} {file}: no such file")
+        if chart and not Path(chart, "Chart.yaml").is_file():
+            raise BadInput(f"{option} {chart}: expected a directory with a Chart.yaml")
+        yield chart, path

@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from wavetank.core.support.context_variables import setting
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import errors_at
 from wavetank.model.api.causes import Cause, FeatureGateCause
 from wavetank.model.api.feature_gates import (
     GATES_ENABLED_IN_MODEL,
@@ -46,10 +46,8 @@ _current = ContextVar("feature_gates", default=_DEFAULT_GATE_STATE)
 @contextmanager
 def override_feature_gates(text: str) -> Iterator[None]:
     """Within the block, read manifests with these gates, such as ``A=true,B=false``."""
-    try:
+    with errors_at("--feature-gates", ValueError):
         state = _gate_state_from_settings(parse_gate_settings(text))
-    except ValueError as error:
-        raise BadInput(f"--feature-gates: {error}") from None
     with setting(_current, state):
         yield
 

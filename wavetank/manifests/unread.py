@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import Enum
+from typing import Any
 
 from attrs import evolve, field, frozen
 
@@ -60,6 +61,11 @@ class UnreadInput:
     defect: InputErrorType = field(default=InputErrorType.OTHER, kw_only=True)
     kinds: tuple[str, ...] = field(default=(), kw_only=True)
     document: Document | None = field(default=None, kw_only=True, eq=False, repr=False)
+
+    @classmethod
+    def of_path(cls, noun: str, path: str, reason: str, fix: str = "", **more: Any) -> UnreadInput:
+        """Return the record of a whole file or directory. ``more`` sets further fields."""
+        return cls(f"{noun} {path}", reason, SourceLocation(path, 1, 1), fix, **more)
 
     @classmethod
     def of_error(cls, file: str, error: BadInput, content: object = "") -> UnreadInput:

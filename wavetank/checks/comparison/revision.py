@@ -13,7 +13,8 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
+from wavetank.manifests.confinement import git_variables
 from wavetank.manifests.repository.workspace import git_root
 
 ABSENT, LINK, SUBMODULE = "000000", "120000", "160000"
@@ -171,15 +172,10 @@ def _run_git(root: str, *arguments: str, given: bytes = b"", **variables: str) -
 
     ``given`` is its standard input, and ``variables`` are added to its environment.
     """
-    # Git sets these for hooks, and they would override ``-C``.
-    hook_variables = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
-    env = {name: value for name, value in os.environ.items() if name not in hook_variables}
-    env |= {"GIT_OPTIONAL_LOCKS": "0", "GIT_TERMINAL_PROMPT": "0", **variables}
+    env = git_variables() | {"GIT_OPTIONAL_LOCKS": "0", "GIT_TERMINAL_PROMPT": "0", **variables}
     command = ("git", "-C", root, *arguments)
-    try:
+    with errors_at("--base needs git, which cannot be run", OSError, ValueError):
         process = subprocess.run(command, input=given, env=env, capture_output=True, check=False)
-    except (OSError, ValueError) as error:
-        raise BadInput(f"--base needs git, which cannot be run: {error}") from None
     if process.returncode:
         message = " ".join(process.stderr.decode(errors="replace").split())
         raise BadInput(f"--base: git {arguments[0]} failed: {message}")

@@ -9,7 +9,6 @@ from attrs import evolve
 
 from wavetank.checks.comparison.revision import BaseRevision
 from wavetank.manifests.documents import Document
-from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import Release, Repository
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
@@ -27,11 +26,13 @@ def without_scaffolds(repository: Repository, revision: BaseRevision) -> Reposit
     A scaffold has a placeholder such as ``CHANGEME`` in an object's kind or name. A file that had
     no such placeholder in the base is not a scaffold.
     """
-    releases = [release for each in repository.environments for release in each.releases]
     deployed = {
-        d.place.file for each in releases if each.owner or each.tool for d in each.documents
+        d.place.file
+        for each in repository.releases
+        if each.owner or each.tool
+        for d in each.documents
     }
-    has_deployers = any(each.owner and each.documents for each in releases)
+    has_deployers = any(each.owner and each.documents for each in repository.releases)
 
     def is_scaffold(document: Document) -> bool:
         kind = document.get("kind")
@@ -47,7 +48,7 @@ def without_scaffolds(repository: Repository, revision: BaseRevision) -> Reposit
         has_scaffold_path = _SCAFFOLD_PATH_PATTERN.search(os.path.relpath(path, revision.root))
         return bool(has_scaffold_path or (has_deployers and _PLACEHOLDER_PATTERN.search(kind)))
 
-    documents = (d for each in releases if not each.is_literal for d in each.documents)
+    documents = (d for each in repository.releases if not each.is_literal for d in each.documents)
     if not (files := {each.place.file for each in documents if is_scaffold(each)} - deployed):
         return repository
 
@@ -65,7 +66,7 @@ def without_scaffolds(repository: Repository, revision: BaseRevision) -> Reposit
 
 
 def _excluded_scaffold(file: str) -> UnreadInput:
-    reason, place = "it is a template that nothing deploys", SourceLocation(file, 1, 1)
-    return UnreadInput(
-        f"file {file}", reason, place, is_invalid=True, obstacle=UnreadReason.EXCLUDED
+    reason = "it is a template that nothing deploys"
+    return UnreadInput.of_path(
+        "file", file, reason, is_invalid=True, obstacle=UnreadReason.EXCLUDED
     )

@@ -18,9 +18,8 @@ def without_undeployed_directories(
     old: Repository, new: Repository, revision: BaseRevision
 ) -> Repository:
     """Drop the unchanged directories that are roots only because what deployed them is gone."""
-    old_releases = [release for each in old.environments for release in each.releases]
-    old_names = {each.name for each in old_releases}
-    deployed = {d.place.file for each in old_releases if each.owner for d in each.documents}
+    old_names = {each.name for each in old.releases}
+    deployed = {d.place.file for each in old.releases if each.owner for d in each.documents}
 
     def is_retired(release: Release) -> bool:
         if release.name in old_names or not release_directory(release):
@@ -51,11 +50,10 @@ def is_leftover_overlay(
         return False
     sources = {Path(each.place.file).resolve().parent for each in old.documents}
     workloads = {(d.kind, d.name) for d in old.documents if d.kind in _WORKLOAD_KINDS}
-    releases = [release for each in new.environments for release in each.releases]
     return (
         bool(workloads)
-        and not any((d.kind, d.name) in workloads for each in releases for d in each.documents)
-        and any(each.owner and each.documents for each in releases)
+        and not any((d.kind, d.name) in workloads for each in new.releases for d in each.documents)
+        and any(each.owner and each.documents for each in new.releases)
         and not all(map(Path.exists, sources))
         and not _has_changes_under(revision, release_directory(old))
     )

@@ -15,11 +15,8 @@ from attrs import evolve
 
 from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.comparison.revision import BaseRevision
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_files import read_bytes
 from wavetank.invariants.statements import facts_of
-from wavetank.manifests.file_tree import IGNORED_DIRECTORIES, MANIFEST_SUFFIXES
-from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.file_tree import IGNORED_DIRECTORIES, MANIFEST_SUFFIXES, FileTree
 from wavetank.manifests.repository import Repository
 from wavetank.manifests.repository.contents import KUSTOMIZATION_FILE_NAMES
 from wavetank.manifests.unread import UnreadInput, UnreadReason
@@ -137,33 +134,29 @@ def damaged_files(
         if (path := os.path.realpath(name)) not in revision.files:
             continue
         text = re.sub("#.*", "", Path(path).read_text("utf-8-sig", "replace"))
-        keys, place = set(re.findall(r"(?m)^(\w+):", text)), SourceLocation(name, 1, 1)
+        keys = set(re.findall(r"(?m)^(\w+):", text))
         if {"apiVersion", "kind"} <= keys or not re.search(r"\w", text):
             continue  # it configures a tool, or is commented out
         if path in emptied:
             fix = "restore its apiVersion and kind, or delete the file"
-            yield UnreadInput(f"file {name}", "it is no longer a manifest", place, fix)
+            yield UnreadInput.of_path("file", name, "it is no longer a manifest", fix)
         elif "metadata" in keys and keys & {"spec", "data"}:
             reason = "it lacks apiVersion and kind"
-            yield UnreadInput(f"file {name}", reason, place, obstacle=UnreadReason.EXCLUDED)
+            yield UnreadInput.of_path("file", name, reason, obstacle=UnreadReason.EXCLUDED)
 
 
 def hidden_manifests(
     paths: Sequence[str], new: Repository, revision: BaseRevision
 ) -> Iterator[UnreadInput]:
     """Yield the changed manifests that discovery passes over, although kubectl applies them."""
-    documents = (d for each in new.environments for r in each.releases for d in r.documents)
-    read = set(map(os.path.realpath, {each.place.file for each in documents}))
+    read = set(map(os.path.realpath, {d.place.file for r in new.releases for d in r.documents}))
     tops = list(map(os.path.realpath, paths))
     for name, old in revision.files.items():
         path = Path(name)
         below = [path.relative_to(top).parts for top in tops if path.is_relative_to(top)]
         if not (below and name.endswith(MANIFEST_SUFFIXES)) or os.path.realpath(name) != name:
             continue
-        try:
-            content = read_bytes(path) if path.is_file() else b""
-        except BadInput:
-            continue
+        content = FileTree().read_or_empty(name) if path.is_file() else b""
         is_hidden = all(set(parts) & set(IGNORED_DIRECTORIES) for parts in below)
         is_built = any(  # kustomize and Helm have their own rules
             (folder / marker).exists()
@@ -178,8 +171,9 @@ def hidden_manifests(
             reason = f"an object in it has the annotation {_LOCAL_CONFIG.decode()}"
         else:
             continue
-        place = SourceLocation(os.path.relpath(name), 1, 1)
-        yield UnreadInput(f"file {place.file}", reason, place, obstacle=UnreadReason.EXCLUDED)
+        yield UnreadInput.of_path(
+            "file", os.path.relpath(name), reason, obstacle=UnreadReason.EXCLUDED
+        )
 
 
 def repinned_releases(pair: EnvironmentPair) -> Iterator[UnreadInput]:
@@ -200,18 +194,16 @@ def inputs_without_git_history(
     paths: Sequence[str], new: Repository, revision: BaseRevision
 ) -> Iterator[UnreadInput]:
     """Yield the input of which Git has no old version: ignored files, and moved submodules."""
-    documents = (d for each in new.environments for r in each.releases for d in r.documents)
+    documents = (each for release in new.releases for each in release.documents)
     files = {
         each.place.file for each in documents if not (each.place.release and each.place.template)
     }
     for path in revision.ignored(paths) or revision.ignored(sorted(files)):
         fix = "check its source and --exclude it, or compare two renderings with --from"
         reason = "Git ignores it, so its old version is unknown"
-        yield UnreadInput(f"path {path}", reason, SourceLocation(path, 1, 1), fix)
+        yield UnreadInput.of_path("path", path, reason, fix)
     inputs = [f"{os.path.realpath(each)}/" for each in (*paths, *files)]
     for path in revision.unknown:
         if any(f"{path}/".startswith(each) or each.startswith(f"{path}/") for each in inputs):
-            place, fix = SourceLocation(os.path.relpath(path), 1, 1), "fetch its history"
-            yield UnreadInput(
-                f"submodule {place.file}", "its old commit is not available", place, fix
-            )
+            reason, fix = "its old commit is not available", "fetch its history"
+            yield UnreadInput.of_path("submodule", os.path.relpath(path), reason, fix)

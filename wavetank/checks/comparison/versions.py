@@ -166,7 +166,7 @@ class RepositoryVersions:
         self._renderer.options = self._options if tree is None else self._base_options
         base = None
         if tree is None:
-            names = frozenset(r.name for each in self.old.environments for r in each.releases)
+            names = frozenset(each.name for each in self.old.releases)
             base = BaseEvidence(self._tree, names)
         found = read_repository(self._paths, self._renderer, tree, base=base)
         return without_scaffolds(found, self._revision)

@@ -7,6 +7,7 @@ import re
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 from attrs import field, frozen
 
@@ -16,7 +17,7 @@ from wavetank.core.support.input_files import decode_text
 from wavetank.core.support.namespaces import check_namespace
 from wavetank.engine.acceptance.entries import Acceptance
 from wavetank.engine.acceptance.finding_ids import FAIL_ON_LEVELS
-from wavetank.manifests.confinement import Confinement, OutsideRepository
+from wavetank.manifests.confinement import Confinement, OutsideRepository, git_root
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import LocatedValue, parse_documents
 from wavetank.manifests.repository import ReadOptions
@@ -50,8 +51,7 @@ class CheckConfig:
 
 def find_repository_root() -> Path:
     """Return the root of the Git repository around the working directory, or else that itself."""
-    cwd = Path.cwd()
-    return next((each for each in (cwd, *cwd.parents) if (each / ".git").exists()), cwd)
+    return Path(git_root(str(Path.cwd())) or Path.cwd())
 
 
 def find_config(base: FileTree | None = None) -> Path | None:
@@ -114,10 +114,9 @@ def read_config(
         raise _config_error(
             path, fields["fail-on"], f"fail-on: choose from: {', '.join(FAIL_ON_LEVELS)}"
         )
-    entries = fields.get("accept", LocatedValue(None, 1))
-    if not isinstance(entries.value, list | None):
-        raise _config_error(path, entries, "accept: expected a list, such as [drain-outage]")
-    accept = tuple(_parse_acceptance(path, entry) for entry in entries.value or ())
+    message = "accept: expected a list, such as [drain-outage]"
+    entries = _parse_value(path, fields.get("accept"), list | None, message)
+    accept = tuple(_parse_acceptance(path, entry) for entry in entries or ())
     if namespace := _parse_string(path, fields.get("namespace")):
         check_namespace(namespace, f"{path}: line {fields['namespace'].line}: namespace")
     return CheckConfig(
@@ -148,10 +147,8 @@ def _read_options(
     """
 
     def entries(key: str) -> Collection[tuple[str, LocatedValue]]:
-        node = fields.get(key, LocatedValue(None, 1))
-        if not isinstance(node.value, dict | None):
-            raise _config_error(path, node, f"{key}: expected a mapping")
-        return (node.value or {}).items()
+        found = _parse_value(path, fields.get(key), dict | None, f"{key}: expected a mapping")
+        return (found or {}).items()
 
     def existing_path(node: LocatedValue, noun: str, option: str) -> str:
         found = str(path.parent / _parse_string(path, node))
@@ -169,9 +166,9 @@ def _read_options(
         is_path = "/" in pattern.rstrip("/").partition(" ")[0]
         return str(path.absolute().parent / pattern.lstrip("/")) if is_path else pattern
 
-    skip_remote = fields.get("skip-remote", LocatedValue(False, 1))
-    if not isinstance(skip_remote.value, bool):
-        raise _config_error(path, skip_remote, "skip-remote: expected true or false")
+    skip_remote = _parse_value(
+        path, fields.get("skip-remote"), bool, "skip-remote: expected true or false"
+    )
     values = (
         (
             existing_path(LocatedValue(chart, files.line), "directory", "--values CHART=FILE"),
@@ -182,7 +179,7 @@ def _read_options(
     )
     return ReadOptions(
         tuple(anchored(_parse_string(path, each)) for each in _as_list(fields.get("exclude"))),
-        skip_remote.value,
+        bool(skip_remote),
         values=tuple(filter(all, values)),
         variables={
             name: str(each.value) if type(each.value) is int else _parse_string(path, each)
@@ -222,21 +219,25 @@ def _parse_acceptance(path: Path, entry: LocatedValue) -> Acceptance:
 def _parse_mapping(
     path: Path, node: LocatedValue, keys: Collection[str]
 ) -> dict[str, LocatedValue]:
-    if not isinstance(node.value, dict):
-        raise _config_error(path, node, f"expected a mapping with the keys {', '.join(keys)}")
-    for key, value in node.value.items():
+    fields: dict[str, LocatedValue] = _parse_value(
+        path, node, dict, f"expected a mapping with the keys {', '.join(keys)}"
+    )
+    for key, value in fields.items():
         if key not in keys:
             hint = did_you_mean(key, keys) or f"; choose from: {', '.join(keys)}"
             raise _config_error(path, value, f"unknown key {truncate_name(key)!r}{hint}")
-    return node.value
+    return fields
 
 
 def _parse_string(path: Path, node: LocatedValue | None) -> str:
-    if node is None:
-        return ""
-    if not isinstance(node.value, str):
-        raise _config_error(path, node, "expected a string")
-    return node.value
+    return _parse_value(path, node, str, "expected a string") or ""
+
+
+def _parse_value(path: Path, node: LocatedValue | None, kind: Any, message: str) -> Any:
+    """Return a setting's value, or None if it is absent. ``message`` is for another type."""
+    if node and not isinstance(node.value, kind):
+        raise _config_error(path, node, message)
+    return node and node.value
 
 
 def _config_error(path: Path, node: LocatedValue, message: str) -> BadInput:

@@ -179,7 +179,6 @@ class _GeneratorEvaluator:
     unmatched: list[ReaderWarning] = field(factory=list)
     lacks_clusters: bool = False
     uses_clusters: bool = False
-    _paths: dict[str, list[str]] = field(factory=dict)
 
     def generate(self, entry: Document, name: str, outer: Parameters) -> list[Parameters]:
         """Evaluate one generator. Its ``values`` may use the ``outer`` parameters of a matrix."""
@@ -191,9 +190,8 @@ class _GeneratorEvaluator:
             "merge": self._merge,
         }
         if name not in methods:
-            remote = self.draft.space.renderer.remote("").obstacle
             reason = f"its {name} generator needs a running system"
-            raise NotRendered(reason, GENERATE_FIX_HINT, remote)
+            raise self.draft.space.renderer.unavailable(reason, GENERATE_FIX_HINT)
         spec = entry.part(name)
         found = list(map(self._in_template_form, methods[name](spec)))
         if values := spec.get("values", {}):
@@ -242,9 +240,7 @@ class _GeneratorEvaluator:
             raise NotRendered("its git generator has neither directories nor files")
         start = os.path.dirname(re.split(r"[*?[{]", entries[0].get("path"))[0])
         root = resolve_git_checkout(self.draft, spec.get("repoURL"), spec.get("revision"), start)
-        if root not in self._paths:
-            self._paths[root] = [path[len(root) + 1 :] for path, _ in workspace.tree.walk(root)]
-        paths = set(self._paths[root])
+        paths = {path[len(root) + 1 :] for path, _ in workspace.listing(root)}
         if not wants_files:
             paths = {path[: slash.start()] for path in paths for slash in re.finditer("/", path)}
             paths = {path for path in paths if "/." not in f"/{path}"}
@@ -301,8 +297,7 @@ class _GeneratorEvaluator:
         if not selected:
             self.lacks_clusters = True
             reason = "the clusters that it selects are not in the repository"
-            remote = self.draft.space.renderer.remote("").obstacle
-            self.draft.skip(NotRendered(reason, GENERATE_FIX_HINT, remote))
+            self.draft.skip(self.draft.space.renderer.unavailable(reason, GENERATE_FIX_HINT))
         if secrets and not selected:
             message = "the selector matches none of the repository's cluster Secrets"
             self._warn(selector, f"{message}: {selector.text}")

@@ -15,6 +15,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.support.errors import did_you_mean, truncate_name
+from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.repository.argo_cd import format_parameter_value
 from wavetank.manifests.repository.helm import to_yaml_bytes
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
@@ -201,11 +202,10 @@ def _failure(why: NotRendered) -> NotRendered:
 
 def flatten_parameters(value: Any, prefix: str = "") -> dict[str, str]:
     """Return nested parameters as strings with dotted names, such as ``cluster.name``."""
-    if not isinstance(value, dict | list):
-        return {prefix[:-1]: format_parameter_value(value)}
-    items = value.items() if isinstance(value, dict) else enumerate(value)
     return {
-        k: v for key, each in items for k, v in flatten_parameters(each, f"{prefix}{key}.").items()
+        prefix + ".".join(map(str, path)): format_parameter_value(each)
+        for path, each in walk_values(value)
+        if not isinstance(each, dict | list)
     }
 
 

@@ -45,6 +45,11 @@ IN_CLUSTER_DESTINATION = {"name": "in-cluster", "server": "https://kubernetes.de
 NO_MATCH_ID = "argocd-matches-nothing"
 
 _SOURCE_TYPES = ("kustomize", "helm", "directory")
+_HELM_FLAGS = {
+    "skipCrds": "--include-crds=false",
+    "skipSchemaValidation": "--skip-schema-validation",
+    "skipTests": "--skip-tests",
+}
 _GLOB = re.compile(r"[*?[]")
 _PLUGIN_FILE_SUFFIXES = (".cue", ".k", ".pkl", ".nix", ".gotmpl")
 
@@ -288,12 +293,7 @@ def _render_helm(
         path = _resolve_helm_file_path(draft, owner, source, root, folder, each.get("path"))
         text = _take_helm_file(draft, path).decode(errors="replace")
         flags.append(f"--set-literal={each.get('name')}={text}")
-    if helm.get("skipCrds", False):
-        flags.append("--include-crds=false")
-    if helm.get("skipSchemaValidation", False):
-        flags.append("--skip-schema-validation")
-    if helm.get("skipTests", False):
-        flags.append("--skip-tests")
+    flags += [flag for name, flag in _HELM_FLAGS.items() if helm.get(name, False)]
     release = helm.get("releaseName") or owner.name
     return render_chart(draft, folder, release, [*values.values()], flags, value_names=[*values])
 

@@ -355,9 +355,14 @@ class Repository:
     passed_over: tuple[str, ...] = ()
 
     @property
+    def releases(self) -> list[Release]:
+        """Those of all environments. One that is in several is repeated."""
+        return [release for each in self.environments for release in each.releases]
+
+    @property
     def unread(self) -> tuple[UnreadInput, ...]:
         """All that was not rendered or parsed."""
-        return _unread_inputs_of(release for each in self.environments for release in each.releases)
+        return _unread_inputs_of(self.releases)
 
     def require_manifests(self, paths: Sequence[str]) -> None:
         """Raise ``BadInput`` if the input holds no manifest, not even an unread one."""

@@ -28,8 +28,9 @@ def _reject_unsupported_deployer(
 ) -> None:
     if kind := find_intended_kind(owner):
         raise NotRendered(f"Argo CD has no kind {owner.get('kind')}", f"write {kind}")
-    obstacle = draft.space.renderer.remote("").obstacle
-    raise NotRendered(f"what a {owner.kind} installs is not rendered", RENDER_FIX_HINT, obstacle)
+    raise draft.space.renderer.unavailable(
+        f"what a {owner.kind} installs is not rendered", RENDER_FIX_HINT
+    )
 
 
 RENDERERS_BY_DEPLOYER_KIND: dict[str, Callable[[ReleaseDraft, Document, KnownObjects], None]] = {

@@ -194,8 +194,7 @@ def _record_include(
         draft.skip(problem)
     elif not space.tree.is_dir(target):  # else the user has put a copy there
         fix = f"copy it to {space.shown(target)}, or pass --skip-remote to check the rest"
-        obstacle = space.renderer.remote(name).obstacle
-        draft.copied[target] = NotRendered(f"{includes}, which is not read", fix, obstacle)
+        draft.copied[target] = space.renderer.unavailable(f"{includes}, which is not read", fix)
 
 
 def _require_in_artifact(draft: ReleaseDraft, paths: list[str], ignore: SourceIgnore) -> None:
@@ -361,9 +360,8 @@ def _resolve_source_ref(
     if kind == "GitRepository" or url in draft.space.renderer.options.sources:
         refs = (found.get(f"spec.ref.{each}") for each in ("commit", "name", "tag", "branch"))
         return resolve_git_checkout(draft, url, next(filter(None, refs), ""), path), path
-    why = draft.space.renderer.remote(f"{kind} {url or name}")
     fix = "pass --source URL=DIRECTORY with its content, or --skip-remote"
-    raise NotRendered(why.reason, fix, why.obstacle)
+    raise draft.space.renderer.remote(f"{kind} {url or name}", fix)
 
 
 def _within_source(path: str) -> str:
@@ -376,7 +374,7 @@ def _within_source(path: str) -> str:
 def _missing_source_error(draft: ReleaseDraft, ref: Document) -> NotRendered:
     words = "its source", ref.get("kind"), ref.get("name"), "is not in the input"
     fix = "add the file that defines the source, or pass --skip-remote to check only what is local"
-    return NotRendered(" ".join(filter(None, words)), fix, draft.space.renderer.remote("").obstacle)
+    return draft.space.renderer.unavailable(" ".join(filter(None, words)), fix)
 
 
 def _artifact_origins(name: str, path: str, known: KnownObjects) -> Iterator[tuple[Document, str]]:

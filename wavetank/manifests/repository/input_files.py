@@ -129,18 +129,15 @@ class InputFiles:
                 (self.other_tool_files if is_foreign else self.space.files).append(path)
         for path in filter(self.includes, empty_submodules(self.space, top)):
             fix = "run `git submodule update --init`, or --exclude it"
-            place = SourceLocation(path, 1, 1)
-            self.unread.append(
-                UnreadInput(f"submodule {path}", "it is not checked out", place, fix)
-            )
+            self.unread.append(UnreadInput.of_path("submodule", path, "it is not checked out", fix))
 
     def _add_archive(self, path: str, charts: Sequence[str]) -> None:
         name = packaged_chart_name(self.content(path))
         if any(name == os.path.basename(self.real(each or ".")) for each in charts):
             self.leave_out(path, "it is a package of a chart whose source is checked")
         elif name:
-            place, fix = SourceLocation(path, 1, 1), "unpack it, or --exclude it"
-            self.unread.append(UnreadInput(f"chart {path}", "it is packaged", place, fix))
+            fix = "unpack it, or --exclude it"
+            self.unread.append(UnreadInput.of_path("chart", path, "it is packaged", fix))
 
     def created_outside(self) -> dict[tuple[str, str], SourceLocation]:
         """Return the script or the instructions that create an object, by its kind and name."""
@@ -176,8 +173,9 @@ class InputFiles:
         return not is_excluded
 
     def leave_out(self, path: str, reason: str, noun: str = "unused file") -> None:
-        found = UnreadInput(f"{noun} {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
-        self.unread.append(evolve(found, obstacle=UnreadReason.EXCLUDED))
+        self.unread.append(
+            UnreadInput.of_path(noun, path, reason, is_invalid=True, obstacle=UnreadReason.EXCLUDED)
+        )
 
     @property
     def is_project(self) -> bool:

@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 from attrs import field, frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.manifests.confinement import git_variables
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.unread import UnreadReason
 
@@ -131,10 +132,14 @@ class Renderer:
             raise result
         return result
 
-    def remote(self, what: str) -> NotRendered:
+    def remote(self, what: str, fix: str = REMOTE_FIX_HINT) -> NotRendered:
         """Return the reason for skipping something that needs a download."""
+        return self.unavailable(f"{what} is remote", fix)
+
+    def unavailable(self, reason: str, fix: str) -> NotRendered:
+        """Return a reason for skipping something, which ``--skip-remote`` makes an exclusion."""
         obstacle = UnreadReason.EXCLUDED if self.options.skip_remote else UnreadReason.UNAVAILABLE
-        return NotRendered(f"{what} is remote", REMOTE_FIX_HINT, obstacle)
+        return NotRendered(reason, fix, obstacle)
 
     def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
         """Run a command in a temporary directory that holds ``files``, and return its output."""
@@ -193,9 +198,12 @@ class Renderer:
             raise NotRendered(
                 f"{tool} is not on the PATH", f"install {tool}", UnreadReason.UNAVAILABLE
             )
-        env = {"GOGC": "400", **os.environ, "KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0"}
-        for name in ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"):  # set in a Git hook
-            env.pop(name, None)
+        env = {
+            "GOGC": "400",
+            **git_variables(),
+            "KUBECONFIG": os.devnull,
+            "GIT_TERMINAL_PROMPT": "0",
+        }
         env.setdefault("GIT_ALLOW_PROTOCOL", _NETWORK_PROTOCOLS)
         if not self.options.download:
             env["GIT_ALLOW_PROTOCOL"] = "none"

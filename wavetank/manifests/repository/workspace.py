@@ -70,11 +70,15 @@ class Workspace:
         name, text = self.shown(path), self.text(path)
         return self.renderer.once(("settings", name, text), lambda: parse_mapping(text, name))
 
-    def files_below(self, folder: str) -> Iterator[str]:
-        """Yield all files below a directory. Raises ``BadInput`` for what cannot be read."""
+    def listing(self, folder: str) -> list[tuple[str, str]]:
+        """Return what ``FileTree.walk`` yields for a directory, which is walked only once."""
         if folder not in self._listings:
             self._listings[folder] = list(self.tree.walk(folder))
-        for path, problem in self._listings[folder]:
+        return self._listings[folder]
+
+    def files_below(self, folder: str) -> Iterator[str]:
+        """Yield all files below a directory. Raises ``BadInput`` for what cannot be read."""
+        for path, problem in self.listing(folder):
             if problem:
                 raise BadInput(f"{self.shown(path)}: cannot be read: {problem}")
             if (folder, path) not in self._inside:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Iterable
+from functools import partial
 from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput
+from wavetank.manifests.files import parse_values_files
 
 
 def manifest_paths(machine: type[Any], manifests: Any) -> list[str]:
@@ -28,19 +30,7 @@ def values_files(machine: type[Any], values: Any) -> tuple[tuple[str, str], ...]
     entries = values if isinstance(values, list | tuple) else [values]
     if not all(isinstance(each, str | Path) for each in entries):
         raise BadInput(f'values: expected files, as in ["values-prod.yaml"], found {values!r:.60}')
-    pairs = []
-    for entry in entries:
-        chart, _, file = entry.rpartition("=") if isinstance(entry, str) else ("", "", entry)
-        chart, path = (
-            chart and option_path(machine, "values", chart),
-            option_path(machine, "values", file),
-        )
-        if not Path(path).is_file():
-            raise BadInput(f"values: {file}: no such file")
-        if chart and not Path(chart, "Chart.yaml").is_file():
-            raise BadInput(f"values: {chart}: expected a directory with a Chart.yaml")
-        pairs.append((chart, path))
-    return tuple(pairs)
+    return tuple(parse_values_files(entries, "values:", partial(option_path, machine, "values")))
 
 
 def applied_path(machine: type[Any], name: str) -> str:
