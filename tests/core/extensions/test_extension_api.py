@@ -147,7 +147,7 @@ class Sink(Action):
 BROKEN = {
     "a rule that does not say what to act on": (
         FAULT + "add_rule('raft', Rule(Sink, lambda state, action: Transition(state)))\n",
-        r"mine.py:9: the rule for Sink has 0 domains, but the action has 1 fields? \(member\): "
+        r"mine.py:9: the rule for Sink: it has 0 domains, but the action has 1 fields? \(member\): "
         r"pass domains=lambda state: \(values, ...\)",
     ),
     "a rule for an unknown model": (

@@ -106,7 +106,7 @@ def test_permit_timeout_frees_capacity_for_other_pods() -> None:
 
 def test_plugin_contract_violation_is_reported_with_its_line() -> None:
     with pytest.raises(
-        BadInput, match=r"mine.py:1: .* a function with the parameters \(pod, info, snapshot\)"
+        BadInput, match=r"mine.py:1: .* the scheduler calls it with \(pod, info, snapshot\)"
     ):
         start_scheduler(filter=lambda pod: None)
     with pytest.raises(ProgramError, match="filter returns True; expected None, or Refusal"):

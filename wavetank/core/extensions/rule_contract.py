@@ -37,8 +37,7 @@ def check_rule_contract(
 ) -> None:
     """Raise :class:`ContractViolation` for the first contract violation by ``row``.
 
-    The row must have one domain per field of its action. ``tried(what, call)`` calls one of the
-    row's functions and reports any exception that it raises.
+    ``tried(what, call)`` calls one of the row's functions and reports any exception that it raises.
     """
     _check_weight_and_name(row)
     state = model.start(model.config())
@@ -85,6 +84,12 @@ def _check_domains(
     row: Row[Any], domains: tuple[Any, ...], previous_domains: tuple[Any, ...]
 ) -> None:
     names = [each.name for each in attrs.fields(row.action)]  # type: ignore[arg-type]
+    if len(domains) != len(names):
+        raise ContractViolation(
+            f"it has {len(domains)} domains, but the action has {len(names)} fields "
+            f"({', '.join(names) or 'none'}): pass domains=lambda state: (values, ...), with the "
+            "values to try for each field, in order"
+        )
     for name, values in zip(names, domains, strict=True):
         if not isinstance(values, Sequence) or isinstance(values, str):
             raise ContractViolation(

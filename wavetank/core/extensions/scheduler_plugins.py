@@ -11,6 +11,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.extensions.validation import check_signature
 from wavetank.core.support.errors import BadInput
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.plugin import EFFECTFUL_EXTENSION_POINTS, Plugin, Wait
@@ -51,12 +52,7 @@ def validate_plugin(plugin: Any, place: str) -> Plugin:
         function, error_prefix = getattr(plugin, point), f"{place}: plugin {plugin.name}: {point}"
         if function is None:
             continue
-        try:
-            inspect.signature(function).bind(*parameters)
-        except TypeError:
-            raise BadInput(
-                f"{error_prefix} must be a function with the parameters ({', '.join(parameters)})"
-            ) from None
+        check_signature(function, point, parameters, f"{error_prefix}: the scheduler")
         validated[point] = _wrap_with_validation(plugin, point, error_prefix)
     return evolve(plugin, **validated)
 

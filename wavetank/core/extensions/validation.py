@@ -29,7 +29,13 @@ from wavetank.core.runs.step_failures import (
     hang_watchdog,
     running_step,
 )
-from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, truncate_name
+from wavetank.core.support.errors import (
+    BadInput,
+    did_you_mean,
+    errors_at,
+    require_known,
+    truncate_name,
+)
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
 from wavetank.model.api.kind_names import QueryError
@@ -87,13 +93,7 @@ def relative_filename(filename: str) -> str:
 
 def check_rule(name: str, rule: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``rule`` is a well-formed rule and the model ``name`` exists."""
-    if name not in huntable_model_names():
-        raise BadInput(
-            f"{place}: add_rule: unknown model "
-            f"{truncate_name(str(name))!r}{did_you_mean(str(name), huntable_model_names())}; "
-            f"choose from: "
-            f"{', '.join(huntable_model_names())}"
-        )
+    require_known("model", name, huntable_model_names(), f"{place}: add_rule")
     if not isinstance(rule, Rule | Schedule):
         raise BadInput(
             f"{place}: add_rule: expected a Rule or the result of fault_rule(...), found {rule!r}"
@@ -124,18 +124,6 @@ def exercise_rule(model: Model[Any], rule: Row[Any], place: str) -> None:
 def _exercise_rule(model: Model[Any], rule: Row[Any], place: str) -> None:
     description = f"the rule for {rule.action.__name__}"
     _check_fault_name(model, rule, f"{place}: {description}")
-    state = model.start(model.config())
-    names = [field.name for field in attrs.fields(rule.action)]  # type: ignore[arg-type]
-    domains = _call_user_code(
-        place, f"{description}: domains(state)", lambda: tuple(rule.domains(state))
-    )
-    if len(domains) != len(names):
-        raise BadInput(
-            f"{place}: {description} has {len(domains)} "
-            f"domains, but the action has {len(names)} fields "
-            f"({', '.join(names) or 'none'}): pass domains=lambda state: (values, ...), with the "
-            "values to try for each field, in order"
-        )
     with errors_at(f"{place}: {description}", ContractViolation):
         check_rule_contract(
             model,
@@ -256,7 +244,7 @@ def check_invariants(invariants: Iterable[Invariant]) -> None:
         _check_decorator_arguments(inv, where)
         _check_component_exists(where, inv.component)
         _check_ghosts(inv, where)
-        _check_signature(
+        check_signature(
             inv.check, inv.name, _expected_parameters(inv), f"{where}: @{inv.kind.value}"
         )
 
@@ -326,7 +314,7 @@ def _check_ghosts(inv: Invariant, where: str) -> None:
                 )
         _check_component_exists(f"{place}: ghost {ghost.name}", ghost.component)
         parameters = ("value", "before", "seen", "after")
-        _check_signature(ghost.fold, ghost.name, parameters, f"{place}: ghost {ghost.name}: @ghost")
+        check_signature(ghost.fold, ghost.name, parameters, f"{place}: ghost {ghost.name}: @ghost")
 
 
 def _expected_parameters(inv: Invariant) -> tuple[str, ...]:
@@ -339,14 +327,14 @@ def _expected_parameters(inv: Invariant) -> tuple[str, ...]:
     return (*parameters, *(ghost.name for ghost in inv.ghosts))
 
 
-def _check_signature(
-    function: Callable[..., Any], name: str, parameters: tuple[str, ...], decorator: str
+def check_signature(
+    function: Callable[..., Any], name: str, parameters: tuple[str, ...], caller: str
 ) -> None:
-    """Raise ``BadInput``, which starts with ``decorator``, unless the function takes these."""
+    """Raise ``BadInput``, which starts with ``caller``, unless the function takes these."""
     try:
         inspect.signature(function).bind(*parameters)
     except TypeError:
         signature = ", ".join(parameters)
         raise BadInput(
-            f"{decorator} calls it with ({signature}); write def {name}({signature})"
+            f"{caller} calls it with ({signature}); write def {name}({signature})"
         ) from None

@@ -96,7 +96,7 @@ def parse_history(text: str, where: str) -> History:
     """Parse a history. ``where`` names its source in error messages."""
     if text.count("\n") > MAX_HISTORY_LINES:
         raise BadInput(f"{where}: more than the limit of {MAX_HISTORY_LINES:,} lines; split it")
-    lines = list(_parse_lines(text, where))
+    lines = [line for line in _parse_lines(text, where) if line.process != "nemesis"]
     if not lines:
         raise BadInput(
             f"{where}: no operations; expected Jepsen log lines, EDN maps or JSON objects"
@@ -157,8 +157,7 @@ def _parse_edn_events(text: str, where: str) -> Iterator[_HistoryEvent]:
     """Parse EDN maps, however they are spread over lines."""
     try:
         for number, fields in parse_edn_events(text):
-            if (line := _from_edn(fields, number)).process != "nemesis":
-                yield line
+            yield _from_edn(fields, number)
     except EdnError as error:
         raise BadInput(f"{where}: line {error.line}: {error}") from None
 
@@ -181,8 +180,7 @@ def _parse_json_events(text: str, where: str) -> Iterator[_HistoryEvent]:
             raise BadInput(f"{where}: line {line_number}: invalid JSON: {error.msg}") from None
         except (ValueError, RecursionError) as error:
             raise BadInput(f"{where}: line {line_number}: {error}") from None
-        if line.process != "nemesis":
-            yield line._replace(element=count) if is_array else line
+        yield line._replace(element=count) if is_array else line
     if is_array and "]" not in text[offset:]:
         raise BadInput(f"{where}: line {line_number}: invalid JSON: missing closing ]")
 
@@ -204,8 +202,7 @@ def _parse_line(line: str) -> _HistoryEvent | None:
     if OTHER_LOG_LINE.match(line):
         return None
     if JSON_OBJECT.match(line):
-        event = _from_json(json.loads(line), 0)
-        return None if event.process == "nemesis" else event
+        return _from_json(json.loads(line), 0)
     if found := EDN_MAP.fullmatch(line):
         (_, fields), *more = parse_edn_events(found[1])
         if more:
