@@ -73,7 +73,7 @@ from wavetank.cli.options import (
 )
 from wavetank.cli.repository_options import add_repository_options, read_options_of
 from wavetank.cli.terminal import is_verbose, logged_status_line, print_line
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
 from wavetank.core.support.jobs import usable_cores
 from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.core.traces.replay import invariant_level_of
@@ -292,11 +292,9 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _write_summary(path: Path | None, text: str) -> None:
-    try:
+    with errors_at(f"--summary {path}: cannot be written", OSError):
         if path is not None:
             path.write_text(f"{text}\n", "utf-8")
-    except OSError as error:
-        raise BadInput(f"--summary {path}: cannot be written: {error.strerror}") from None
 
 
 def _apply_acceptances(

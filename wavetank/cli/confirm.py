@@ -13,7 +13,7 @@ from attrs import asdict
 from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import print_lines, print_result, print_stderr, status_line
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.extras import require_package
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.core.variants.restrictions import parse_names
@@ -104,8 +104,5 @@ def _confirm_file(
     from wavetank.programs.kubernetes.confirm import confirm
 
     trace, components = read_trace(path), parse_names(options.components)
-    with status_line(f"re-enacting {path.name}"):
-        try:
-            return confirm(trace, release, components=components, repeats=options.repeats)
-        except BadInput as error:
-            raise BadInput(f"{path}: {error}") from None
+    with status_line(f"re-enacting {path.name}"), errors_at(str(path), BadInput):
+        return confirm(trace, release, components=components, repeats=options.repeats)

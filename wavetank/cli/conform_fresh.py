@@ -16,7 +16,7 @@ from wavetank.cli.conform_scheduler import record_scheduler
 from wavetank.cli.options import add_format_option
 from wavetank.cli.record_apiserver import record_random_requests
 from wavetank.cli.terminal import print_line, print_result, status_line
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import errors_at
 from wavetank.selftest.conformance.suite import load_suite
 
 HELP = "Record new random inputs on a real control plane, and print how often the model agrees"
@@ -82,11 +82,8 @@ def run(options: argparse.Namespace) -> int:
     validate_count_options(options, "sequences", "scenarios", "rounds", "decisions")
     programs = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
     require_programs(options.bin, *programs, flag="--bin")
-    try:
+    with errors_at(f"--output {options.output}", OSError, advice="expected a directory"):
         options.output.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        problem = f"--output {options.output}: {error.strerror}; expected a directory"
-        raise BadInput(problem) from None
     figures = {
         name: _measure_agreement(name, options)
         for name in dict.fromkeys(options.suites or AGREEMENT_UNIT_BY_SUITE)

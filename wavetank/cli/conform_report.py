@@ -13,7 +13,7 @@ from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import add_format_option
 from wavetank.cli.terminal import is_verbose, print_diff, print_line, print_result, status_line
 from wavetank.cli.terminal import print_table as show_table
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, require_known
 from wavetank.selftest.conformance.json_lines import recording_writer
 
 if TYPE_CHECKING:
@@ -55,12 +55,8 @@ def add_suite_parser(
 
 def validate_theme_names(names: Iterable[str], known: Iterable[str]) -> None:
     """Raise :class:`BadInput` for a ``--theme`` that is not known."""
-    for name in map(truncate_name, names):
-        if name not in known:
-            raise BadInput(
-                f"unknown theme {name!r}{did_you_mean(name, known)}; "
-                f"choose from: {', '.join(known)}"
-            )
+    for name in names:
+        require_known("theme", name, list(known))
 
 
 def require_positive(options: argparse.Namespace, *names: str) -> None:

@@ -46,6 +46,7 @@ from wavetank.core.extensions import (
 )
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.extras import require_package
 from wavetank.core.support.script_words import Notation
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
@@ -69,14 +70,9 @@ def import_runner() -> Any:
 
     Raises ``BadInput`` if h11 is not installed.
     """
-    try:
-        from wavetank.programs.operators import hunt
-    except ModuleNotFoundError as error:
-        if error.name != "h11":
-            raise
-        raise BadInput(
-            "--operator needs h11, which is not installed: pip install h11 time-machine"
-        ) from None
+    require_package("--operator", "h11", "time-machine")
+    from wavetank.programs.operators import hunt
+
     return hunt
 
 

@@ -16,7 +16,7 @@ from wavetank.cli.options import (
 )
 from wavetank.cli.terminal import print_detail, print_line, print_lines, print_result, status_line
 from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named, proof_names
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.support.errors import BadInput, errors_at, truncate_name
 from wavetank.invariants.plurals import format_count
 
 if TYPE_CHECKING:
@@ -88,10 +88,8 @@ def run(options: argparse.Namespace) -> int:
 
 def _proofs_with_defect(proofs: list[Proof], name: str) -> list[Proof]:
     bugs = [(proof, bug) for proof in proofs for bug in proof.bugs]
-    try:
+    with errors_at(f"--defect {name}", ValueError):
         altered = [proof.with_bug(bug) for proof, bug in bugs if bug.id.lower() == name.lower()]
-    except ValueError as error:
-        raise BadInput(f"--defect {name}: {error}") from None
     if not altered:
         raise BadInput(
             f"--defect: no selected proof declares the bug {truncate_name(name)!r}; "

@@ -26,7 +26,7 @@ from wavetank.cli.options import (
     warn_each,
 )
 from wavetank.cli.terminal import print_line, print_result
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.interrupts import defer_interrupts
 from wavetank.core.support.script_words import Notation
@@ -325,10 +325,8 @@ def _run_client_command(command: list[str], environment: dict[str, str]) -> tupl
     """Run the command. Return its exit code as a shell reports it, and if it was interrupted."""
     with ExitStack() as starting:
         interrupts = starting.enter_context(defer_interrupts())
-        try:
+        with errors_at(f"cannot run {command[0]}", OSError):
             child = subprocess.Popen(command, env=environment)
-        except OSError as error:
-            raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
         is_interrupted = False
         try:
             register_cleanup(child.pid)

@@ -14,7 +14,10 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.support.discovery import invariant_modules
-from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, truncate_name
+from wavetank.core.support.errors import (
+    errors_at,
+    require_known,
+)
 from wavetank.model.client.controller import Controller
 from wavetank.model.custom_faults import custom_fault_rule
 from wavetank.model.faults import FaultStep
@@ -260,11 +263,7 @@ def invariant_modules_of(name: str) -> tuple[str, ...]:
 
 def model_entry_named(name: str) -> ModelEntry:
     """Return the entry for a model. Raises ``BadInput`` with suggestions for an unknown name."""
-    if name not in _models:
-        raise BadInput(
-            f"unknown model {truncate_name(name)!r}{did_you_mean(name, _models)}; "
-            f"choose from: {', '.join(_models)}"
-        )
+    require_known("model", name, _models)
     return _models[name]
 
 

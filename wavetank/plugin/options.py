@@ -6,7 +6,7 @@ import pytest
 from attrs import evolve
 
 from wavetank.core.models import MANIFESTS_MODEL, huntable_model_names
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput, require_known
 from wavetank.core.traces.saving import why_not_writable
 from wavetank.core.variants.restrictions import (
     UNRESTRICTED,
@@ -37,11 +37,7 @@ def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
         raise BadInput(f"--tank-model: give one of them, not {' and '.join(sorted(models))}")
     driver = get_setting(config, "driver") or RANDOM_WALK_DRIVER
     driver = DRIVER_ALIASES.get(driver, driver)
-    if driver not in DRIVER_NAMES:
-        raise BadInput(
-            f"--tank-driver: unknown driver {driver!r}{did_you_mean(driver, DRIVER_NAMES)}; "
-            f"choose from: {', '.join(DRIVER_NAMES)}"
-        )
+    require_known("driver", driver, DRIVER_NAMES, "--tank-driver")
     folder = trace_folder_of(config)
     if config.getoption("tank_save") and folder is not None:
         why = why_not_writable(folder)

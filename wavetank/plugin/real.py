@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from wavetank.core.support.add_ons import offered
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.extras import require_package
 from wavetank.plugin.options import get_int_setting, get_setting
 
@@ -30,10 +30,8 @@ def find_releases(config: pytest.Config) -> None:
         folder = config.getoption(f"tank_{name}") or config.getini(f"tank_{name}")
         if not config.getoption(f"tank_{name}") and not folder.startswith("~"):
             folder = config.rootpath / folder
-        try:
+        with errors_at(f"--tank-{name}", BadInput):
             releases[name] = offered("find_release")(folder)
-        except BadInput as error:
-            raise BadInput(f"--tank-{name}: {error}") from None
         require_package(f"--tank-{name}", "h11")
     get_int_setting(config, "seed")
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.temporary_files import replace_atomically
 
 GENERATOR_TAG = '<meta name="generator" content="wavetank">'
@@ -27,7 +27,7 @@ def resolve_output(output: Path, trace: Path, suffix: str = ".html") -> Path:
 
     Raises ``BadInput`` if the target must not be replaced. Writes nothing.
     """
-    try:
+    with errors_at(f"{output}: cannot be written", OSError, RuntimeError, ValueError):
         if output.is_dir():
             output = output / trace.with_suffix(suffix).name
         resolved = output.resolve()
@@ -44,10 +44,6 @@ def resolve_output(output: Path, trace: Path, suffix: str = ".html") -> Path:
                 f"{output}: already exists and was not written by wavetank, "
                 "so it was not replaced; name another file with -o"
             )
-    except OSError as error:
-        raise BadInput(f"{output}: cannot be written: {error.strerror}") from None
-    except (RuntimeError, ValueError) as error:
-        raise BadInput(f"{output}: cannot be written: {error}") from None
     return resolved
 
 
@@ -63,11 +59,9 @@ def write_atomically(place: Path, text: str) -> None:
 
     Raises ``BadInput`` if the write fails.
     """
-    try:
+    with errors_at(f"{place}: cannot be written", OSError):
         if place.exists() and not place.is_file():
             with place.open("w", encoding="utf-8") as device:
                 device.write(text)
         else:
             replace_atomically(place, text)
-    except OSError as error:
-        raise BadInput(f"{place}: cannot be written: {error.strerror}") from None

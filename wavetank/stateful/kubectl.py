@@ -11,7 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.runs.run import Run, why_not_enabled
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, require_known
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.cascades import check_annotations, declared_needs
@@ -228,10 +228,8 @@ class Kubectl:
         kind, key = self._object("patch", obj, namespace)
         if type == "strategic" and not struct_name_of_kind(kind_by_name(kind)):
             type = "merge"
-        try:
+        with errors_at("patch", ValueError):
             edit = ObjectPatch(kind, key, patch, type)
-        except ValueError as error:
-            raise BadInput(f"patch: {error}") from None
         for problem in _dropped_fields(edit):
             warn_if_test_passes(self._execution.machine, f"patch of {kind} {key}: {problem}")
         if kind == "Secret":  # the patch becomes a step of the trace
@@ -527,10 +525,7 @@ class Kubectl:
         name = node if isinstance(node, str) else node.metadata.name
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_lost_node(name, self._execution)
-        if name not in (known := self._plane.nodes):
-            raise BadInput(
-                f"unknown node {name!r}{did_you_mean(name, known)}; choose from: {', '.join(known)}"
-            )
+        require_known("node", name, self._plane.nodes)
         return name
 
     def _workload(

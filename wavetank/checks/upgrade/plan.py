@@ -16,7 +16,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput, require_known
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
@@ -180,11 +180,7 @@ def plan_release_upgrade(
     members: Collection[str] | None = None,
 ) -> Upgrade:
     """Plan the upgrade of one release's ``members``, by default of all objects."""
-    if tool != "auto" and tool not in APPLY_TOOLS:
-        known = ("auto", *APPLY_TOOLS)
-        raise BadInput(
-            f"unknown tool {tool!r}{did_you_mean(tool, known)}; choose from: {', '.join(known)}"
-        )
+    require_known("tool", tool, ("auto", *APPLY_TOOLS))
     all_old = manifest_entries(old)
     before, after = (
         {name: each for name, each in entries.items() if members is None or name in members}

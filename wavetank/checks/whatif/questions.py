@@ -12,7 +12,13 @@ from attrs import frozen
 from wavetank.checks.whatif import drains, node_loss, scaling
 from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import (
+    BadInput,
+    did_you_mean,
+    errors_at,
+    require_known,
+    truncate_name,
+)
 from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests.inventory.budgets import KINDS_WITHOUT_SCALE
 from wavetank.manifests.inventory.new_pods import MAX_NEW_PODS
@@ -61,11 +67,7 @@ VERBS_BY_OPTION = {
 def validate_question(question: WhatIfQuestion) -> None:
     """Raise ``BadInput`` for a question that is invalid for any cluster."""
     verb = question.verb
-    if verb not in VERBS:
-        raise BadInput(
-            f"unknown question {truncate_name(verb)!r}{did_you_mean(verb, VERBS)}; choose from: "
-            f"{', '.join(VERBS)}"
-        )
+    require_known("question", verb, VERBS)
     for option, verbs in VERBS_BY_OPTION.items():
         if getattr(question, option) and verb not in verbs:
             raise BadInput(f"--{option} applies to {', '.join(verbs)}, not to {verb}")
@@ -163,10 +165,8 @@ def _select_nodes(cluster: PlannedCluster, words: Sequence[str], selector: str) 
             )
         names += found
     if selector:
-        try:
+        with errors_at("--selector", BadSelector):
             wanted = LabelSelector(match_expressions=parse_label_selector(selector))
-        except BadSelector as error:
-            raise BadInput(f"--selector: {error}") from None
         names = [name for name in names if matches(wanted, cluster.node(name).node.metadata.labels)]
         if not names:
             raise BadInput(f"--selector {truncate_name(selector)}: no node matches these labels")

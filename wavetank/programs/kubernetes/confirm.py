@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.defects.bank import put_back
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import errors_at
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.shrinking import is_cut_short, shrink_model_trace
 from wavetank.core.traces.trace import Trace
@@ -342,7 +342,7 @@ def _recorded_trial(claim: RealReplayPlan) -> Trial | None:
     """Return the trial that a hunt of real binaries has recorded in the trace, if any."""
     if "trial" not in claim.trace.made_by or claim.invariant is None:
         return None
-    try:
+    with errors_at(
+        "$.made_by.trial: not a trial of `hunt --real`", ValueError, LookupError, TypeError
+    ):
         return evolve(Trial.from_json(claim.trace.made_by["trial"]), components=claim.components)
-    except (ValueError, LookupError, TypeError) as error:
-        raise BadInput(f"$.made_by.trial: not a trial of `hunt --real`: {error}") from None

@@ -9,7 +9,7 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.errors import BadInput, errors_at, short_repr
 from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.programs.kubernetes.releases import OLDEST_MINOR, KubernetesRelease, find_release
 from wavetank.programs.processes.launcher import Process, run_program
@@ -84,14 +84,10 @@ def install_release(installer: str, version: str, folder: Path) -> KubernetesRel
             )
         return release
     existed, prefix = folder.exists(), folder.absolute()
-    try:
+    with errors_at(f"cannot write to {folder}", OSError, advice=_OTHER_FOLDER_HINT):
         # An empty environment, because some installers' `create` refuses a folder that exists.
         (prefix / "conda-meta").mkdir(parents=True)
         (prefix / "conda-meta" / "history").touch()
-    except OSError as error:
-        raise BadInput(
-            f"cannot write to {folder}: {error.strerror}; {_OTHER_FOLDER_HINT}"
-        ) from None
     command = [installer, "install", "--yes", "--quiet", "--prefix", str(prefix), *_CHANNEL_ARGS]
     try:
         with guarded_temp_folder("wavetank-install-") as logs:

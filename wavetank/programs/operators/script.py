@@ -20,7 +20,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.manifests.located_yaml import LocatedValue, parse_documents, read_text
 from wavetank.model.api.custom_resources import CustomResourceDefinition
@@ -65,10 +65,8 @@ def read_script(path: Path, config: KubeConfig) -> ScriptedUser:
     reader, operations = _ScriptReader(config), []
     for _, document in parse_documents(read_text(path), str(path)):
         for item in _script_operations(document, path):
-            try:
+            with errors_at(f"{path}:{item.line}", BadInput):
                 operations.append(reader.operation(item))
-            except BadInput as error:
-                raise BadInput(f"{path}:{item.line}: {error}") from None
     if not operations:
         raise BadInput(
             f"{path}: the script is empty; expected a list of operations: {_EXPECTED_FORMS_TEXT}"

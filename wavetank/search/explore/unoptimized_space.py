@@ -9,7 +9,7 @@ from attrs import frozen
 
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import STEP_ERRORS, begin_step, end_step
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import errors_at
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import NamedValues
 from wavetank.model.interface import Action, NotEnabled, Rule
@@ -47,14 +47,14 @@ def initial_search_state(
     checker = checker or Checker.of(question.model, question.of_kind(*SAFETY_KINDS))
     run = Run(question.model, question.config, checker)
     for number, action in enumerate(question.after, 1):
-        try:
+        with errors_at(
+            f"--after: step {number} exceeds these bounds, or needs the --defect that its "
+            "trace was recorded with",
+            NotEnabled,
+            LookupError,
+        ):
             if run.findings or run.step(action):
                 break
-        except (NotEnabled, LookupError) as error:
-            raise BadInput(
-                f"--after: step {number} exceeds these bounds, or needs the --defect that its "
-                f"trace was recorded with: {error}"
-            ) from None
     if run.findings:
         raise ViolationFound
     return SearchState(run.state, run.readings.monitors, run.readings.ghosts)

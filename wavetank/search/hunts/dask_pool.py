@@ -19,7 +19,7 @@ from typing import Any
 
 from attrs import astuple
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.support.errors import BadInput, errors_at, truncate_name
 from wavetank.search.hunts import process_pool
 from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, PoolResult, PoolTask, TaskFinding
 from wavetank.version import __version__
@@ -65,13 +65,14 @@ class DaskPool:
             self._dask: Any = import_module("distributed")
         except ImportError:
             raise BadInput(f"{flag} needs Dask: pip install distributed") from None
-        try:
+        with errors_at(
+            f"{flag} {truncate_name(address)}",
+            OSError,
+            ValueError,
+            TypeError,
+            advice="expected the address of a running scheduler, such as tcp://127.0.0.1:8786",
+        ):
             self._client = self._dask.Client(address, timeout=CONNECT_TIMEOUT_SECONDS)
-        except (OSError, ValueError, TypeError) as error:
-            raise BadInput(
-                f"{flag} {truncate_name(address)}: {error}; "
-                "expected the address of a running scheduler, such as tcp://127.0.0.1:8786"
-            ) from None
         self._futures: list[Any] = []
         self._topic = f"wavetank {self._client.id}"
         self._reported: set[TaskFinding] = set()
