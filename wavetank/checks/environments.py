@@ -13,7 +13,7 @@ from attrs import evolve
 from wavetank.checks.acceptance import accept_findings, annotated_acceptances
 from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.deployer_annotations import with_deployer_findings
-from wavetank.checks.findings import ManifestFinding, join_with_others
+from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
 from wavetank.checks.options import CheckOptions
 from wavetank.checks.plain_manifests import without_remote_add_ons
@@ -28,7 +28,7 @@ from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.relations import group_pairs
 from wavetank.engine.operations.scope import TimelineScope
-from wavetank.invariants.plurals import abbreviate_names
+from wavetank.invariants.plurals import abbreviate_names, join_with_others
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.confinement import Confinement
