@@ -1,9 +1,8 @@
 """Checks of manifests. Every module here is discovered, so a new one needs no registration.
 
-A module has a constant for each type of its findings, for which ``FindingType(id, headline)`` is
-enough, and defines any of these tuples:
+A module defines any of these tuples:
 
-- ``FINDING_TYPES``: further types of findings, which need no constant.
+- ``FINDING_TYPES``: its types of findings. ``FindingType(id, headline)`` is enough.
 - ``STATIC_CHECKS``: functions of the manifests. What they yield is reported. If a finding has an
   ``Experiment``, it is run to attach a trace.
 - ``CONFIRMED_CHECKS``: functions of the manifests that yield suspected findings, each with an
@@ -30,6 +29,7 @@ For example::
             field_path="spec.template.spec.containers[0].env[3]",
         )
 
+    FINDING_TYPES = (DUPLICATE,)
     STATIC_CHECKS = (check_env,)
 
 ``about`` and ``field_path`` give the finding its file and line, and ``about`` and ``subject`` its
@@ -45,17 +45,10 @@ from importlib import import_module
 from typing import Any
 
 from wavetank.core.support.discovery import modules_below
-from wavetank.engine.acceptance.finding_ids import FindingType
 
 
 @cache
 def collect_rule_declarations(name: str) -> tuple[Any, ...]:
-    """Return the items of the tuple ``name`` from all modules here, in order of module name.
-
-    ``FINDING_TYPES`` also has each type that is a constant of a module.
-    """
-    modules = [vars(import_module(each)) for each in modules_below(__name__)]
-    found = [item for module in modules for item in module.get(name, ())]
-    if name == "FINDING_TYPES":
-        found += (e for module in modules for e in module.values() if isinstance(e, FindingType))
-    return tuple(dict.fromkeys(found))
+    """Return the items of the tuple ``name`` from all modules here, in order of module name."""
+    modules = map(import_module, modules_below(__name__))
+    return tuple(item for module in modules for item in getattr(module, name, ()))

@@ -216,4 +216,5 @@ def _shares_labels(workload: Workload, required: Mapping[str, str]) -> bool:
     return any(workload.labels.get(key) == value for key, value in required.items())
 
 
+FINDING_TYPES = (AFFINITY_UNSATISFIABLE, SCHEDULING_RULE_INEFFECTIVE)
 STATIC_CHECKS = (check_affinity_terms,)

@@ -161,4 +161,5 @@ def _overload_experiment(
     return Experiment(hpa_scales_up_under_load, (overloaded, scaler), whole=True)
 
 
+FINDING_TYPES = (HPA_METRIC_UNAVAILABLE, HPA_FIXED_REPLICAS, HPA_OVERLAP)
 STATIC_CHECKS = (check_autoscalers,)

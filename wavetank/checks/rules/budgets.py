@@ -269,4 +269,10 @@ def _check_allowed_disruptions(
     )
 
 
+FINDING_TYPES = (
+    PDB_SELECTS_NO_PODS,
+    PDB_ALLOWS_ALL_EVICTIONS,
+    DRAIN_DEPENDS_ON_OPERATOR,
+    PDB_OVERLAP,
+)
 STATIC_CHECKS = (check_budgets,)

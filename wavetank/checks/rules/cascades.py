@@ -71,4 +71,5 @@ def cascade_behind(answer: Answer) -> ManifestFinding | None:
     )
 
 
+FINDING_TYPES = (CASCADE,)
 STATIC_CHECKS = (check_declared_loads,)

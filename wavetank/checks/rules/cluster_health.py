@@ -125,4 +125,5 @@ def _check_deletions(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
+FINDING_TYPES = (CONTAINERS_FAILING, NODE_UNHEALTHY, DELETION_STUCK)
 STATIC_CHECKS = (check_cluster_health,)

@@ -317,5 +317,11 @@ def _refusals_of(workload: Workload, container: Container) -> Iterator[tuple[str
         yield "securityContext", CONFIG_ERROR, why, fix
 
 
+FINDING_TYPES = (
+    LIVENESS_PROBE_MISSING,
+    CONTAINERS_KILLED,
+    CONTAINER_REFUSED,
+    ROLLOUT_DEADLINE_EXCEEDED,
+)
 STATIC_CHECKS = (check_kubelet_refusals,)
 CONFIRMED_CHECKS = (check_container_behaviour,)

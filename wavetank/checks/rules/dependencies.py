@@ -320,4 +320,5 @@ def _check_keys(
             )
 
 
+FINDING_TYPES = (MISSING_DEPENDENCY, MISSING_KEY)
 STATIC_CHECKS = (check_dependencies,)

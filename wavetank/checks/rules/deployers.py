@@ -364,3 +364,9 @@ def _check_pruned(old: FluxObjects, new: FluxObjects, ref: Reference) -> Iterato
         if not (is_user_pruned or _changed_supplier(old, new, ref)):
             why = f"but after the change nothing deploys {file}, which defines it"
             yield _missing(ref, why, "deploy it again, or remove the reference", Severity.WRONG)
+
+
+FINDING_TYPES = (
+    *(REFERENCE_MISSING, DEPENDENCY_CYCLE, FIELD_INVALID, VARIABLE_UNDEFINED),
+    *(FILE_OUTSIDE_ROOT, FIELD_MISSING, PROJECT_MISSING),
+)

@@ -99,4 +99,5 @@ def _report_missing_reference(
     )
 
 
+FINDING_TYPES = (DEVICE_CLAIM_MISSING, DEVICES_ASSUMED)
 STATIC_CHECKS = (check_device_claims,)

@@ -221,4 +221,5 @@ def check_emptydir_size_limits(manifests: Manifests) -> Iterator[ManifestFinding
                 )
 
 
+FINDING_TYPES = (ENV_DUPLICATE, HEAP_EXCEEDS_MEMORY_LIMIT, EMPTYDIR_EXCEEDS_STORAGE_LIMIT)
 STATIC_CHECKS = (check_duplicate_env_vars, check_heap_limits, check_emptydir_size_limits)

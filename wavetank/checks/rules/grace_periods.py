@@ -99,4 +99,5 @@ def _delete_first_pod(plane: ControlPlane) -> list[Action]:
     return [DeletePod(key) for key in plane.pods[:1]]
 
 
+FINDING_TYPES = (GRACE_PERIOD_TOO_SHORT,)
 CONFIRMED_CHECKS = (check_grace_periods,)

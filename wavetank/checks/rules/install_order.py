@@ -394,4 +394,10 @@ def _check_init_container_cycles(
         del remaining[start]  # so that each cycle is found once
 
 
+FINDING_TYPES = (
+    INSTALL_WAITS_FOR_HOOK,
+    HELM_HOOK_DEADLOCK,
+    INIT_CONTAINERS_DEADLOCK,
+    AWAITED_OBJECT_MISSING,
+)
 STATIC_CHECKS = (check_install_order,)

@@ -95,4 +95,5 @@ def _report_pdb_selects_job(
     )
 
 
+FINDING_TYPES = (PDB_SELECTS_JOB_PODS,)
 CONFIRMED_CHECKS = (check_job_budgets,)

@@ -362,4 +362,5 @@ def _check_memory_limits(
             )
 
 
+FINDING_TYPES = (JOB_SIDECAR_NEVER_EXITS, JOB_DEADLINE_TOO_SHORT, JOB_OUT_OF_MEMORY)
 CONFIRMED_CHECKS = (check_job_completion,)

@@ -281,4 +281,5 @@ def _usage_below_target(
             yield name, requested * target["averageUtilization"] * USAGE_PERCENT_OF_TARGET // 10
 
 
+FINDING_TYPES = (ROLLBACK_STUCK, NAMESPACE_STUCK, HPA_SCALES_ON_SURGE)
 CONFIRMED_CHECKS = (_check_finalizers, check_workload_lifecycles)

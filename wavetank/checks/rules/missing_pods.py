@@ -191,4 +191,5 @@ def _check_missing_endpoints(
         )
 
 
+FINDING_TYPES = (NO_ELIGIBLE_NODE, SCALED_TO_ZERO, DROPS_LOCAL_TRAFFIC)
 CONFIRMED_CHECKS = (check_missing_pods,)

@@ -564,4 +564,5 @@ def _report_unreachable_service(
     )
 
 
+FINDING_TYPES = (NETWORK_POLICY_BLOCKS_CALL, NETWORK_POLICY_BLOCKS_DNS, SERVICE_UNREACHABLE)
 STATIC_CHECKS = (check_network_policies,)

@@ -35,4 +35,5 @@ def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
+FINDING_TYPES = (ROLLOUT_NEEDS_SPARE_NODE,)
 STATIC_CHECKS = (check_spare_nodes,)

@@ -137,4 +137,5 @@ def _report_rejected(
     )
 
 
+FINDING_TYPES = (POD_SECURITY_LABEL_INVALID, POD_SECURITY_NOT_ENFORCED)
 STATIC_CHECKS = (check_pod_security,)

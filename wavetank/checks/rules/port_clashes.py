@@ -267,5 +267,6 @@ def _node_selectors_conflict(one: PodSpec, other: PodSpec) -> bool:
     return any(other.node_selector.get(key, v) != v for key, v in one.node_selector.items())
 
 
+FINDING_TYPES = (CONTAINER_PORT_CONFLICT, HOST_PORT_CONFLICT)
 STATIC_CHECKS = (check_host_ports,)
 CONFIRMED_CHECKS = (check_container_port_conflicts,)

@@ -421,4 +421,5 @@ def service_request_experiment(service: Service, port: ServicePort, *some: Workl
     )
 
 
+FINDING_TYPES = (UNLISTED_PROBE_PORT, TARGET_PORT_MISSING)
 STATIC_CHECKS = (check_ports,)

@@ -131,4 +131,5 @@ def _preempted_workloads(
             yield "surge pod " * is_surge + victim_trigger(title, meta.labels)
 
 
+FINDING_TYPES = (POD_PREEMPTION,)
 SIMULATED_CHECKS = (simulate_preemption,)

@@ -352,4 +352,5 @@ def _report_quorum_deadlock(
         )
 
 
+FINDING_TYPES = (QUORUM_DEADLOCK, MEMBERS_WAIT_FOR_PEERS)
 CONFIRMED_CHECKS = (check_quorum_deadlocks,)

@@ -195,4 +195,5 @@ def _quota_experiment(quota: Any, *workloads: Workload) -> Experiment:
     )
 
 
+FINDING_TYPES = (QUOTA_REJECTS_OBJECTS,)
 STATIC_CHECKS = (check_quotas,)

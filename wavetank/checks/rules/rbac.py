@@ -371,4 +371,5 @@ def _has_token(manifests: Manifests, workload: Workload) -> bool:
     )
 
 
+FINDING_TYPES = (MISSING_ROLE, MISSING_ACCOUNT, UNUSED_ACCOUNT, MISSING_PERMISSION)
 STATIC_CHECKS = (check_role_references, check_subjects, check_unused_accounts, check_permissions)

@@ -221,4 +221,5 @@ def _has_status_writer(manifests: Manifests, namespace: str, gate: str) -> bool:
     )
 
 
+FINDING_TYPES = (READINESS_GATE_CLOSED,)
 STATIC_CHECKS = (check_live_pod_gates, check_declared_gates)

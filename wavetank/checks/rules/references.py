@@ -353,4 +353,10 @@ def _check_governing_services(manifests: Manifests) -> Iterator[ManifestFinding]
             )
 
 
+FINDING_TYPES = (
+    NO_SCALE_TARGET,
+    SERVICE_SELECTS_NO_PODS,
+    INGRESS_BACKEND_MISSING,
+    NO_HEADLESS_SERVICE,
+)
 STATIC_CHECKS = (check_references,)

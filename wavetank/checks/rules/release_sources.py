@@ -119,3 +119,6 @@ def _why_it_may_exist(before: FluxObjects, after: FluxObjects, ref: Reference) -
     if has_same_path and not waits_for_parent:
         return "its previous version applies the object if that reconciles the commit first"
     return ""
+
+
+FINDING_TYPES = (UNKNOWN_FIELD, NO_MATCH, ASSUMED_DEPENDENCY)

@@ -313,5 +313,6 @@ def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
+FINDING_TYPES = (DEPLOYMENT_PAUSED, ROLLOUT_TOO_SLOW, ROLLOUT_UNDECIDED)
 STATIC_CHECKS = (check_paused_deployments, check_single_replicas, check_slow_rollouts)
 CONFIRMED_CHECKS = (check_daemon_set_surge,)

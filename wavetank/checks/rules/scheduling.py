@@ -218,4 +218,5 @@ def _infeasibility_triggers(
         yield cause
 
 
+FINDING_TYPES = (PLACEMENT_UNDECIDED,)
 CAPACITY_CHECKS = (check_placement,)

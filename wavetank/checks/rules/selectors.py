@@ -135,4 +135,5 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                 )
 
 
+FINDING_TYPES = (SELECTOR_OVERLAP, SERVICE_SELECTS_WRONG_PODS)
 STATIC_CHECKS = (check_selectors,)

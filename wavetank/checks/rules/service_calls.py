@@ -498,4 +498,11 @@ def _differs_by_prefix_or_suffix(one: str, other: str) -> bool:
     return long.startswith(f"{short}-") or long.endswith(f"-{short}")
 
 
+FINDING_TYPES = (
+    CALLED_SERVICE_MISSING,
+    CALLED_SERVICE_EXTERNAL,
+    CALLED_PORT_MISSING,
+    CALLED_SERVICE_SCALED_TO_ZERO,
+    DNS_POLICY_HIDES_SERVICES,
+)
 STATIC_CHECKS = (check_service_calls,)

@@ -191,4 +191,5 @@ def _has_deadline(workload: Workload) -> bool:
     return bool(job.active_deadline_seconds or workload.spec.rest.get("activeDeadlineSeconds"))
 
 
+FINDING_TYPES = (SHELL_KEEPS_SIGTERM, PROBE_ALWAYS_SUCCEEDS, WAIT_WITHOUT_LIMIT)
 STATIC_CHECKS = (check_shell_scripts,)

@@ -113,4 +113,5 @@ def _signs_of_slow_start(
         yield "recovers its data when it starts"
 
 
+FINDING_TYPES = (PROBE_KILLS_SLOW_START,)
 STATIC_CHECKS = (check_slow_starts,)

@@ -37,6 +37,23 @@ VERSION_LABEL_BREAKS_UPGRADE = FindingType(
     "version-label-breaks-upgrade", "Version label breaks the next upgrade"
 )
 
+FINDING_TYPES = (
+    *(
+        UPGRADE_REJECTED,
+        UPGRADE_HOOK_STUCK,
+        UPGRADE_STALLS,
+        UPGRADE_OUTAGE,
+        UPGRADE_REMOVES_USED_OBJECT,
+    ),
+    *(
+        DATA_LOST,
+        PERMISSIONS_LOST,
+        REPLICAS_RESET,
+        UPGRADE_CAPACITY_UNCHECKED,
+        UPGRADE_NOT_SIMULATED,
+        VERSION_LABEL_BREAKS_UPGRADE,
+    ),
+)
 
 _VERSION_LABELS = ("helm.sh/chart", "app.kubernetes.io/version")
 _VERSION_LABEL_KEY_PATTERN = re.compile(
