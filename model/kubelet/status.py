@@ -206,13 +206,15 @@ def _container_status(
         state, last = last, ContainerState()
     ready = run.exit_code == 0 if run.stage == "init" else run.ready
     extra = UntypedFields({"started": False}) if run.starting else NO_UNTYPED_FIELDS
-    return ContainerStatus(container.name, ready, run.restarts, container.image, state, last, extra)
+    return ContainerStatus(
+        container.name, ready, run.restarts, container.image, state, last, rest=extra
+    )
 
 
 def _waiting_state(run: ContainerRun, default_reason: str) -> Waiting:
     if run.held_up_by:
         reason, _, message = run.held_up_by.partition(": ")
-        return Waiting(reason, UntypedFields({"message": message}))
+        return Waiting(reason, rest=UntypedFields({"message": message}))
     return Waiting(default_reason if run.exit_code is None else "CrashLoopBackOff")
 
 

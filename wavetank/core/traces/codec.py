@@ -236,7 +236,7 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
     if len(classes) > 1 and isinstance(data, dict):
         names = {stored_name(each): each for each in classes}
         name = data.get("kind")
-        if name not in names:
+        if not isinstance(name, str) or name not in names:
             found = "the field is missing" if name is None else f"unknown {name!r}"
             suggestion = did_you_mean(name, names) if isinstance(name, str) else ""
             raise BadInput(

@@ -21,7 +21,7 @@ STORAGE_CLASS = StorageClass(ObjectMeta("disks", ""), "disks.example.com")
 def build_claim(name: str, mode: str = "ReadWriteOnce") -> PersistentVolumeClaim:
     """Return a 1 GiB claim of the storage class ``disks``."""
     size = ResourceRequirements(FrozenMap({"storage": GIB}))
-    spec = PersistentVolumeClaimSpec(size, "disks", UntypedFields({"accessModes": (mode,)}))
+    spec = PersistentVolumeClaimSpec(size, "disks", rest=UntypedFields({"accessModes": (mode,)}))
     return PersistentVolumeClaim(ObjectMeta(name), spec)
 
 

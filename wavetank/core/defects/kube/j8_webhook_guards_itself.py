@@ -30,7 +30,7 @@ WEBHOOK_CONFIGURATION = ValidatingWebhookConfiguration(
         "",
         annotations=FrozenMap({f"{BEHAVIOUR_ANNOTATION_PREFIX}{WEBHOOK_NAME}": "in-cluster"}),
     ),
-    UntypedFields({"webhooks": freeze([POD_WEBHOOK])}),
+    rest=UntypedFields({"webhooks": freeze([POD_WEBHOOK])}),
 )
 
 DEFECT = Anomaly(
