@@ -20,7 +20,6 @@ from attrs import field
 
 from wavetank.core.support import input_files
 from wavetank.core.support.errors import BadInput
-from wavetank.manifests.data_paths import format_path, walk_values
 from wavetank.manifests.scalars import NonJsonNumber as NonJsonNumber
 from wavetank.manifests.scalars import resolve_json_number, resolve_key, resolve_scalar
 from wavetank.model.values import frozen
@@ -178,9 +177,14 @@ class LocatedValue:
 
     def not_json(self, path: str = "") -> Iterator[tuple[str, NonJsonNumber]]:
         """Yield the path and value of each number that JSON cannot represent."""
-        for steps, value in walk_values(self.plain(), (path,)):
-            if isinstance(value, NonJsonNumber):
-                yield format_path(steps), value
+        if isinstance(self.value, dict):
+            for key, item in self.value.items():
+                yield from item.not_json(f"{path}.{key}" if path else key)
+        elif isinstance(self.value, list):
+            for number, item in enumerate(self.value):
+                yield from item.not_json(f"{path}[{number}]")
+        elif isinstance(self.value, NonJsonNumber):
+            yield path, self.value
 
     def line_of(self, path: str) -> int:
         """Return the line of the field at ``path`` (``spec.ports[0].name``), or its nearest
