@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest, maybe_held
 
 ALL_PODS_PATTERN = "default/*"
 
@@ -19,7 +19,7 @@ def add_bare_pod(
     later: bool = False,
 ) -> Manifest:
     """Add a pod on ``node``, sometimes with a finalizer that users may remove."""
-    metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("finalizer", 4) else None}
+    metadata = maybe_held(choices, "finalizer", 4)
     return draft.add("Pod", name, metadata=metadata, spec=spec | {"nodeName": node}, later=later)
 
 

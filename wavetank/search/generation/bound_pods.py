@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
+from wavetank.search.generation.containers import maybe_add_pre_stop_sleep, maybe_add_probe
+from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest, maybe_held
 from wavetank.search.generation.pods import plain_pod_spec
 
 MAX_CHEAP_USER_OPERATIONS = 20
@@ -31,14 +32,12 @@ def add_bound_pod(
     spec = plain_pod_spec(image, "Never" if choices.flag("ends", 4) else None)
     spec["nodeName"] = "n1"
     container = spec["containers"][0]
-    if choices.flag("readinessProbe"):
-        container["readinessProbe"] = {"tcpSocket": {"port": 8080}}
-    if choices.flag("lingers", 3):
-        container["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
+    maybe_add_probe(choices, container, "readinessProbe")
+    maybe_add_pre_stop_sleep(choices, container)
     metadata = {
         "namespace": choices.pick("namespace", *(namespace,) * 7, "other"),
         "labels": {"app": choices.pick("app", *("web",) * 7, "db")},
-        "finalizers": [HOLD_FINALIZER] if choices.flag("held", 6) else None,
+        **maybe_held(choices, "held", 6),
     }
     return draft.add("Pod", name, later=state == "later", metadata=metadata, spec=spec)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, Concatenate, ParamSpec, TypeAlias, TypeVar
 
 Scalar: TypeAlias = str | int | bool | None
 Recipe: TypeAlias = Mapping[str, Scalar]
@@ -17,6 +17,7 @@ ChoiceSource: TypeAlias = Callable[[str, Sequence[Scalar]], Scalar]
 """Returns one of the options of the named choice."""
 
 T = TypeVar("T")
+P = ParamSpec("P")
 
 
 def first_option_source(name: str, options: Sequence[Scalar]) -> Scalar:
@@ -62,6 +63,22 @@ class Choices:
     def flag(self, name: str, one_in: int = 2) -> bool:
         """Return True with a probability of 1 / ``one_in``."""
         return bool(self.pick(name, *(False,) * (one_in - 1), True))
+
+    def sometimes(
+        self,
+        name: str,
+        one_in: int,
+        add: Callable[Concatenate[Choices, P], None],
+        *args: P.args,
+        **named: P.kwargs,
+    ) -> None:
+        """If the :meth:`flag` is set, call ``add`` with the choices :meth:`within` its name."""
+        if self.flag(name, one_in):
+            add(self.within(name), *args, **named)
+
+    def pick_several(self, name: str, *options: str) -> list[str]:
+        """Like :meth:`pick`, for options that join any number of names with ``+``."""
+        return [each for each in self.pick(name, *options).split("+") if each]
 
     def choose(self, name: str, options: Mapping[str, T], first: int = 1) -> T:
         """Return one of the values, recorded by its key. The first has the weight ``first``."""

@@ -13,6 +13,7 @@ from attrs import field, frozen
 
 from wavetank.core.variants.kube import VARIANTS
 from wavetank.core.variants.kube_swarm import load_subjects, random_config
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.generation.api import sessions
 from wavetank.search.generation.choices import (
@@ -88,6 +89,15 @@ def build_cluster_for_subject(subject: Subject, choices: Choices) -> GeneratedCl
 def random_cluster(random: Random, subject: str = "") -> GeneratedCluster:
     """Return a random cluster of ``subject``, or of any subject."""
     return build_cluster({"subject": subject} if subject else {}, random_choice_source(random))
+
+
+def is_valid_config(config: KubeConfig) -> bool:
+    """Return whether the API server accepts all of a cluster's initial objects."""
+    try:
+        KUBE.start(config)
+    except ValueError:
+        return False
+    return True
 
 
 def mutate_cluster(cluster: GeneratedCluster, random: Random) -> GeneratedCluster:

@@ -14,23 +14,21 @@ from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.search.generation import placement
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import GPU_RESOURCE
 from wavetank.search.generation.pods import plain_pod_spec
 
-WEB_LABELS = {"app": "web"}
-
 POD_LABELS: Mapping[str, Manifest] = {
-    "web": WEB_LABELS,
+    "web": LABELS,
     "db": {"app": "db"},
-    "v1": WEB_LABELS | {"version": "v1"},
-    "v2": WEB_LABELS | {"version": "v2"},
+    "v1": LABELS | {"version": "v1"},
+    "v2": LABELS | {"version": "v2"},
     "none": {},
 }
 
-AFFINITY_RULES = placement.affinity_rules(WEB_LABELS)
-SPREAD_RULES = placement.spread_rules(WEB_LABELS)
-PREFERENCE_RULES = placement.preference_rules(WEB_LABELS)
+AFFINITY_RULES = placement.affinity_rules(LABELS)
+SPREAD_RULES = placement.spread_rules(LABELS)
+PREFERENCE_RULES = placement.preference_rules(LABELS)
 
 PLACEMENT_RULES = {
     **placement.RESOURCE_RULES,
@@ -44,7 +42,7 @@ PLACEMENT_RULES = {
 }
 
 POD_PATCHES = (
-    ObjectPatch("Pod", "default/*", {"metadata": {"labels": WEB_LABELS}}),
+    ObjectPatch("Pod", "default/*", {"metadata": {"labels": LABELS}}),
     ObjectPatch("Pod", "default/*", {"metadata": {"labels": POD_LABELS["db"]}}),
     ObjectPatch("Pod", "default/*", {"spec": {"schedulingGates": None}}),
     ObjectPatch(
@@ -65,8 +63,7 @@ def with_random_placement_rule(
     A recipe may name any rules of ``placement.py``, joined with ``+``.
     """
     options = tuple(rules)
-    names = choices.pick(name, *("",) * (1 + len(options) // 2), *options)
-    for each in filter(None, names.split("+")):
+    for each in choices.pick_several(name, *("",) * (1 + len(options) // 2), *options):
         spec = placement.with_placement_rule(spec, PLACEMENT_RULES[each])
     return spec
 
@@ -105,7 +102,7 @@ def add_competing_pods(
             "labels": pod_choices.choose("labels", POD_LABELS, 4),
         }
         if pod_choices.flag("held", 12):
-            metadata["finalizers"] = ["example.com/hold"]
+            metadata["finalizers"] = [HOLD_FINALIZER]
         draft.add("Pod", f"p{number}", later=start == "later", metadata=metadata, spec=spec)
         pods.append((pod_choices, spec))
     draft.extend("patches", *POD_PATCHES)

@@ -14,7 +14,8 @@ from wavetank.model.controllers.resource_claims import (
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.bare_pods import add_pod_operations
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
+from wavetank.search.generation.containers import maybe_add_pre_stop_sleep
+from wavetank.search.generation.draft import ClusterDraft, Manifest, maybe_held
 from wavetank.search.generation.nodes import node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
@@ -103,10 +104,9 @@ def _add_pod(choices: Choices, draft: ClusterDraft, name: str) -> None:
     spec = plain_pod_spec("work:1", "Never") if seconds else plain_pod_spec()
     if seconds:
         draft.behaviours["work:1"] = Behaviour(ends_after=seconds)
-    if choices.flag("lingers", 4):
-        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
+    maybe_add_pre_stop_sleep(choices, spec["containers"][0], 4)
     claims = []
-    for number, each in enumerate(filter(None, choices.pick("claims", *_CLAIM_CHOICES).split("+"))):
+    for number, each in enumerate(choices.pick_several("claims", *_CLAIM_CHOICES)):
         field = "resourceClaimTemplateName" if each in ("gpu", "nic") else "resourceClaimName"
         claims.append({"name": f"c{number}", field: each})
     zone = choices.pick("zone", "", "", "", "", "a", "b")
@@ -114,7 +114,7 @@ def _add_pod(choices: Choices, draft: ClusterDraft, name: str) -> None:
         "resourceClaims": claims or None,
         "nodeSelector": {ZONE_LABEL: f"zone-{zone}"} if zone else None,
     }
-    metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("finalizer", 6) else None}
+    metadata = maybe_held(choices, "finalizer", 6)
     draft.add("Pod", name, metadata=metadata, spec=spec, later=choices.flag("later", 3))
 
 

@@ -15,6 +15,7 @@ from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.fault_impact import Target, limits_by_target
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.search.generation.choices import Choices
 
 Manifest: TypeAlias = dict[str, Any]
 
@@ -68,6 +69,11 @@ def build_manifest(
     """Return a manifest, in the namespace ``default`` unless ``metadata`` names another."""
     scope = {"namespace": "default"} if KINDS[kind].namespaced else {}
     return {"kind": kind, "metadata": {"name": name, **scope, **(metadata or {})}, **fields}
+
+
+def maybe_held(choices: Choices, name: str, one_in: int) -> Manifest:
+    """Return metadata that has ``HOLD_FINALIZER`` with a probability of 1 / ``one_in``."""
+    return {"finalizers": [HOLD_FINALIZER] if choices.flag(name, one_in) else None}
 
 
 def without_nulls(data: Any) -> Any:

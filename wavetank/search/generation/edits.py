@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import frozen
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject, matching_keys
@@ -58,8 +58,11 @@ class UserEdit:
     replaces it with the keys of existing objects.
     """
 
-    make: tuple[Action, ...]
-    revert: tuple[Action, ...]
+    make: tuple[Action, ...] = ()
+    revert: tuple[Action, ...] = ()
+
+    def __add__(self, other: UserEdit) -> UserEdit:
+        return UserEdit(self.make + other.make, self.revert + other.revert)
 
 
 def resolve_action_targets(actions: Iterable[Action], plane: ControlPlane) -> Iterator[Action]:
@@ -93,9 +96,9 @@ def add_edits(
             edited = rebuild(taken | parts) if parts else original.copy()
             for group, name in variations.items():
                 apply_variation(edited, group, name, target, is_edit=True)
-            edit = _merge_edited_draft(draft, original.objects, edited)
+            edit = _merge_edited_draft(draft, edited)
             for kind, name in patches.items():
-                edit = _with_patch(edit, draft, kind, name, target)
+                edit += _add_patch_edit(draft, kind, name, target)
             if edit.make:
                 edits[number] = edit
     return edits
@@ -152,34 +155,37 @@ def _pop_by_prefix(parts: dict[str, Any], prefix: str) -> dict[str, str]:
     return {e.removeprefix(prefix): parts.pop(e) for e in list(parts) if e.startswith(prefix)}
 
 
-def _with_patch(edit: UserEdit, draft: ClusterDraft, kind: str, name: str, target: str) -> UserEdit:
+def _add_patch_edit(draft: ClusterDraft, kind: str, name: str, target: str) -> UserEdit:
     patches = predefined_patches()[kind][name]
     draft.extend("patches", *patches)
     make, *revert = (PatchObject(draft.settings["patches"].index(e), f"*{target}") for e in patches)
-    return evolve(edit, make=(*edit.make, make), revert=(*edit.revert, *revert))
+    return UserEdit((make,), tuple(revert))
 
 
-def _merge_edited_draft(
-    draft: ClusterDraft, original: list[Manifest], edited: ClusterDraft
-) -> UserEdit:
+def add_apply_edit(draft: ClusterDraft, manifest: Manifest) -> UserEdit:
+    """Let users apply a manifest. Reverting restores the initial object, or deletes a new one."""
+    draft.later.append(manifest)
+    key = manifest_identity(manifest)
+    name = object_name(key)
+    version = Counter(map(manifest_identity, (*draft.objects, *draft.later)))[key]
+    revert = Apply if key in map(manifest_identity, draft.objects) else DeleteObject
+    return UserEdit((Apply(name + (f"#{version}" if version > 1 else "")),), (revert(name),))
+
+
+def _merge_edited_draft(draft: ClusterDraft, edited: ClusterDraft) -> UserEdit:
     """Add to ``draft`` the manifests in which ``edited`` differs, and what they need to run."""
-    before = {manifest_identity(each): each for each in original}
+    before = {manifest_identity(each): each for each in draft.objects}
     after = {manifest_identity(each): each for each in edited.objects}
-    make: list[Action] = []
-    revert: list[Action] = []
+    edit = UserEdit()
     for key, wanted in after.items():
         if wanted != before.get(key):
-            draft.later.append(wanted)
-            versions = Counter(map(manifest_identity, (*draft.objects, *draft.later)))[key]
-            make.append(Apply(object_name(key) + (f"#{versions}" if versions > 1 else "")))
-            revert.append((Apply if key in before else DeleteObject)(object_name(key)))
-    for key in (each for each in before if each not in after):
-        make.append(DeleteObject(object_name(key)))
-        revert.append(Apply(object_name(key)))
+            edit += add_apply_edit(draft, wanted)
+    for name in (object_name(key) for key in before if key not in after):
+        edit += UserEdit((DeleteObject(name),), (Apply(name),))
     draft.controllers |= edited.controllers
     draft.required |= edited.required
     draft.behaviours = edited.behaviours | draft.behaviours
-    return UserEdit(tuple(make), tuple(revert))
+    return edit
 
 
 def object_name(key: tuple[str, str, str]) -> str:

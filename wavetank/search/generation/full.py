@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from random import Random
 
 from wavetank.core.variants import full
 from wavetank.model.assembled.full_state import FullConfig
-from wavetank.model.assembled.kube import KUBE
 from wavetank.model.evolve import evolve
-from wavetank.search.generation.clusters import random_cluster
+from wavetank.search.generation.clusters import is_valid_config, random_cluster
 
 
 def random_config(random: Random) -> FullConfig:
@@ -17,7 +15,6 @@ def random_config(random: Random) -> FullConfig:
     config = full.random_config(random)
     if random.random() < 0.5:
         cluster = evolve(random_cluster(random).config, warm_up=0)
-        with suppress(ValueError):  # the API server rejects one of the objects
-            KUBE.start(cluster)
+        if is_valid_config(cluster):
             return evolve(config, kube=cluster)
     return config

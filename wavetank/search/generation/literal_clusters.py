@@ -34,7 +34,6 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.fault_impact import request_failures
 from wavetank.model.interface import Action
 from wavetank.search.generation.draft import (
@@ -43,10 +42,9 @@ from wavetank.search.generation.draft import (
     Manifest,
     build_manifest,
     deep_merge_json,
-    manifest_identity,
     manifest_to_object,
 )
-from wavetank.search.generation.edits import UserEdit, object_name
+from wavetank.search.generation.edits import UserEdit, add_apply_edit
 from wavetank.search.generation.snapshots import START_TIME, snapshot_cases, snapshot_patch
 
 _MANIFEST_LIST_KEYS = ("nodes", "spare_nodes", "objects", "static_pods")
@@ -138,20 +136,14 @@ def edit_in_stored_words(edit: Any) -> Any:
 
 
 def _build_user_edit(draft: ClusterDraft, operations: Any) -> UserEdit:
-    make: list[Action] = []
-    revert: list[Action] = []
+    edit = UserEdit()
     for given in operations if isinstance(operations, list) else [operations]:
         each = snapshot_cases([given])[0][0] if isinstance(given, str) else given
         if "patch" in each or "delete" in each:
-            make.append(_patch_or_delete_action(draft, edit_in_stored_words(each)))
-            continue
-        draft.later.append(_expand_shorthand_manifest(each))
-        key = manifest_identity(draft.later[-1])
-        version = [*map(manifest_identity, (*draft.objects, *draft.later))].count(key)
-        make.append(Apply(object_name(key) + (f"#{version}" if version > 1 else "")))
-        existed = key in map(manifest_identity, draft.objects)
-        revert.append((Apply if existed else DeleteObject)(object_name(key)))
-    return UserEdit(tuple(make), tuple(revert))
+            edit += UserEdit((_patch_or_delete_action(draft, edit_in_stored_words(each)),))
+        else:
+            edit += add_apply_edit(draft, _expand_shorthand_manifest(each))
+    return edit
 
 
 def _patch_or_delete_action(draft: ClusterDraft, fields: dict[str, Any]) -> Action:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any
 
 from wavetank.model.api.node import ZONE_LABEL
 from wavetank.model.cluster.edits import ObjectPatch
@@ -80,14 +81,18 @@ def node_manifest(
     )
 
 
+def numbered_nodes(zones: str, **capacity: Any) -> list[Manifest]:
+    """Return the nodes ``n1``, ``n2`` and so on: one for each letter of ``zones``, in that zone."""
+    return [node_manifest(f"n{number}", zone, **capacity) for number, zone in enumerate(zones, 1)]
+
+
 def add_nodes(
     choices: Choices, draft: ClusterDraft, zones: tuple[str, ...] = ("a", "a", "ab")
 ) -> None:
     """Add the nodes ``n1``, ``n2`` and so on. Each option in ``zones`` has one letter per node."""
     choices = choices.within("nodes")
     pods = choices.pick("pods", 10, 10, 10, 10, 10, 3, 2)
-    for number, zone in enumerate(choices.pick("zones", *zones), 1):
-        draft.nodes.append(node_manifest(f"n{number}", zone, pods=pods))
+    draft.nodes += numbered_nodes(choices.pick("zones", *zones), pods=pods)
 
 
 def add_varied_nodes(
@@ -99,9 +104,15 @@ def add_varied_nodes(
     """
     choices = choices.within("nodes")
     layout, spare = choices.pick("zones", *zones), choices.pick("spare", "", "", "a", "c")
-    for number, zone in enumerate(layout + spare, 1):
-        new = node_manifest(f"n{number}", zone)
-        names = choices.pick(f"n{number}", *("",) * len(traits), "", *traits)
-        for name in filter(None, names.split("+")):
+    for number, new in enumerate(numbered_nodes(layout + spare), 1):
+        for name in choices.pick_several(f"n{number}", *("",) * len(traits), "", *traits):
             new = deep_merge_json(new, NODE_MANIFEST_FRAGMENTS[name])
         (draft.nodes if number <= len(layout) else draft.spare_nodes).append(new)
+
+
+def add_changing_nodes(
+    choices: Choices, draft: ClusterDraft, zones: tuple[str, ...], *traits: str
+) -> None:
+    """Add nodes as :func:`add_varied_nodes` does, and let users send ``NODE_PATCHES`` to them."""
+    add_varied_nodes(choices, draft, zones, traits)
+    draft.extend("patches", *NODE_PATCHES)

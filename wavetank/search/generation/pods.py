@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.containers import add_container_features
+from wavetank.search.generation.containers import add_container_features, maybe_add_pre_stop_sleep
 from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.placement import add_placement_features
 
@@ -24,12 +24,9 @@ def pod_template(
     )
     if choices.pick("readinessProbe", True, True, False):
         spec["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": 8080}}
-    if choices.flag("lingers", 3):  # otherwise a deleted pod is gone at once
-        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
-    if choices.flag("containers", 6):
-        add_container_features(choices.within("containers"), draft, spec)
-    if choices.flag("placement", 5):
-        add_placement_features(choices.within("placement"), draft, spec, labels)
+    maybe_add_pre_stop_sleep(choices, spec["containers"][0])
+    choices.sometimes("containers", 6, add_container_features, draft, spec)
+    choices.sometimes("placement", 5, add_placement_features, draft, spec, labels)
     metadata: Manifest = {"labels": dict(labels)}
     if choices.flag("annotated", 6):
         metadata["annotations"] = {"example.com/team": "web"}
@@ -43,3 +40,9 @@ def replicated_spec(choices: Choices, draft: ClusterDraft, *replicas: int) -> Ma
         "selector": {"matchLabels": LABELS},
         "template": pod_template(choices, draft, LABELS),
     }
+
+
+def selector_and_template(labels: Manifest, spec: Manifest | None = None) -> Manifest:
+    """Return the part of a workload's spec that selects and makes pods, by default plain ones."""
+    template = {"metadata": {"labels": labels}, "spec": spec or plain_pod_spec()}
+    return {"selector": {"matchLabels": labels}, "template": template}

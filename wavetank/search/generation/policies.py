@@ -8,12 +8,9 @@ from wavetank.search.generation.draft import ClusterDraft, Manifest
 
 def add_policies(choices: Choices, draft: ClusterDraft, labels: Manifest) -> None:
     """Sometimes add a PodDisruptionBudget, a ResourceQuota or a Service for these pods."""
-    if choices.flag("budget", 8):
-        add_budget(choices.within("budget"), draft, labels)
-    if choices.flag("quota", 8):
-        add_quota(choices.within("quota"), draft)
-    if choices.flag("service", 10):
-        add_service(choices.within("service"), draft, labels)
+    choices.sometimes("budget", 8, add_budget, draft, labels)
+    choices.sometimes("quota", 8, add_quota, draft)
+    choices.sometimes("service", 10, add_service, draft, labels)
 
 
 def add_budget(choices: Choices, draft: ClusterDraft, labels: Manifest, name: str = "web") -> None:

@@ -64,7 +64,7 @@ CLAIM_TRAITS: Mapping[str, Manifest] = {
 
 def _with_traits(choices: Choices, fields: Manifest, traits: Mapping[str, Manifest]) -> Manifest:
     """Return the fields, in half of all cases with a trait. A recipe may join several with "+"."""
-    for name in filter(None, choices.pick("trait", *("",) * len(traits), *traits).split("+")):
+    for name in choices.pick_several("trait", *("",) * len(traits), *traits):
         fields = deep_merge_json(fields, traits[name])
     return fields
 

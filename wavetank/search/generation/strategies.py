@@ -13,13 +13,13 @@ from wavetank.core.support.errors import did_you_mean
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.generation.choices import Choices, Scalar
 from wavetank.search.generation.clusters import (
     GeneratedCluster,
     build_cluster,
     build_cluster_for_subject,
+    is_valid_config,
 )
 from wavetank.search.generation.draft import (
     CONTROLLERS_BY_KIND,
@@ -64,7 +64,7 @@ def clusters(
     """
     parts = (workloads, nodes, policies, storage, api_servers)
     if all(part is None for part in parts):
-        return generated_clusters(*subjects).map(lambda each: each.config).filter(_is_valid_config)
+        return generated_clusters(*subjects).map(lambda each: each.config).filter(is_valid_config)
     if subjects:
         raise InvalidArgument("clusters() takes either subjects or strategies for its parts")
     objects = st.tuples(
@@ -77,7 +77,7 @@ def clusters(
         objects,
         st.just(()) | objects,
         st.just(1) if api_servers is None else api_servers,
-    ).filter(_is_valid_config)
+    ).filter(is_valid_config)
 
 
 def workloads(*kinds: str) -> st.SearchStrategy[Objects]:
@@ -104,8 +104,7 @@ def pods(name: str = "web", labels: Mapping[str, str] = LABELS) -> st.SearchStra
         assume(not draft.objects)  # the pod must stand alone
         draft.add("Pod", name, **template)
 
-    strategy: st.SearchStrategy[Any] = _draw_objects(build)
-    return strategy.map(lambda objects: objects[0])
+    return _draw_objects(build).map(lambda objects: objects[0])
 
 
 def nodes(max_count: int = 3) -> st.SearchStrategy[Sequence[Node]]:
@@ -119,8 +118,7 @@ def nodes(max_count: int = 3) -> st.SearchStrategy[Sequence[Node]]:
         add_varied_nodes(choices, draft, layouts, tuple(NODE_MANIFEST_FRAGMENTS))
         draft.objects = draft.nodes
 
-    strategy: st.SearchStrategy[Any] = _draw_objects(build)
-    return strategy
+    return _draw_objects(build)
 
 
 def policies(labels: Mapping[str, str] = LABELS) -> st.SearchStrategy[Objects]:
@@ -129,10 +127,8 @@ def policies(labels: Mapping[str, str] = LABELS) -> st.SearchStrategy[Objects]:
     def build(choices: Choices, draft: ClusterDraft) -> None:
         for name in ("web", "other")[: choices.pick("budgets", 0, 1, 1, 2)]:
             add_budget(choices.within(f"budget-{name}"), draft, dict(labels), name)
-        if choices.flag("quota"):
-            add_quota(choices.within("quota"), draft)
-        if choices.flag("service"):
-            add_service(choices.within("service"), draft, dict(labels))
+        choices.sometimes("quota", 2, add_quota, draft)
+        choices.sometimes("service", 2, add_service, draft, dict(labels))
 
     return _draw_objects(build)
 
@@ -191,7 +187,7 @@ def _drawn_choices(draw: st.DrawFn, recipe: Mapping[str, Scalar]) -> Choices:
 
 
 @st.composite
-def _draw_objects(draw: st.DrawFn, build: Callable[[Choices, ClusterDraft], None]) -> Objects:
+def _draw_objects(draw: st.DrawFn, build: Callable[[Choices, ClusterDraft], None]) -> Sequence[Any]:
     draft = ClusterDraft()
     build(_drawn_choices(draw, {}), draft)
     return tuple(map(manifest_to_object, draft.objects))
@@ -215,11 +211,3 @@ def _build_config_with_edits(
         "api_servers": api_servers,
     }
     return draft.to_config()
-
-
-def _is_valid_config(config: KubeConfig) -> bool:
-    try:
-        KUBE.start(config)
-    except ValueError:
-        return False
-    return True

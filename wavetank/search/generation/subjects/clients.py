@@ -32,8 +32,7 @@ def leader_election(choices: Choices, draft: ClusterDraft) -> None:
 def api_server_failover(choices: Choices, draft: ClusterDraft) -> None:
     """Two API servers with short watch windows, which lag, crash and take over clients."""
     _add_workload(choices, draft, "ReplicaSet", "StatefulSet", "Deployment")
-    if choices.flag("service", 3):
-        add_service(choices.within("service"), draft, LABELS)
+    choices.sometimes("service", 3, add_service, draft, LABELS)
     draft.settings |= {"api_servers": 2, "watch_window": choices.pick("plane.window", 48, 2, 4)}
     draft.emphasis |= {"reconnect": 4, "crash_server": 8, "crash": 2, "delete_pod": 2}
 

@@ -6,7 +6,7 @@ from wavetank.invariants.kube.oracle.names import TTL_CONTROLLER
 from wavetank.model.api.times import parse_time
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
+from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest, maybe_held
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.subjects.jobs import job_pod_template
@@ -36,7 +36,7 @@ def _add_cron_job(choices: Choices, draft: ClusterDraft, spec: Manifest, job: Ma
         "successfulJobsHistoryLimit": choices.pick("successes", None, 0, 1, 1, 2),
         "failedJobsHistoryLimit": choices.pick("failures", None, 0, 2),
     }
-    metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None}
+    metadata = maybe_held(choices, "held", 8)
     draft.allow_patches(
         "CronJob", "default/tick", {"spec": {"suspend": True}}, {"spec": {"suspend": False}}
     )

@@ -71,8 +71,7 @@ def daemon_set(choices: Choices, draft: ClusterDraft) -> None:
     _add_daemon_set(choices, draft, ("a", "aa", "aa", "aaa"))
     if choices.flag("failures", 3):
         allow_pod_failures(draft)
-    if choices.flag("quota", 8):
-        add_quota(choices.within("quota"), draft)
+    choices.sometimes("quota", 8, add_quota, draft)
 
 
 _IN_POOL = match_expression_selector("pool", "In", "web")

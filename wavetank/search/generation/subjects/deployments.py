@@ -12,7 +12,7 @@ from wavetank.model.controllers.new_replica_set import (
     ROLLBACK_TO_ANNOTATION,
 )
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
+from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest, maybe_held
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_policies
@@ -54,7 +54,7 @@ def add_deployment(
     metadata = {
         "namespace": namespace,
         "annotations": {CHANGE_CAUSE: cause},
-        "finalizers": [HOLD_FINALIZER] if choices.flag("finalizer", 8) else None,
+        **maybe_held(choices, "finalizer", 8),
     }
     return draft.add("Deployment", name, metadata=metadata, spec=spec)
 
@@ -112,7 +112,7 @@ def _add_earlier_revision(
     metadata = {
         "labels": {"app": "debug"} if choices.flag("unselected", 6) else labels,
         "annotations": annotations,
-        "finalizers": [HOLD_FINALIZER] if choices.flag("finalizer", 6) else None,
+        **maybe_held(choices, "finalizer", 6),
     }
     spec = {
         "replicas": choices.pick("replicas", 0, 0, 1, 2),

@@ -10,7 +10,8 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
 from wavetank.search.generation.bound_pods import allow_finalizer_removal
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
+from wavetank.search.generation.containers import maybe_add_probe
+from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest, maybe_held
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_quota
@@ -43,8 +44,7 @@ def job_pod_template(
     container = spec["containers"][0]
     if stops_slowly and seconds is None:
         container["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
-    if choices.flag("readinessProbe", 5):
-        container["readinessProbe"] = {"tcpSocket": {"port": 8080}}
+    maybe_add_probe(choices, container, "readinessProbe", 5)
     match choices.pick("helper", *(None,) * 6, "second", "init", "failingInit", "sidecar"):
         case "second":
             spec["containers"].append({"name": "helper", "image": _exiting_image(draft, 5, 0)})
@@ -109,7 +109,7 @@ def _add_job(choices: Choices, draft: ClusterDraft, spec: Manifest) -> None:
     ttl = choices.pick("ttl", *(None,) * 5, 0, 20)
     if ttl is not None:
         draft.controllers.add(TTL_CONTROLLER)
-    metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None}
+    metadata = maybe_held(choices, "held", 8)
     draft.add("Job", "work", metadata=metadata, spec=spec | {"ttlSecondsAfterFinished": ttl})
     draft.settings["begins"] = START_TIME
 
@@ -132,8 +132,7 @@ def job(choices: Choices, draft: ClusterDraft) -> None:
     template = job_pod_template(work, draft, 0, 0, 0, 1, restart_policy=restart_policy)
     completions = work.pick("completions", 1, 2, 3, None, None, 0)
     _add_job(work, draft, _job_spec(work, template) | {"completions": completions})
-    if choices.flag("quota", 6):
-        add_quota(choices.within("quota"), draft)
+    choices.sometimes("quota", 6, add_quota, draft)
     sizes = ({"parallelism": count} for count in (0, 1, 3))
     _allow_edits(draft, *sizes, {"activeDeadlineSeconds": 10}, {"backoffLimit": 0})
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.core.variants.kubelet import MIB
 from wavetank.model.api.pod import MIRROR_ANNOTATION
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
@@ -13,15 +14,12 @@ from wavetank.search.generation.behaviours import (
     declare_scripted_image,
 )
 from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.containers import maybe_add_pre_stop_sleep
 from wavetank.search.generation.draft import ClusterDraft, Manifest, build_manifest
 from wavetank.search.generation.nodes import node_manifest
-from wavetank.search.generation.placement import (
-    match_expression_selector,
-    required_node_affinity,
-)
+from wavetank.search.generation.placement import match_expression_selector, required_node_affinity
 from wavetank.search.generation.pods import plain_pod_spec
 
-MIB = 1024**2
 READINESS_GATE = "example.com/gate"
 MISSING_IMAGE = "web:missing"
 
@@ -169,8 +167,7 @@ def kubelet_admission(choices: Choices, draft: ClusterDraft) -> None:
         if cpu := pod.pick("initCpu", *(None,) * 5, "600m"):
             init = {"name": "init", "image": "web:1", "resources": {"requests": {"cpu": cpu}}}
             spec["initContainers"] = [init | {"restartPolicy": pod.pick("sidecar", None, "Always")}]
-        if pod.flag("lingers", 3):
-            spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 15}}}
+        maybe_add_pre_stop_sleep(pod, spec["containers"][0], seconds=15)
         spec |= pod.choose("requires", NODE_REQUIREMENTS, first=6)
         add_bare_pod(pod, draft, name, spec, later=number >= initial_count)
     draft.emphasis |= {"apply": 4, "time": 1}

@@ -9,9 +9,9 @@ from wavetank.search.generation.bound_pods import (
     run_only_controllers,
 )
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest, maybe_held
 from wavetank.search.generation.nodes import node_manifest
-from wavetank.search.generation.pods import plain_pod_spec
+from wavetank.search.generation.pods import selector_and_template
 
 NAME, SIMILAR_NAMESPACE = "shop", "shop2"
 """The namespace that is deleted, and one whose name begins alike."""
@@ -29,27 +29,23 @@ NAMESPACED_OBJECTS: dict[str, Manifest] = {
 """Objects that a namespace may contain, by kind."""
 
 
-def _maybe_finalizer_metadata(choices: Choices, name: str, one_in: int) -> Manifest:
-    return {"finalizers": [HOLD_FINALIZER] if choices.flag(name, one_in) else None}
-
-
 def namespace_deletion(choices: Choices, draft: ClusterDraft) -> None:
     """A namespace with pods, finalizers and a workload, in which users still create objects."""
     controllers = ["namespace-controller"]
     finalizers = ["example.com/cleanup", "kubernetes"] if choices.flag("finalizer", 6) else None
-    metadata = _maybe_finalizer_metadata(choices, "held", 8)
+    metadata = maybe_held(choices, "held", 8)
     draft.add("Namespace", NAME, metadata=metadata, spec={"finalizers": finalizers})
     in_namespace = {"namespace": NAME}
     for name in "ab":
         draft.add(
             "ConfigMap",
             name,
-            metadata=in_namespace | _maybe_finalizer_metadata(choices, f"{name}.held", 4),
+            metadata=in_namespace | maybe_held(choices, f"{name}.held", 4),
         )
     draft.add("ConfigMap", "late", later=True, metadata=in_namespace)
     kinds = choices.pick("contents", "Secret", *NAMESPACED_OBJECTS, "all")
     for kind in NAMESPACED_OBJECTS if kinds == "all" else (kinds,):
-        metadata = in_namespace | _maybe_finalizer_metadata(choices, "contents.held", 6)
+        metadata = in_namespace | maybe_held(choices, "contents.held", 6)
         draft.add(kind, "web", metadata=metadata, **NAMESPACED_OBJECTS[kind])
     if choices.flag("neighbour"):
         draft.add("Namespace", SIMILAR_NAMESPACE)
@@ -60,8 +56,7 @@ def namespace_deletion(choices: Choices, draft: ClusterDraft) -> None:
             if pod := add_bound_pod(choices, draft, name, presence, "later", namespace=NAME):
                 pod["spec"]["terminationGracePeriodSeconds"] = choices.pick(f"{name}.grace", 30, 6)
         if choices.flag("plane.workload", 4):
-            template = {"metadata": {"labels": {"app": "set"}}, "spec": plain_pod_spec()}
-            spec = {"selector": {"matchLabels": {"app": "set"}}, "template": template}
+            spec = selector_and_template({"app": "set"})
             draft.add("ReplicaSet", "set", metadata=in_namespace, spec=spec)
             controllers += ("replicaset-controller", "scheduler", "garbage-collector")
     if choices.flag("plane.accounts", 3):

@@ -8,8 +8,9 @@ from wavetank.model.controllers.taint_eviction import NOT_READY_TAINT_KEY, UNREA
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bare_pods import ALL_PODS_PATTERN, add_bare_pod, add_pod_operations
 from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.containers import maybe_add_pre_stop_sleep
 from wavetank.search.generation.draft import ClusterDraft, Manifest
-from wavetank.search.generation.nodes import node_manifest
+from wavetank.search.generation.nodes import node_manifest, numbered_nodes
 from wavetank.search.generation.pods import plain_pod_spec
 
 NODE_LIFECYCLE, CORDON_TAINT = "node-lifecycle-controller", "cordon-taint-controller"
@@ -26,9 +27,22 @@ def _condition_patch(kind: str, status: str) -> ObjectPatch:
 
 def _pod_spec(choices: Choices) -> Manifest:
     spec = plain_pod_spec(restart_policy=choices.pick("restartPolicy", None, None, None, "Never"))
-    if choices.flag("lingers", 3):
-        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 15}}}
+    maybe_add_pre_stop_sleep(choices, spec["containers"][0], seconds=15)
     return spec
+
+
+def _add_tolerating_pod(
+    choices: Choices,
+    draft: ClusterDraft,
+    name: str,
+    tolerations: dict[str, list[Manifest]],
+    later_one_in: int,
+) -> None:
+    """Add a pod with one of these lists of tolerations, on one of the first two nodes."""
+    pod = choices.within(name)
+    spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", tolerations)}
+    node_name = f"n{min(pod.pick('node', 1, 1, 2), len(draft.nodes))}"
+    add_bare_pod(pod, draft, name, spec, node=node_name, later=pod.flag("later", later_one_in))
 
 
 NODE_FAILURE_TOLERATIONS: dict[str, list[Manifest]] = {
@@ -44,8 +58,7 @@ def unreachable_nodes(choices: Choices, draft: ClusterDraft) -> None:
     """Nodes in one or two zones that stop reporting or report problems, alone or together."""
     nodes = choices.within("nodes")
     zones = nodes.pick("zones", "aa", "aa", "ab", "a", "aab", "aaa", "aaaa", "aaab")
-    for number, zone in enumerate(zones, 1):
-        draft.nodes.append(node_manifest(f"n{number}", zone))
+    draft.nodes += numbered_nodes(zones)
     if nodes.flag("region", 5):
         draft.nodes[-1]["metadata"]["labels"]["topology.kubernetes.io/region"] = "other"
     if nodes.flag("unreported", 6):
@@ -57,10 +70,7 @@ def unreachable_nodes(choices: Choices, draft: ClusterDraft) -> None:
     cordon = (CORDON_TAINT,) if nodes.flag("cordonTaint") else ()
     draft.settings |= {"flags": FrozenMap(flags), "controllers": (NODE_LIFECYCLE, *cordon)}
     for name in ("a", "b")[: choices.pick("pods", 1, 2, 0)]:
-        pod = choices.within(name)
-        spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", NODE_FAILURE_TOLERATIONS)}
-        node_name = f"n{min(pod.pick('node', 1, 1, 2), len(zones))}"
-        add_bare_pod(pod, draft, name, spec, node=node_name, later=pod.flag("later", 5))
+        _add_tolerating_pod(choices, draft, name, NODE_FAILURE_TOLERATIONS, later_one_in=5)
     problem = choices.pick("nodes.problem", "PIDPressure", "NetworkUnavailable", "MemoryPressure")
     draft.extend(
         "patches",
@@ -105,17 +115,14 @@ TAINT_SETS: tuple[tuple[tuple[str, str], ...], ...] = (
 def taint_eviction(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with time-limited tolerations, on a node whose taints users change."""
     taints = [[{"key": key, "effect": effect} for key, effect in each] for each in TAINT_SETS]
-    draft.nodes += [node_manifest(f"n{n + 1}") for n in range(choices.pick("nodes.count", 1, 1, 2))]
+    draft.nodes += numbered_nodes("a" * choices.pick("nodes.count", 1, 1, 2))
     draft.nodes[0]["spec"]["taints"] = taints[choices.pick("nodes.taints", 0, 0, 1, 3)]
     draft.settings["controllers"] = (NODE_LIFECYCLE, CORDON_TAINT)
     draft.allow_patches("Node", "n*", *({"spec": {"taints": e}} for e in taints))
     tolerate = {"op": "add", "path": "/spec/tolerations/0", "value": {"operator": "Exists"}}
     draft.allow_patches("Pod", ALL_PODS_PATTERN, [tolerate], type="json")
     for name in ("a", "b", "c")[: choices.pick("pods", 1, 2, 3)]:
-        pod = choices.within(name)
-        spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", TAINT_TOLERATIONS)}
-        node_name = f"n{min(pod.pick('node', 1, 1, 2), len(draft.nodes))}"
-        add_bare_pod(pod, draft, name, spec, node=node_name, later=pod.flag("later", 4))
+        _add_tolerating_pod(choices, draft, name, TAINT_TOLERATIONS, later_one_in=4)
     add_pod_operations(draft)
     draft.emphasis |= {"time": 2.5, "patch_object": 2, "cordon": 5}
 
@@ -123,7 +130,7 @@ def taint_eviction(choices: Choices, draft: ClusterDraft) -> None:
 def pod_garbage_collection(choices: Choices, draft: ClusterDraft) -> None:
     """Pods that have terminated, are stuck terminating, or are bound to a node that is missing."""
     nodes = choices.within("nodes")
-    draft.nodes += [node_manifest(f"n{number + 1}") for number in range(nodes.pick("count", 1, 2))]
+    draft.nodes += numbered_nodes("a" * nodes.pick("count", 1, 2))
     draft.spare_nodes.append(node_manifest("n3"))
     lifecycle = (NODE_LIFECYCLE,) if nodes.flag("lifecycle", 3) else ()
     draft.settings |= {

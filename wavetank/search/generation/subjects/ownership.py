@@ -5,7 +5,13 @@ from __future__ import annotations
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.bound_pods import allow_finalizer_removal, run_only_controllers
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
+from wavetank.search.generation.draft import (
+    HOLD_FINALIZER,
+    LABELS,
+    ClusterDraft,
+    Manifest,
+    maybe_held,
+)
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_service
@@ -86,16 +92,14 @@ def cascading_deletion(choices: Choices, draft: ClusterDraft) -> None:
     add_nodes(choices, draft, ("a",))
     web = choices.within("web")
     template = pod_template(web, draft, LABELS)
-    template["metadata"]["finalizers"] = [HOLD_FINALIZER] if web.flag("heldPods", 4) else None
+    template["metadata"] |= maybe_held(web, "heldPods", 4)
     spec = {
         "replicas": web.pick("replicas", 1, 1, 2),
         "selector": {"matchLabels": LABELS},
         "template": template,
     }
-    finalizers = [HOLD_FINALIZER] if web.flag("held", 5) else None
-    draft.add("Deployment", "web", metadata={"finalizers": finalizers}, spec=spec)
-    if choices.flag("service", 3):
-        add_service(choices.within("service"), draft, LABELS)
+    draft.add("Deployment", "web", metadata=maybe_held(web, "held", 5), spec=spec)
+    choices.sometimes("service", 3, add_service, draft, LABELS)
     for kind in ("Deployment", "ReplicaSet", "Pod"):
         _allow_deletions(draft, kind, "default/*")
     draft.emphasis |= {"delete_matching": 3, "delete_with": 3, "apply": 2}

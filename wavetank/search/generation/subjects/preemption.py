@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.competing_pods import WEB_LABELS, add_competing_pods, add_scheduler
-from wavetank.search.generation.draft import ClusterDraft, Manifest, build_manifest
-from wavetank.search.generation.nodes import NODE_PATCHES, add_varied_nodes
+from wavetank.search.generation.competing_pods import add_competing_pods, add_scheduler
+from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest, build_manifest
+from wavetank.search.generation.nodes import add_changing_nodes
 from wavetank.search.generation.placement import match_expression_selector
 
 PRIORITY_CLASSES: dict[str, Manifest] = {
@@ -17,7 +17,7 @@ PRIORITY_CLASSES: dict[str, Manifest] = {
 }
 
 _BUDGET_SELECTORS: dict[str, Manifest | None] = {
-    "web": {"matchLabels": WEB_LABELS},
+    "web": {"matchLabels": LABELS},
     "not db": match_expression_selector("app", "NotIn", "db"),
     "all": {},
     "nothing": None,
@@ -35,8 +35,7 @@ def add_priority(choices: Choices, draft: ClusterDraft, spec: Manifest, *classes
 
 def preemption(choices: Choices, draft: ClusterDraft) -> None:
     """Bare pods with priorities, some of them slow to terminate or covered by a budget."""
-    add_varied_nodes(choices, draft, ("a", "a", "ab", "aa"), ("small", "one pod", "tainted"))
-    draft.extend("patches", *NODE_PATCHES)
+    add_changing_nodes(choices, draft, ("a", "a", "ab", "aa"), "small", "one pod", "tainted")
     rules = ("port", "away host", "away zone", "near host", "spread zone", "on n1")
     cpu = ("2", "1", "1", "500m")
     for pod_choices, spec in add_competing_pods(

@@ -10,9 +10,9 @@ from wavetank.search.generation.bound_pods import (
     run_only_controllers,
 )
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
+from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest, maybe_held
 from wavetank.search.generation.nodes import add_nodes, node_manifest
-from wavetank.search.generation.pods import plain_pod_spec
+from wavetank.search.generation.pods import plain_pod_spec, selector_and_template
 
 RESOURCE_QUOTA_CONTROLLER = "resourcequota-controller"
 
@@ -165,8 +165,7 @@ def _counted_objects(choices: Choices, limits: str) -> dict[str, Manifest]:
     if limits == "config":
         return {"ConfigMap": {}, "Secret": {}}
     if limits in ("workloads", "sets"):
-        template = {"metadata": {"labels": LABELS}, "spec": plain_pod_spec()}
-        spec = {"replicas": 0, "selector": {"matchLabels": LABELS}, "template": template}
+        spec = {"replicas": 0, **selector_and_template(LABELS)}
         return {"StatefulSet" if limits == "sets" else "Deployment": {"spec": spec}}
     return {"Service": {"spec": {"ports": _TWO_PORTS[:1]} | choices.choose("type", SERVICE_SPECS)}}
 
@@ -182,7 +181,7 @@ def object_quota(choices: Choices, draft: ClusterDraft) -> None:
     for name in "abc":
         object_choices = choices.within(name)
         metadata = {
-            "finalizers": [HOLD_FINALIZER] if object_choices.flag("held", 6) else None,
+            **maybe_held(object_choices, "held", 6),
             "namespace": object_choices.pick("namespace", *("default",) * 7, "other"),
         }
         for kind, fields in _counted_objects(object_choices, limits).items():
@@ -209,11 +208,9 @@ def workload_quota(choices: Choices, draft: ClusterDraft) -> None:
         )
         draft.add("ResourceQuota", name, spec={"hard": hard})
     for name in ("web", "db"):
-        template = {"metadata": {"labels": {"app": name}}, "spec": plain_pod_spec()}
         spec = {
             "replicas": choices.pick(f"{name}.replicas", 0, 1, 2),
-            "selector": {"matchLabels": {"app": name}},
-            "template": template,
+            **selector_and_template({"app": name}),
         }
         draft.add("ReplicaSet", name, spec=spec)
     allow_scaling(draft, "ReplicaSet", "default/*", 0, 1, 2)

@@ -8,7 +8,13 @@ from wavetank.model.controllers.deletion_ranking import DELETION_COST_ANNOTATION
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bound_pods import allow_finalizer_removal, allow_scaling
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
+from wavetank.search.generation.draft import (
+    HOLD_FINALIZER,
+    LABELS,
+    ClusterDraft,
+    Manifest,
+    maybe_held,
+)
 from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec, pod_template, replicated_spec
 from wavetank.search.generation.policies import add_policies, add_quota
@@ -79,15 +85,14 @@ def _add_replica_set(
 ) -> None:
     labels = LABELS | ({"tier": "front"} if choices.flag("tier", 3) else {})
     template = pod_template(choices, draft, labels)
-    template["metadata"]["finalizers"] = [HOLD_FINALIZER] if choices.flag("heldPods", 6) else None
+    template["metadata"] |= maybe_held(choices, "heldPods", 6)
     spec = {
         "replicas": choices.pick("replicas", *replicas),
         "selector": pick_label_selector(choices),
         "template": template,
         "minReadySeconds": choices.pick("minReadySeconds", 0, 0, 10, 25),
     }
-    finalizers = [HOLD_FINALIZER] if choices.flag("finalizer", 6) else None
-    metadata = {"namespace": namespace, "finalizers": finalizers}
+    metadata = {"namespace": namespace, **maybe_held(choices, "finalizer", 6)}
     draft.add("ReplicaSet", name, metadata=metadata, spec=spec)
 
 
@@ -114,8 +119,7 @@ def replica_set(choices: Choices, draft: ClusterDraft) -> None:
     """One ReplicaSet that users scale, often against a quota."""
     add_nodes(choices, draft)
     _add_replica_set(choices.within("web"), draft, "web", 1, 2, 2, 3, 0)
-    if choices.flag("quota", 3):
-        add_quota(choices.within("quota"), draft)
+    choices.sometimes("quota", 3, add_quota, draft)
     add_policies(choices, draft, LABELS)
     add_controller_settings(choices, draft)
     allow_scaling(draft, "ReplicaSet", "default/*", 0, 1, 2, 3, 5)

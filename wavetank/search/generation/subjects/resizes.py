@@ -13,8 +13,9 @@ from wavetank.search.generation.bare_pods import add_bare_pod, add_pod_operation
 from wavetank.search.generation.bound_pods import MAX_CHEAP_USER_OPERATIONS, run_only_controllers
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.competing_pods import add_scheduler
+from wavetank.search.generation.containers import maybe_add_pre_stop_sleep
 from wavetank.search.generation.draft import ClusterDraft, Manifest, deep_merge_json
-from wavetank.search.generation.nodes import node_manifest
+from wavetank.search.generation.nodes import node_manifest, numbered_nodes
 from wavetank.search.generation.subjects.autoscalers import add_autoscaled_workload
 from wavetank.search.generation.subjects.preemption import add_priority
 from wavetank.search.generation.subjects.quotas import RESOURCE_QUOTA_CONTROLLER as QUOTA_CONTROLLER
@@ -77,8 +78,7 @@ def _pod_spec(choices: Choices, name: str, sizes: Sequence[int]) -> Manifest:
     size_patch = _resize_spec_patch(choices, pod_choices.pick("size", *sizes))
     web: Manifest = {"name": "web", "image": "web:1"}
     helper: Manifest = {"name": "helper", "image": "helper:1"}
-    if pod_choices.flag("lingers", 3):
-        web["lifecycle"] = {"preStop": {"sleep": {"seconds": 15}}}
+    maybe_add_pre_stop_sleep(pod_choices, web, seconds=15)
     if layout == "podLevel":
         return size_patch | {"containers": [web]}
     if layout == "second":
@@ -122,8 +122,7 @@ def pod_resize(choices: Choices, draft: ClusterDraft) -> None:
 
 def scheduled_resize(choices: Choices, draft: ClusterDraft) -> None:
     """Pods that wait for a node or preempt others, while they or the running pods are resized."""
-    names = [f"n{number}" for number in range(1, choices.pick("nodes.count", 1, 1, 2) + 1)]
-    draft.nodes += (node_manifest(name, memory="2Gi") for name in names)
+    draft.nodes += numbered_nodes("a" * choices.pick("nodes.count", 1, 1, 2), memory="2Gi")
     _allow_resizes(choices, draft)
     for name in "abcd"[: choices.pick("pods", 3, 2, 4)]:
         pod_choices, spec = (

@@ -14,7 +14,13 @@ from wavetank.search.generation.bound_pods import (
     run_only_controllers,
 )
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
+from wavetank.search.generation.draft import (
+    HOLD_FINALIZER,
+    LABELS,
+    ClusterDraft,
+    Manifest,
+    maybe_held,
+)
 from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import replicated_spec
 
@@ -66,7 +72,7 @@ def _add_service(
     metadata = {
         "namespace": namespace,
         "labels": choices.choose("labels", labels, first=3),
-        "finalizers": [HOLD_FINALIZER] if choices.flag("held", 6) else None,
+        **maybe_held(choices, "held", 6),
     }
     draft.add("Service", name, metadata=metadata, spec=spec | {"trafficDistribution": distribution})
 

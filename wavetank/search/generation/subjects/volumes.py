@@ -65,8 +65,9 @@ def volume_scheduling(choices: Choices, draft: ClusterDraft) -> None:
     claims = _add_claims(choices, draft, 1, 2, 2)
     rules = ("on n1", "on n2", "lingers", "never restarts")
     for pod_choices, spec in add_competing_pods(choices, draft, rules, counts=(1, 2, 2, 3)):
-        names = pod_choices.pick("volumes", *claims * 5, "+".join(claims), "", *_INLINE_DISKS)
-        for name in filter(None, names.split("+")):
+        for name in pod_choices.pick_several(
+            "volumes", *claims * 5, "+".join(claims), "", *_INLINE_DISKS
+        ):
             if name in _INLINE_DISKS:
                 spec["volumes"] = [{"name": "inline", **_INLINE_DISKS[name]}]
             else:

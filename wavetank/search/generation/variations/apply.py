@@ -59,7 +59,7 @@ def add_variations(choices: Choices, draft: ClusterDraft, offered: bool = True) 
             continue
         names = variation_names(draft, group) if offered else ()
         no_variation = ("",) * (len(names) * (VARIATION_ODDS.get(group, 8) - 1) or 1)
-        for name in filter(None, choices.pick(group, *no_variation, *names).split("+")):
+        for name in choices.pick_several(group, *no_variation, *names):
             apply_variation(draft, group, name, choices.pick(f"{group}.on", "all", *TARGET_SLICES))
 
 
