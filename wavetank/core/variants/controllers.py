@@ -18,6 +18,7 @@ from wavetank.core.variants.building_blocks import (
     web_daemon_set,
     web_pdb,
     web_replica_set,
+    with_app_name,
     with_metadata,
     with_owners,
     with_pod_template,
@@ -25,17 +26,11 @@ from wavetank.core.variants.building_blocks import (
 )
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.batch import JobSpec
-from wavetank.model.api.daemon_set import (
-    DaemonSet,
-    DaemonSetSpec,
-    DaemonSetUpdateStrategy,
-    RollingUpdateDaemonSet,
-)
+from wavetank.model.api.daemon_set import DaemonSetUpdateStrategy, RollingUpdateDaemonSet
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Container, ContainerPort, Pod, ResourceRequirements
-from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
@@ -253,8 +248,6 @@ def node_pool_changes() -> KubeConfig:
     """
     pool = FrozenMap({"pool": "web"})
     web = with_pod_template(web_deployment(2), node_selector=pool)
-    log_labels = FrozenMap({"app": "log"})
-    template = with_metadata(web.spec.template, labels=log_labels)
     slow_scaling = {
         "stabilizationWindowSeconds": 30,
         "policies": [{"type": "Pods", "value": 1, "periodSeconds": 30}],
@@ -269,7 +262,7 @@ def node_pool_changes() -> KubeConfig:
             "sets-garbage-collector",
         ),
         web,
-        DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(log_labels), template)),
+        with_pod_template(with_app_name(web_daemon_set(), "log"), node_selector=pool),
         web_autoscaler(behavior=freeze({"scaleUp": slow_scaling, "scaleDown": slow_scaling})),
         web_pdb(min_available=1, rest=freeze({"unhealthyPodEvictionPolicy": "AlwaysAllow"})),
     )

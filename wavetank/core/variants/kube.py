@@ -18,30 +18,30 @@ from wavetank.core.variants.building_blocks import (
     claim_template,
     cron_job,
     loaded_web_deployment,
+    small_node,
     web_autoscaler,
+    web_daemon_set,
     web_pdb,
     web_service,
     web_stateful_set,
+    with_app_name,
     with_metadata,
-    with_only_resources,
     with_pod_template,
     with_spec,
 )
 from wavetank.core.variants.optional_controllers import OPTIONAL_CONTROLLER_VARIANTS
 from wavetank.core.variants.renamed import Variants
 from wavetank.model.api.batch import JobSpec
-from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.node import Node, NodeSpec
+from wavetank.model.api.node import ZONE_LABEL, NodeSpec
 from wavetank.model.api.pod import (
     Container,
     Pod,
     PodSpec,
     ResourceRequirements,
     TopologySpreadConstraint,
-    pod_template,
 )
 from wavetank.model.api.quota import PriorityClass, ResourceQuota
 from wavetank.model.api.selectors import LabelSelector, Taint, Toleration
@@ -58,7 +58,6 @@ from wavetank.model.cluster.config import (
 )
 from wavetank.model.frozen_map import FrozenMap
 
-ZONE = "topology.kubernetes.io/zone"
 FREQUENT_FAULTS = FrozenMap(
     {
         **DEFAULT_FAULTS,
@@ -70,10 +69,6 @@ FREQUENT_FAULTS = FrozenMap(
     }
 )
 """Higher limits for faults that the default configuration allows once or not at all."""
-
-
-def _small_node(name: str, zone: str, cpu: int, memory: int) -> Node:
-    return with_only_resources(example_node(name, zone), {"cpu": cpu, "memory": memory, "pods": 10})
 
 
 def _pod(name: str, cpu: int, memory: int = 0, **spec: Any) -> Pod:
@@ -163,7 +158,7 @@ def pod_name_reuse() -> KubeConfig:
             *(c.name for c in DEFAULT_CONTROLLERS if not c.for_kinds),
             "pod-garbage-collector",
         ),
-        nodes=(_small_node("n1", "zone-a", 2000, GIB), _small_node("n2", "zone-b", 600, 4 * GIB)),
+        nodes=(small_node("n1", "zone-a", 2000, GIB), small_node("n2", "zone-b", 600)),
         objects=(
             _pod("db", 200, GIB),
             _pod("log", 500, GIB // 2),
@@ -184,20 +179,17 @@ def statefulset_and_daemonset() -> KubeConfig:
     Both are rolled out to images that may be broken. Pods are deleted, and nodes are added and
     removed.
     """
-    template = web_deployment().spec.template
-    spread = TopologySpreadConstraint(ZONE, label_selector=LabelSelector(WEB))
+    spread = TopologySpreadConstraint(ZONE_LABEL, label_selector=LabelSelector(WEB))
     stateful_set = web_stateful_set(
         2,
         service_name="web",
         volume_claim_templates=(claim_template("data"),),
         persistent_volume_claim_retention_policy=ClaimRetentionPolicy(when_scaled="Delete"),
     )
-    log = FrozenMap({"app": "log"})
-    daemon = pod_template(log, template.spec)
     return KubeConfig(
         objects=(
             with_pod_template(stateful_set, topology_spread_constraints=(spread,)),
-            DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(log), daemon)),
+            with_app_name(web_daemon_set(), "log"),
             web_service(),
         ),
         spare_nodes=(example_node("n4", "zone-a"),),
@@ -249,7 +241,7 @@ def preemption() -> KubeConfig:
         PriorityClass(ObjectMeta(name, ""), value) for name, value in (("high", 1000), ("mid", 100))
     )
     return KubeConfig(
-        nodes=tuple(_small_node(f"n{n}", f"zone-{n}", 1000, 4 * GIB) for n in (1, 2)),
+        nodes=tuple(small_node(f"n{n}", f"zone-{n}", 1000) for n in (1, 2)),
         objects=(*classes, web_deployment(4), web_pdb(min_available=3), web_service()),
         edits=(
             deployment_with_priority("db", "high", 500),
@@ -268,18 +260,12 @@ def deployment_with_priority(
     name: str, priority_class: str, cpu: int, replicas: int = 1
 ) -> Deployment:
     """Return a Deployment whose pods have this PriorityClass and request ``cpu`` millicores."""
-    labels = FrozenMap({"app": name})
     resources = ResourceRequirements(FrozenMap({"cpu": cpu}))
-    spec = PodSpec(
-        (Container(name, f"{name}:1", resources),),
+    return with_pod_template(
+        with_app_name(web_deployment(replicas), name),
+        containers=(Container(name, f"{name}:1", resources),),
         rest=UntypedFields({"priorityClassName": priority_class}),
     )
-    deployment: Deployment = with_spec(
-        web_deployment(replicas),
-        selector=LabelSelector(labels),
-        template=pod_template(labels, spec),
-    )
-    return evolve(deployment, metadata=ObjectMeta(name, labels=labels))
 
 
 _CONFIGS: Mapping[str, KubeConfig] = {

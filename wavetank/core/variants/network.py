@@ -8,9 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from attrs import evolve
-
-from wavetank.core.variants.building_blocks import WEB
+from wavetank.core.variants.building_blocks import WEB, with_app_name
 from wavetank.core.variants.renamed import Variants
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.json_mapping import freeze
@@ -83,23 +81,13 @@ def statefulset_dns() -> NetworkConfig:
 
 def ingress_routing() -> NetworkConfig:
     """Ingresses that route to two Deployments by host and path."""
-    api = web_deployment(1)
-    labels = FrozenMap({"app": "api"})
-    api = evolve(
-        api,
-        metadata=ObjectMeta("api", labels=labels),
-        spec=evolve(
-            api.spec,
-            selector=LabelSelector(labels),
-            template=pod_template(labels, api.spec.template.spec),
-        ),
-    )
+    api = with_app_name(web_deployment(1), "api")
     return NetworkConfig(
         objects=(
             web_deployment(2),
             api,
             build_service("web", ServicePort(80, 8080)),
-            build_service("api", ServicePort(80, 8080, "http"), labels),
+            build_service("api", ServicePort(80, 8080, "http"), api.spec.template.labels),
             build_ingress(
                 "shop",
                 {

@@ -12,9 +12,12 @@ from typing import Any
 from wavetank.core.variants.building_blocks import (
     claim_template,
     cron_job,
+    volume_claim,
+    web_daemon_set,
     web_replica_set,
     web_service,
     web_stateful_set,
+    with_app_name,
     with_metadata,
     with_owners,
     with_pod_template,
@@ -30,31 +33,20 @@ from wavetank.model.api.batch import (
     SuccessPolicy,
     SuccessPolicyRule,
 )
-from wavetank.model.api.daemon_set import (
-    DaemonSet,
-    DaemonSetSpec,
-    DaemonSetUpdateStrategy,
-    RollingUpdateDaemonSet,
-)
+from wavetank.model.api.daemon_set import DaemonSetUpdateStrategy, RollingUpdateDaemonSet
 from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node, NodeSpec
-from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements, pod_template
-from wavetank.model.api.selectors import LabelSelector, Taint
+from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.selectors import Taint
 from wavetank.model.api.stateful_set import (
     ClaimRetentionPolicy,
     RollingUpdateStatefulSetStrategy,
     StatefulSetOrdinals,
     StatefulSetUpdateStrategy,
 )
-from wavetank.model.api.storage import (
-    PersistentVolume,
-    PersistentVolumeClaim,
-    PersistentVolumeClaimSpec,
-    PersistentVolumeSpec,
-    StorageClass,
-)
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec, StorageClass
 from wavetank.model.cluster.config import (
     DEFAULT_FAULTS,
     GIB,
@@ -77,14 +69,6 @@ READ_WRITE_ONCE = ("ReadWriteOnce",)
 def _faults(**more: int) -> FrozenMap[str, int]:
     named = {name.replace("_", " "): count for name, count in more.items()}
     return DEFAULT_FAULTS.update({"refuse write": 4, "lose answer": 2, **named})
-
-
-def _claim(name: str, size: int, storage_class: str | None) -> PersistentVolumeClaim:
-    resources = ResourceRequirements(FrozenMap({"storage": size}))
-    rest = UntypedFields({"accessModes": READ_WRITE_ONCE})
-    return PersistentVolumeClaim(
-        ObjectMeta(name), PersistentVolumeClaimSpec(resources, storage_class, rest=rest)
-    )
 
 
 def _persistent_volume(
@@ -129,8 +113,8 @@ def volumes() -> KubeConfig:
             _persistent_volume("small", 2 * GIB),
             _persistent_volume("tiny", GIB // 2),
             _persistent_volume("read-only", GIB, ("ReadOnlyMany",)),
-            _claim("old", GIB, ""),
-            _claim("new", GIB, "soon"),
+            volume_claim("old", GIB, ""),
+            volume_claim("new", GIB, "soon"),
             _pod_with_claim("old", "old"),
             _pod_with_claim("new", "new"),
             stateful_set,
@@ -155,7 +139,7 @@ def delayed_volume_binding() -> KubeConfig:
         objects=(
             _storage_class("fast", "WaitForFirstConsumer"),
             with_spec(disk, storage_class_name="fast", rest=rest),
-            *(_claim(name, GIB, "fast") for name in ("first", "second", "third", "unused")),
+            *(volume_claim(name, GIB, "fast") for name in ("first", "second", "third", "unused")),
             with_spec(placed, node_name="n2"),
             *(_pod_with_claim(name, name) for name in ("second", "third")),
         ),
@@ -244,7 +228,6 @@ def cronjob_time_zones() -> KubeConfig:
 
 def update_strategies() -> KubeConfig:
     """StatefulSet and DaemonSet with non-default updates: several pods at once, or with a surge."""
-    template = web_deployment().spec.template
     two_at_a_time = StatefulSetUpdateStrategy(rolling_update=RollingUpdateStatefulSetStrategy(1, 2))
     stateful_set = web_stateful_set(
         3,
@@ -254,21 +237,16 @@ def update_strategies() -> KubeConfig:
         revision_history_limit=1,
         ordinals=StatefulSetOrdinals(1),
     )
-    log = FrozenMap({"app": "log"})
     surge = DaemonSetUpdateStrategy(rolling_update=RollingUpdateDaemonSet("50%", 0))
-    daemon = DaemonSetSpec(
-        LabelSelector(log),
-        pod_template(log, template.spec),
-        surge,
-        min_ready_seconds=15,
-        revision_history_limit=1,
+    daemon_set = web_daemon_set(
+        update_strategy=surge, min_ready_seconds=15, revision_history_limit=1
     )
     n1, n2, n3 = (example_node(f"n{number}", "zone-a") for number in (1, 2, 3))
     dedicated = NodeSpec(taints=(Taint("dedicated", "db", "NoSchedule"),))
     on_delete = with_spec(stateful_set, update_strategy=StatefulSetUpdateStrategy("OnDelete"))
     return KubeConfig(
         nodes=(n1, n2, Node(n3.metadata, dedicated, n3.status)),
-        objects=(stateful_set, DaemonSet(ObjectMeta("log"), daemon)),
+        objects=(stateful_set, with_app_name(daemon_set, "log")),
         edits=(on_delete,),
         faults=_faults(unwell_pod=4),
         max_user_operations=8,

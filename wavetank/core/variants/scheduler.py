@@ -30,8 +30,7 @@ TWO_SCHEDULERS = (SchedulerConfig(), SchedulerConfig((ProfileConfig("batch"),)))
 
 def web_with_pod_spec(replicas: int, **said: Any) -> Deployment:
     """Return the ``web`` Deployment with these fields in its pod spec."""
-    web: Deployment = with_pod_template(web_deployment(replicas), **said)
-    return web
+    return with_pod_template(web_deployment(replicas), **said)
 
 
 def web_pod(name: str, **said: Any) -> Pod:

@@ -12,15 +12,14 @@ A review of pull request 101767 raised the risk. The crash is unconfirmed upstre
 """
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.variants.building_blocks import minimal_config, with_spec
-from wavetank.model.api.pod import Container, PodSpec
+from wavetank.core.variants.building_blocks import minimal_config, with_pod_template
+from wavetank.model.api.pod import Container
 from wavetank.model.cluster.config import web_deployment
-from wavetank.model.evolve import evolve
 
-_WEB_DEPLOYMENT = web_deployment(2)
-_POD_TEMPLATE = _WEB_DEPLOYMENT.spec.template
-_INSTANTLY_READY_POD_SPEC = PodSpec(containers=(Container("web", "web:1"),), node_name="n1")
-"""A pod that needs neither the scheduler nor a probe, so that it is ready at once."""
+_INSTANTLY_READY_DEPLOYMENT = with_pod_template(
+    web_deployment(2), containers=(Container("web", "web:1"),), node_name="n1"
+)
+"""Its pods need neither the scheduler nor a probe, so that they are ready at once."""
 
 DEFECT = Anomaly(
     id="B17",
@@ -33,7 +32,7 @@ DEFECT = Anomaly(
     holds=("replicaset_converges_to_desired_replicas",),
     faults="a controller clock that is behind the API server's",
     config=minimal_config(
-        with_spec(_WEB_DEPLOYMENT, template=evolve(_POD_TEMPLATE, spec=_INSTANTLY_READY_POD_SPEC)),
+        _INSTANTLY_READY_DEPLOYMENT,
         nodes=1,
         warm_up=0,
         max_user_operations=6,

@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.variants.building_blocks import with_only_resources, with_pod_template
+from wavetank.core.variants.building_blocks import small_node, with_pod_template
 from wavetank.core.variants.kube import deployment_with_priority
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.workloads import Deployment
-from wavetank.model.cluster.config import GIB, KubeConfig, example_node
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
 HIGH, MID, LOW = (
@@ -28,12 +28,8 @@ def full_cluster_config(
     """Return a cluster with ``cpu`` millicores per node that runs ``objects``; others ``arrive``
     later.
     """
-    nodes = []
-    for name, amount in cpu.items():
-        node = example_node(name, f"zone-{name}")
-        nodes.append(with_only_resources(node, {"cpu": amount, "memory": 4 * GIB, "pods": 10}))
     return KubeConfig(
-        nodes=tuple(nodes),
+        nodes=tuple(small_node(name, f"zone-{name}", amount) for name, amount in cpu.items()),
         objects=objects,
         edits=arrive,
         images=(),
@@ -48,8 +44,7 @@ def full_cluster_config(
 def _pinned_to_node(node: str, deployment: Deployment) -> Deployment:
     """Return the Deployment with its pods pinned to one node."""
     where = FrozenMap({"kubernetes.io/hostname": node})
-    pinned: Deployment = with_pod_template(deployment, node_selector=where)
-    return pinned
+    return with_pod_template(deployment, node_selector=where)
 
 
 DEFECT = Anomaly(

@@ -1,16 +1,10 @@
 """H13: a partitioned node keeps writing to a volume that is now attached to another node."""
 
-from attrs import evolve
-
 from wavetank.core.defects.defect import Anomaly
-from wavetank.model.api.json_mapping import UntypedFields, freeze
+from wavetank.core.variants.building_blocks import volume_claim, with_pod_template
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import ResourceRequirements
-from wavetank.model.api.storage import (
-    PersistentVolumeClaim,
-    PersistentVolumeClaimSpec,
-    StorageClass,
-)
+from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
@@ -20,18 +14,16 @@ STORAGE_CLASS = StorageClass(ObjectMeta("disks", ""), "disks.example.com")
 
 def build_claim(name: str, mode: str = "ReadWriteOnce") -> PersistentVolumeClaim:
     """Return a 1 GiB claim of the storage class ``disks``."""
-    size = ResourceRequirements(FrozenMap({"storage": GIB}))
-    spec = PersistentVolumeClaimSpec(size, "disks", rest=UntypedFields({"accessModes": (mode,)}))
-    return PersistentVolumeClaim(ObjectMeta(name), spec)
+    return volume_claim(name, GIB, "disks", mode)
 
 
 def with_volume(deployment: Deployment, volume: dict[str, object]) -> Deployment:
     """Return the Deployment with ``volume``, in manifest form, as its pods' only volume."""
-    template = deployment.spec.template
     volumes = freeze([{"name": "data", **volume}])
-    spec = evolve(template.spec, rest=UntypedFields(template.spec.rest.set("volumes", volumes)))
-    template = evolve(template, spec=spec)
-    return evolve(deployment, spec=evolve(deployment.spec, template=template))
+    template = deployment.spec.template
+    return with_pod_template(
+        deployment, template.annotations, rest=template.spec.rest.set("volumes", volumes)
+    )
 
 
 DEFECT = Anomaly(

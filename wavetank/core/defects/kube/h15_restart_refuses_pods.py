@@ -1,9 +1,11 @@
 """H15: a node loses a label, and its restarted kubelet rejects running pods that require it."""
 
-from attrs import evolve
-
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.variants.building_blocks import DEPLOYMENT_CONTROLLERS, with_pod_template
+from wavetank.core.variants.building_blocks import (
+    DEPLOYMENT_CONTROLLERS,
+    with_metadata,
+    with_pod_template,
+)
 from wavetank.model.api.node import Node
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
@@ -11,8 +13,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 def with_labels(node: Node, **labels: str) -> Node:
     """Return the node with these labels added."""
-    metadata = evolve(node.metadata, labels=node.metadata.labels.update(labels))
-    return evolve(node, metadata=metadata)
+    return with_metadata(node, labels=node.metadata.labels.update(labels))
 
 
 N1 = example_node("n1", "zone-a")

@@ -4,9 +4,8 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.j1_address_repaired_too_early import DEFECT as J1
-from wavetank.model.api.json_mapping import UntypedFields
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.core.variants.network import build_service, node_port
+from wavetank.model.api.service import Service
 from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE_NAME, ip_to_offset
 from wavetank.model.apiserver.service_allocation import node_port_of
 from wavetank.model.frozen_map import FrozenMap
@@ -19,14 +18,12 @@ def service_allocations(range_name: str, service: Service) -> tuple[int, ...]:
     return tuple(filter(None, (ip_to_offset(service.spec.cluster_ip, "IPv4"),)))
 
 
-def _build_service(name: str, type: str, port: int, **rest: object) -> Service:
-    ports = (ServicePort(80, 8080, rest=UntypedFields({"nodePort": port})),)
-    spec = ServiceSpec(FrozenMap({"app": name}), ports, type=type, rest=UntypedFields(rest))
-    return Service(ObjectMeta(name), spec)
-
-
-LOCAL_TRAFFIC_SERVICE = _build_service(
-    "web", "LoadBalancer", 30001, externalTrafficPolicy="Local", healthCheckNodePort=30100
+LOCAL_TRAFFIC_SERVICE = build_service(
+    "web",
+    node_port(30001),
+    type="LoadBalancer",
+    externalTrafficPolicy="Local",
+    healthCheckNodePort=30100,
 )
 
 DEFECT = Defect(
@@ -39,7 +36,11 @@ DEFECT = Defect(
     breaks=("service_cluster_ips_and_node_ports_are_unique",),
     faults="none (ten minutes pass)",
     config=evolve(
-        J1.config, edits=(LOCAL_TRAFFIC_SERVICE, _build_service("dns", "NodePort", 30100))
+        J1.config,
+        edits=(
+            LOCAL_TRAFFIC_SERVICE,
+            build_service("dns", node_port(30100), FrozenMap({"app": "dns"}), type="NodePort"),
+        ),
     ),
     replaces=(
         Replacement(
