@@ -13,7 +13,6 @@ from collections.abc import Collection, Iterator, Sequence
 from attrs import evolve
 
 from wavetank.invariants.feasibility.deadline import (
-    OutOfTime,
     TimeLeft,
     check_deadline,
     share_of_deadline,
@@ -24,13 +23,12 @@ from wavetank.invariants.feasibility.order_search import OrderSearch, SearchMove
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.invariants.feasibility.results import (
-    TIMEOUT_REASON,
     FeasibilityResult,
     Feasible,
     Infeasible,
     PlacementStep,
     ScenarioResult,
-    Undecided,
+    undecided_at_deadline,
 )
 from wavetank.invariants.feasibility.solve import decide_feasibility
 from wavetank.invariants.feasibility.transforms import (
@@ -89,18 +87,16 @@ def check_drain(
     depend on affinity to a pod that is about to be evicted. The deadline ``left`` defaults to 20
     seconds.
     """
-    try:
-        answer = _decide_drain(
-            cordon_nodes(problem, names), set(names), budgets, left or start_deadline(20)
-        )
-    except OutOfTime:
-        answer = Undecided(TIMEOUT_REASON)
+    answer = _decide_drain(
+        cordon_nodes(problem, names), set(names), budgets, left or start_deadline(20)
+    )
     states = len(answer.steps) if isinstance(answer, Feasible) else 0
     return ScenarioResult(
         answer, f"while draining {format_names(list(names), 'more nodes')}", tuple(names), states
     )
 
 
+@undecided_at_deadline
 def _decide_drain(
     problem: PlacementProblem, names: set[str], budgets: Sequence[DisruptionBudget], left: TimeLeft
 ) -> FeasibilityResult:
@@ -144,10 +140,7 @@ def _decide_drain(
     drain.begin([step for step in evictions if step not in exempt], budgets_of)
     for group, pods in unready.items():
         drain.wait(group, pods)
-    steps = drain.search()
-    if steps is None:
-        return drain.dead_end(format_names(list(budget_reasons)), left)
-    return Feasible(steps=(*immediate, *steps), by="search")
+    return drain.decide(format_names(list(budget_reasons)), immediate)
 
 
 def _unready_replacements(evictions: Sequence[PlacementStep]) -> Counter[PodGroup]:
@@ -161,7 +154,6 @@ class _DrainSearch(OrderSearch):
     """A search for an order of evictions and placements that stays within the budgets.
 
     - ``evictions``: the evictions to make.
-    - ``evicted``: those made so far.
     - ``guards``: the budgets that select each group.
     - ``down``: the number of pods without a node, by budget name.
     """
@@ -170,31 +162,29 @@ class _DrainSearch(OrderSearch):
         self, evictions: list[PlacementStep], guards: dict[PodGroup, list[DisruptionBudget]]
     ) -> None:
         self.evictions, self.guards = evictions, guards
-        self.evicted: set[PlacementStep] = set()
         self.down: Counter[str] = Counter()
         for group, pods in self.waiting.items():
             self.down.update({budget.name: pods for budget in guards[group]})
 
     def moves(self) -> Iterator[SearchMove]:
         yield from super().moves()
-        first = len(self.evicted)
+        first = len(self.removed)
         # Go through all evictions cyclically, starting after as many as have been made.
         for index in range(first - len(self.evictions), first):
             step = self.evictions[index]
             is_allowed = all(
                 self.down[each.name] < each.allowed for each in self.guards[step.group]
             )
-            if is_allowed and step not in self.evicted:
+            if is_allowed and step not in self.removed:
                 yield (step,)
 
     def note(self, step: PlacementStep, sign: int) -> None:
         """Update the counts for a step that is taken (``sign`` 1) or undone (-1)."""
-        self.wait(step.group, -sign * step.count)
+        super().note(step, sign)
+        if step.count < 0:  # an evicted pod needs another node
+            self.wait(step.group, sign)
         for budget in self.guards[step.group]:
             self.down[budget.name] -= sign * step.count
-        # A negative count is an eviction. Taking it adds it to the set, and undoing it removes it.
-        if step.count < 0:
-            self.evicted ^= {step}
 
     def is_done(self) -> bool:
-        return not self.waiting and len(self.evicted) == len(self.evictions)
+        return not self.waiting and len(self.removed) == len(self.evictions)

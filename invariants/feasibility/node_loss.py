@@ -290,8 +290,6 @@ class _FirstFitRepair:
             if needs_rescheduling(s.group)
         )
         groups.update(later)
-        for group in groups:
-            self.checker.pods(group)
         self.zone_counters = {
             counter
             for group in groups

@@ -16,7 +16,7 @@ from attrs import evolve
 from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PodGroup
-from wavetank.invariants.feasibility.results import Infeasible, PlacementStep
+from wavetank.invariants.feasibility.results import Feasible, Infeasible, PlacementStep
 from wavetank.invariants.feasibility.search import find_move_order
 from wavetank.invariants.feasibility.solve import decide_feasibility
 from wavetank.invariants.feasibility.transforms import apply_steps
@@ -35,6 +35,7 @@ class OrderSearch:
     - ``waiting``: the number of pending pods by group.
     - ``hints``: the placements to try first, as pods by group and node.
     - ``path``: the steps taken so far.
+    - ``removed``: the removals among them that :meth:`note` has recorded.
     - ``stuck``: the longest path after which a pod had no further node to try, and that pod's
       group.
     """
@@ -56,6 +57,7 @@ class OrderSearch:
         for step in hints:
             self._hints_of(step.group)[step.node] += step.count
         self.path: list[PlacementStep] = []
+        self.removed: set[PlacementStep] = set()
         self.stuck: tuple[tuple[PlacementStep, ...], PodGroup] | None = None
 
     def moves(self) -> Iterator[SearchMove]:
@@ -67,6 +69,9 @@ class OrderSearch:
         """Update the search state when a step is applied (``sign`` 1) or reverted (-1)."""
         if step.count > 0:
             self.wait(step.group, -sign)
+        else:
+            # Taking a removal adds it to the set, and undoing it removes it.
+            self.removed ^= {step}
 
     def is_done(self) -> bool:
         """Return whether the goal is reached."""
@@ -103,6 +108,13 @@ class OrderSearch:
         """
         moves = find_move_order(self._try_moves, self.is_done, self.left)
         return None if moves is None else tuple(chain(*moves))
+
+    def decide(self, rule: str, first: Iterable[PlacementStep] = ()) -> Feasible | Infeasible:
+        """Return the steps ``first`` and then those to the goal, or why ``rule`` allows none."""
+        steps = self.search()
+        if steps is None:
+            return self.dead_end(rule, self.left)
+        return Feasible(steps=(*first, *steps), by="search")
 
     def dead_end(self, rule: str, left: TimeLeft) -> Infeasible:
         """Explain why the longest order found is stuck.

@@ -24,13 +24,13 @@ from wavetank.invariants.feasibility.order_search import OrderSearch, SearchMove
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.invariants.feasibility.results import (
-    TIMEOUT_REASON,
     FeasibilityResult,
     Feasible,
     Infeasible,
     PlacementStep,
     ScenarioResult,
     Undecided,
+    undecided_at_deadline,
 )
 from wavetank.invariants.feasibility.solve import decide_feasibility
 from wavetank.invariants.feasibility.transforms import (
@@ -54,10 +54,7 @@ def check_with_preemption(
     No pod is preempted if a placement is found without preemption. The deadline ``left`` defaults
     to 20 seconds.
     """
-    try:
-        answer = _decide_preemption(problem, left or start_deadline(20))
-    except OutOfTime:
-        answer = Undecided(TIMEOUT_REASON)
+    answer = _decide_preemption(problem, left or start_deadline(20))
     return ScenarioResult(answer, "with preemption")
 
 
@@ -72,6 +69,7 @@ def preemption_threshold(group: PodGroup) -> float:
     return -inf if group.spec.rest.get("preemptionPolicy") == "Never" else group.spec.priority
 
 
+@undecided_at_deadline
 def _decide_preemption(problem: PlacementProblem, left: TimeLeft) -> FeasibilityResult:
     victims = possible_victims(problem, problem.groups)
     unpreempted = decide_feasibility(
@@ -90,9 +88,7 @@ def _decide_preemption(problem: PlacementProblem, left: TimeLeft) -> Feasibility
     if isinstance(relaxed, Infeasible):
         remark = f"even without the {format_count(len(victims), 'lower-priority pod')}"
         return evolve(relaxed, summary=", ".join(filter(None, (relaxed.summary, remark))))
-    result: FeasibilityResult = Undecided(TIMEOUT_REASON)
-    with suppress(OutOfTime):
-        result = _place_by_priority(problem, share_of_deadline(left, 0.6))
+    result = _place_by_priority(problem, share_of_deadline(left, 0.6))
     if isinstance(result, Feasible):
         return result
     with suppress(OutOfTime):
@@ -109,6 +105,7 @@ def _decide_preemption(problem: PlacementProblem, left: TimeLeft) -> Feasibility
     return result
 
 
+@undecided_at_deadline
 def _place_by_priority(problem: PlacementProblem, left: TimeLeft) -> Feasible | Undecided:
     """Place one priority level at a time, with victims of the lowest priority that suffices."""
     steps: tuple[PlacementStep, ...] = ()
@@ -147,13 +144,12 @@ def _place_by_priority(problem: PlacementProblem, left: TimeLeft) -> Feasible | 
 
 
 class _PreemptionSearch(OrderSearch):
-    """A search for placements with preemption. ``gone`` holds the victims removed so far."""
+    """A search for placements with preemption."""
 
     def __init__(
         self, problem: PlacementProblem, hints: Sequence[PlacementStep], left: TimeLeft
     ) -> None:
         super().__init__(PlacementChecker(problem, left), problem.groups, hints, left)
-        self.gone: set[PlacementStep] = set()
 
     def moves(self) -> Iterator[SearchMove]:
         """Yield moves for the highest priority that has a pod that fits on some node."""
@@ -178,7 +174,7 @@ class _PreemptionSearch(OrderSearch):
         lower = [
             step
             for step in removals
-            if step.group.spec.priority < threshold and step not in self.gone
+            if step.group.spec.priority < threshold and step not in self.removed
         ]
         checker.take(lower)
         if checker.objection(group, name) is not None:
@@ -192,9 +188,3 @@ class _PreemptionSearch(OrderSearch):
                 victims.append(step)
         checker.undo(victims)
         return victims
-
-    def note(self, step: PlacementStep, sign: int) -> None:
-        super().note(step, sign)
-        if step.count < 0:
-            # Taking a removal adds it to the set, and undoing it removes it.
-            self.gone ^= {step}

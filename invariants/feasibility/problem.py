@@ -150,13 +150,12 @@ def effective_requests(spec: PodSpec) -> FrozenMap[str, int]:
     sidecars: dict[str, int] = {}
     peak: dict[str, int] = {}
     for init in spec.init_containers:
-        init_requests = init.requests
         if init.restart_policy == "Always":
-            _add_resources(sidecars, init_requests)
-            init_requests = FrozenMap()
-        init_total = dict(sidecars)
-        _add_resources(init_total, init_requests)
-        peak = {name: max(peak.get(name, 0), init_total.get(name, 0)) for name in peak | init_total}
+            _add_resources(sidecars, init.requests)
+        else:
+            during = dict(sidecars)
+            _add_resources(during, init.requests)
+            peak = {name: max(peak.get(name, 0), during.get(name, 0)) for name in peak | during}
     _add_resources(running, sidecars)
     total = {name: max(running.get(name, 0), peak.get(name, 0)) for name in running | peak}
     if spec.resources is not None:

@@ -5,9 +5,16 @@ A *decider* is one of the algorithms in ``deciders/``, such as counting, greedy 
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import wraps
+from typing import ParamSpec
+
+from wavetank.invariants.feasibility.deadline import OutOfTime
 from wavetank.invariants.feasibility.problem import PodGroup
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
+
+P = ParamSpec("P")
 
 
 @frozen
@@ -69,6 +76,19 @@ class Undecided:
 FeasibilityResult = Feasible | Infeasible | Undecided
 
 TIMEOUT_REASON = "the time limit was reached"
+
+
+def undecided_at_deadline(decide: Callable[P, FeasibilityResult]) -> Callable[P, FeasibilityResult]:
+    """Make a function return :class:`Undecided` where it would raise ``OutOfTime``."""
+
+    @wraps(decide)
+    def decide_in_time(*args: P.args, **named: P.kwargs) -> FeasibilityResult:
+        try:
+            return decide(*args, **named)
+        except OutOfTime:
+            return Undecided(TIMEOUT_REASON)
+
+    return decide_in_time
 
 
 @frozen

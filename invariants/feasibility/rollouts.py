@@ -33,6 +33,7 @@ from wavetank.invariants.feasibility.results import (
     PlacementStep,
     ScenarioResult,
     Undecided,
+    undecided_at_deadline,
 )
 from wavetank.invariants.feasibility.solve import decide_feasibility
 from wavetank.invariants.feasibility.transforms import (
@@ -116,34 +117,27 @@ def check_rollouts(
     )
 
 
+@undecided_at_deadline
 def _decide_rollout(
     problem: PlacementProblem, rollout: Rollout, left: TimeLeft
 ) -> FeasibilityResult:
     """Solve the unavoidable states, for a refutation or for hints, and then search all orders."""
     hints: tuple[PlacementStep, ...] = ()
-    try:
-        check_deadline(left)
-        for description, state in () if rollout.keeps else _unavoidable_states(problem, rollout):
-            answer = decide_feasibility(state, left=share_of_deadline(left, 0.4))
-            if isinstance(answer, Infeasible):
-                return evolve(answer, reasons=(description, *answer.reasons))
-            if isinstance(answer, Feasible):
-                hints = answer.steps
-                placed = [step for step in hints if step.group in problem.groups]
-                steps = _roll_out_greedily(problem, placed, rollout, hints, left)
-                if steps is not None:
-                    return Feasible(steps=(*placed, *steps), by="search")
-        if rollout.keeps and (refuted := _refute_replacements(problem, rollout, left)):
-            return refuted
-        search = _RolloutSearch(
-            PlacementChecker(problem, left), rollout, problem.groups, hints, left
-        )
-        steps = search.search()
-    except OutOfTime:
-        return Undecided(TIMEOUT_REASON)
-    if steps is None:
-        return search.dead_end(rollout.sentence(), left)
-    return Feasible(steps=steps, by="search")
+    check_deadline(left)
+    for description, state in () if rollout.keeps else _unavoidable_states(problem, rollout):
+        answer = decide_feasibility(state, left=share_of_deadline(left, 0.4))
+        if isinstance(answer, Infeasible):
+            return evolve(answer, reasons=(description, *answer.reasons))
+        if isinstance(answer, Feasible):
+            hints = answer.steps
+            placed = [step for step in hints if step.group in problem.groups]
+            steps = _roll_out_greedily(problem, placed, rollout, hints, left)
+            if steps is not None:
+                return Feasible(steps=(*placed, *steps), by="search")
+    if rollout.keeps and (refuted := _refute_replacements(problem, rollout, left)):
+        return refuted
+    search = _RolloutSearch(PlacementChecker(problem, left), rollout, problem.groups, hints, left)
+    return search.decide(rollout.sentence())
 
 
 def _roll_out_greedily(

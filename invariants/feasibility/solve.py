@@ -8,16 +8,16 @@ from __future__ import annotations
 
 from collections import Counter
 
-from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, start_deadline
+from wavetank.invariants.feasibility.deadline import TimeLeft, start_deadline
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import MAX_PLACED_PODS, PlacementProblem
 from wavetank.invariants.feasibility.results import (
-    TIMEOUT_REASON,
     FeasibilityResult,
     Feasible,
     Infeasible,
     PlacementStep,
     Undecided,
+    undecided_at_deadline,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.model.frozen_map import FrozenMap
@@ -43,13 +43,8 @@ def decide_feasibility(
     left = left or start_deadline(timeout_ms / 1000)
     if not problem.pods:
         return Feasible()
-    try:
-        is_tiny = problem.pods * len(problem.nodes) <= MAX_FIRST_FIT_SIZE
-        return (first_fit(problem) if is_tiny else None) or _solve_with_deciders(
-            problem, left, explain
-        )
-    except OutOfTime:
-        return Undecided(TIMEOUT_REASON)
+    is_tiny = problem.pods * len(problem.nodes) <= MAX_FIRST_FIT_SIZE
+    return (first_fit(problem) if is_tiny else None) or _solve_with_deciders(problem, left, explain)
 
 
 def first_fit(problem: PlacementProblem) -> Feasible | None:
@@ -70,6 +65,7 @@ def first_fit(problem: PlacementProblem) -> Feasible | None:
     return Feasible(FrozenMap(assignment), tuple(steps), "first fit")
 
 
+@undecided_at_deadline
 def _solve_with_deciders(
     problem: PlacementProblem, time_left: TimeLeft, explain: bool
 ) -> FeasibilityResult:

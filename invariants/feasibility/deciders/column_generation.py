@@ -27,6 +27,7 @@ from wavetank.invariants.feasibility.deciders.knapsack import (
     remove_random_pods,
 )
 from wavetank.invariants.feasibility.deciders.linear_program import LinearProgram
+from wavetank.model.grouping import group_pairs
 
 UNPLACED_PENALTY = 100.0
 """Cost of an unplaced pod, as a multiple of its size."""
@@ -300,9 +301,7 @@ class _MasterProblem:
         integer_parts = np.floor(self.used + EPSILON).astype(np.int64)
         fractions = self.used - integer_parts
         order = np.argsort(-fractions, kind="stable")[: np.count_nonzero(fractions > EPSILON)]
-        empty: list[list[int]] = [[] for _ in self.names]
-        for node, class_id in enumerate(self.classes.tolist()):
-            empty[class_id].append(node)
+        empty = group_pairs((class_id, node) for node, class_id in enumerate(self.classes.tolist()))
         placed, unplaced = self.packing.most * 0, self.packing.pods.copy()
         is_fixed = np.zeros(len(placed), bool)
         integer_total = int(integer_parts.sum())

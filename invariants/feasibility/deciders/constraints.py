@@ -58,7 +58,15 @@ class NodeRestriction:
 
 
 @frozen(eq=False)
-class CapacityLimit:
+class RuleOverKinds:
+    """A constraint between pods: its ``reason``, and the ``roles`` of the kinds that it affects."""
+
+    reason: str
+    roles: Mapping[int, int]
+
+
+@frozen(eq=False)
+class CapacityLimit(RuleOverKinds):
     """A capacity limit: each pod uses ``roles[kind]`` units of the ``room`` of its domain.
 
     - ``topology``: the domains, or None if the capacity is per node.
@@ -67,8 +75,6 @@ class CapacityLimit:
       is already in use.
     """
 
-    reason: str
-    roles: Mapping[int, int]
     room: Array
     topology: TopologyPartition | None = None
     resource: str = ""
@@ -110,11 +116,9 @@ class CapacityLimit:
 
 
 @frozen(eq=False)
-class AntiAffinityRule:
+class AntiAffinityRule(RuleOverKinds):
     """Anti-affinity: no owner of the rule shares a domain with another pod that matches it."""
 
-    reason: str
-    roles: Mapping[int, int]
     topologies: tuple[TopologyPartition]
 
     def start(self) -> list[Array]:
@@ -137,11 +141,9 @@ class AntiAffinityRule:
 
 
 @frozen(eq=False)
-class OrderDependentRule:
+class OrderDependentRule(RuleOverKinds):
     """A rule that depends on placement order. ``running`` counts the matching pods by domain."""
 
-    reason: str
-    roles: Mapping[int, int]
     topologies: tuple[TopologyPartition, ...]
     running: tuple[Array, ...]
 

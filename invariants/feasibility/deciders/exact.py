@@ -24,15 +24,17 @@ from wavetank.invariants.feasibility.deciders.instance import (
     Refutation,
 )
 from wavetank.invariants.feasibility.search import find_move_order
+from wavetank.model.grouping import group_by
 
 MAX_Z3_PAIRS = 6_000
 """Maximum number of (kind, node) pairs for z3. With more, it overruns its timeout."""
 
 
 def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | Refutation | None:
-    """Solve with z3. If a model has no valid placement order, exclude it and solve again."""
-    if count_kind_node_pairs(instance) > MAX_Z3_PAIRS:
-        return None
+    """Solve with z3. If a model has no valid placement order, exclude it and solve again.
+
+    The instance should have at most :data:`MAX_Z3_PAIRS` pairs.
+    """
     pairs = PairVariables(instance, np.arange(instance.nodes), left)
     encoding = Z3Encoding(pairs, "Int", left)
     ordered_kinds = {
@@ -78,12 +80,9 @@ def order_placements(
         if isinstance(rule, OrderDependentRule):
             merged = frozenset[int]().union(*(linked_kinds[kind] for kind in rule.roles))
             linked_kinds.update(dict.fromkeys(merged, merged))
-    subproblems: dict[frozenset[int], dict[KindClassPair, int]] = {}
-    for pair, count in numbers.items():
-        subproblems.setdefault(linked_kinds[pair[0]], {})[pair] = count
     plan: PlacementPlan = []
-    for subproblem in subproblems.values():
-        order = _order_dependent_pods(instance, subproblem, left)
+    for pairs in group_by(numbers, lambda pair: linked_kinds[pair[0]]).values():
+        order = _order_dependent_pods(instance, {pair: numbers[pair] for pair in pairs}, left)
         if order is None:
             return None
         plan += [(kind, np.array([node]), np.array([pods])) for (kind, node), pods in order]

@@ -6,7 +6,7 @@ same term share one rule, so that their combined demand can be counted.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeVar
 
@@ -36,7 +36,6 @@ from wavetank.invariants.feasibility.messages import (
 )
 from wavetank.invariants.feasibility.problem import (
     HostPort,
-    Label,
     PlacementProblem,
     PodGroup,
     affinity_term_matches,
@@ -50,10 +49,7 @@ from wavetank.invariants.feasibility.volumes import (
     node_name_terms,
 )
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.statements import (
-    FailureReason,
-    attach_facts,
-)
+from wavetank.invariants.statements import FailureReason, attach_facts
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
@@ -86,12 +82,11 @@ class FilterConstraints:
         )
         # (index, group) by label. Running groups have no index, and the label None lists all
         # groups.
-        self._groups_by_label: dict[Label | None, list[tuple[int | None, PodGroup]]] = defaultdict(
-            list
+        self._groups_by_label = group_pairs(
+            (label, (g, group))
+            for g, group in (*self.groups.items(), *((None, each) for each in self.running))
+            for label in (None, *group.labels.items())
         )
-        for g, group in (*self.groups.items(), *((None, each) for each in self.running)):
-            for label in (None, *group.labels.items()):
-                self._groups_by_label[label].append((g, group))
         self.bars: list[list[NodeRestriction]] = [[] for _ in problem.groups]
         self.rules: list[list[PlacementRule]] = [[] for _ in problem.groups]
         self.reasons: dict[str, int] = {}
@@ -134,7 +129,7 @@ class FilterConstraints:
         found = [
             each
             for key in selector_index_labels(selector)
-            for each in self._groups_by_label[key]
+            for each in self._groups_by_label.get(key, ())
             if matches(each[1])
         ]
         pod_nodes = [n for g, group in found if g is None for n in self.running[group]]
@@ -175,11 +170,8 @@ class FilterConstraints:
 
     def _resources(self) -> Constraints:
         """Translate NodeResourcesFit, using Python integers where 64 bits might overflow."""
-        requests: dict[str, dict[int, int]] = defaultdict(dict)
-        for g, group in self.groups.items():
-            for resource, amount in group.requests.items():
-                requests[resource][g] = amount
-        for resource, roles in sorted(requests.items()):
+        for resource, members in sorted(self._groups_by(lambda group: group.requests).items()):
+            roles = {g: self.groups[g].requests[resource] for g in members}
             free = [max(room.free.get(resource, 0), 0) for room in self.problem.nodes]
             is_huge = max(sum(free), *roles.values()) >= 2**62
             room = np.array(free, object if is_huge else np.int64)
@@ -282,10 +274,13 @@ class FilterConstraints:
             ]
             if min(free_slots, default=UNLIMITED_PODS) == UNLIMITED_PODS:
                 continue
-            attached: dict[ClaimRequirements, list[int]] = defaultdict(list)
-            for group, on_nodes in self.running.items():
-                for claim in group.claims:
-                    attached[claim] += on_nodes if claim.driver == driver else ()
+            attached = group_pairs(
+                (claim, n)
+                for group, on_nodes in self.running.items()
+                for claim in group.claims
+                if claim.driver == driver
+                for n in on_nodes
+            )
             for claim, on_nodes in attached.items():
                 for n in on_nodes if claim.each else set(on_nodes):
                     free_slots[n] = max(free_slots[n] - 1, 0)
