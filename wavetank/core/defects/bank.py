@@ -11,8 +11,8 @@ import inspect
 import pkgutil
 import re
 import sys
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator, Set
+from contextlib import ExitStack, contextmanager
 from functools import cache
 from importlib import import_module
 from types import ModuleType
@@ -58,17 +58,14 @@ def register_defect(defect: Defect, place: str) -> None:
             raise ValueError(
                 f"defect {other.id} ({other.name}) already exists; choose a different id and name"
             )
-    for each in defect.replaces:
-        try:
-            wanted = inspect.signature(_original_function(each))
-        except (ImportError, LookupError) as error:
-            raise ValueError(str(error)) from None
-        if len(inspect.signature(each.by).parameters) != len(wanted.parameters):
-            raise ValueError(
-                f"the replacement for {each.function} has the wrong number of parameters; "
-                f"expected: {', '.join(wanted.parameters)}"
-            )
     try:
+        for each in defect.replaces:
+            wanted = inspect.signature(_original_function(each))
+            if len(inspect.signature(each.by).parameters) != len(wanted.parameters):
+                raise ValueError(
+                    f"the replacement for {each.function} has the wrong number of parameters; "
+                    f"expected: {', '.join(wanted.parameters)}"
+                )
         compile_edited_functions(defect.edits)
     except (ImportError, LookupError, SyntaxError) as error:
         raise ValueError(str(error)) from None
@@ -91,18 +88,14 @@ def defect_named(name: str) -> Defect:
 
     Raises ``BadInput`` with the nearest names if there is none.
     """
-    known: dict[str, Defect] = {}
     for defect in all_defects():
-        known[defect.id.lower()] = known[defect.name.lower()] = defect
-    found = known.get(name.lower())
-    if found is None:
-        candidates = [word for each in all_defects() for word in (each.id, each.name)]
-        raise BadInput(
-            f"unknown defect "
-            f"{truncate_name(name)!r}{did_you_mean(name, candidates)}; run `wavetank "
-            "defects` to list them"
-        )
-    return found
+        if name.lower() in (defect.id.lower(), defect.name.lower()):
+            return defect
+    candidates = [word for each in all_defects() for word in (each.id, each.name)]
+    raise BadInput(
+        f"unknown defect {truncate_name(name)!r}{did_you_mean(name, candidates)}; "
+        "run `wavetank defects` to list them"
+    )
 
 
 def is_applicable_to(defect: Defect, model: Model[Any]) -> bool:
@@ -157,13 +150,24 @@ def _original_function(replacement: Replacement) -> Any:
         ) from None
 
 
+def _globals_among(
+    modules: Iterable[ModuleType], ids: Set[int]
+) -> list[tuple[ModuleType, str, Any]]:
+    """Return the module, name and value of each global whose value has one of these ids."""
+    return [
+        (module, name, value)
+        for module in modules
+        if not ids.isdisjoint(map(id, vars(module).values()))  # skips most modules quickly
+        for name, value in vars(module).items()
+        if id(value) in ids
+    ]
+
+
 def _restore_late_imports(pairs: Iterable[tuple[Any, Any]], early: set[ModuleType]) -> None:
     """Restore the original functions in modules that were first imported during the injection."""
     originals = {id(by): original for original, by in pairs}
-    for module in set(_model_modules()) - early:
-        for name, value in list(vars(module).items()):
-            if id(value) in originals:
-                setattr(module, name, originals[id(value)])
+    for module, name, by in _globals_among(set(_model_modules()) - early, originals.keys()):
+        setattr(module, name, originals[id(by)])
 
 
 @contextmanager
@@ -172,32 +176,23 @@ def put_back(defect: Defect | None) -> Iterator[None]:
 
     Raises ``LookupError`` if the model lacks a function that the defect replaces.
     """
-    swapped: list[tuple[ModuleType, str, Any]] = []
-    pairs: list[tuple[Any, Any]] = []
-    already_imported: set[ModuleType] = set()
-    if defect is not None:
-        pairs = [(_original_function(r), r.by) for r in defect.replaces]
-        already_imported = set(_model_modules())
-        _clear_caches()  # first, because a replaced function's cache can no longer be found
-        wanted = {id(original) for original, _ in pairs}
-        for module in already_imported:
-            if wanted.isdisjoint(map(id, vars(module).values())):
-                continue
-            for name, value in list(vars(module).items()):
-                for original, by in pairs:
-                    # The replacement's own module keeps an imported original, so that it can call
-                    # it.
-                    wraps_it = module.__name__ == getattr(by, "__module__", "")
-                    if value is original and (not wraps_it or by.__module__ == value.__module__):
-                        swapped.append((module, name, original))
-                        setattr(module, name, by)
-    edits = () if defect is None else defect.edits
-    try:
-        with apply_edits(edits):
-            yield
-    finally:
-        for module, name, original in swapped:
-            setattr(module, name, original)
-        if swapped or edits:
-            _restore_late_imports(pairs, already_imported)
-            _clear_caches()
+    if defect is None:
+        yield
+        return
+    pairs = [(_original_function(r), r.by) for r in defect.replaces]
+    replacements = {id(original): by for original, by in pairs}
+    already_imported = set(_model_modules())
+    _clear_caches()  # first, because a replaced function's cache can no longer be found
+    with ExitStack() as undo:
+        if defect.replaces or defect.edits:
+            undo.callback(_clear_caches)
+            undo.callback(_restore_late_imports, pairs, already_imported)
+        for module, name, original in _globals_among(already_imported, replacements.keys()):
+            by = replacements[id(original)]
+            # The replacement's own module keeps an imported original, so that it can call it.
+            wraps_it = module.__name__ == getattr(by, "__module__", "")
+            if not wraps_it or by.__module__ == original.__module__:
+                undo.callback(setattr, module, name, original)
+                setattr(module, name, by)
+        undo.enter_context(apply_edits(defect.edits))
+        yield

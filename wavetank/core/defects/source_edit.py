@@ -10,7 +10,7 @@ import __future__
 
 import inspect
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import reduce
 from importlib import import_module
 from types import CodeType, FunctionType
@@ -62,15 +62,11 @@ def compile_edited_functions(edits: Iterable[SourceEdit]) -> dict[FunctionType, 
 @contextmanager
 def apply_edits(edits: Iterable[SourceEdit]) -> Iterator[None]:
     """Apply the edits for the duration of the block."""
-    replacements = compile_edited_functions(edits)
-    originals = {function: function.__code__ for function in replacements}
-    try:
-        for function, code in replacements.items():
+    with ExitStack() as undo:
+        for function, code in compile_edited_functions(edits).items():
+            undo.callback(setattr, function, "__code__", function.__code__)
             function.__code__ = code
         yield
-    finally:
-        for function, code in originals.items():
-            function.__code__ = code
 
 
 def _resolve_edited_function(edit: SourceEdit) -> FunctionType:
