@@ -14,10 +14,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.support.discovery import invariant_modules
-from wavetank.core.support.errors import (
-    errors_at,
-    require_known,
-)
+from wavetank.core.support.errors import errors_at, require_known
 from wavetank.model.client.controller import Controller
 from wavetank.model.custom_faults import custom_fault_rule
 from wavetank.model.faults import FaultStep
@@ -330,8 +327,6 @@ def custom_faults(model: Model[Any]) -> tuple[str, ...]:
     """Return the names of a model's custom faults that have a limit of their own."""
     rules = (each.what for each in _added_rules(model.name) if is_fault_rule(each.what))
     added = {rule.action for rule in rules}
-    if not added:
-        return ()
     shared = {model_rule.fault for model_rule in model.rules if model_rule.action not in added}
     own = {
         model_rule.fault
@@ -352,9 +347,7 @@ def built_in_faults() -> frozenset[str]:
 
 def has_user_extensions(name: str) -> bool:
     """Return whether the model is user-defined, or has custom rules or controllers."""
-    entry = _models.get(name)
-    has_own_controllers = entry is not None and entry.has_controllers and bool(_controllers)
-    return name in _model_locations or bool(_added_rules(name)) or has_own_controllers
+    return any(model == name for model, _ in registered_extensions())
 
 
 def registered_extensions() -> set[tuple[str, str]]:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from copy import copy
-from itertools import count
+from itertools import cycle
 from math import gcd
 
 import numpy as np
@@ -78,10 +78,9 @@ def repack_node_subsets(instance: ProblemInstance, left: TimeLeft) -> PlacementP
     unplaced, free = packing.out(placed), packing.room - placed @ packing.weights
     # Keep 3% of the time for building the plan.
     left = share_of_deadline(left, 0.97)
-    for iteration in count():
+    for size in cycle(SUBSET_SIZES):
         if not unplaced.any() or left() <= 0:
             break
-        size = SUBSET_SIZES[iteration % len(SUBSET_SIZES)]
         spare = free @ packing.scarcity + 1e-9
         is_eligible = packing.most[:, rng.choice(np.flatnonzero(unplaced))] > 0
         # Prefer nodes with spare capacity, and nodes that accept a random unplaced kind.

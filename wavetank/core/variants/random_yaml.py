@@ -19,7 +19,7 @@ class _Choice:
 
 
 class _Loader(yaml.SafeLoader):
-    pass
+    """A loader of its own, so that the tags do not reach other YAML files."""
 
 
 def _construct_choice(loader: Any, node: Any) -> _Choice:
