@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from copy import deepcopy
+from typing import Any
 
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.edits import ObjectDeletion
@@ -112,3 +113,17 @@ def add_copy_in_other_namespace(draft: ClusterDraft, owner: Manifest) -> None:
     """Add a copy of a workload to another namespace."""
     metadata = {"namespace": "other"}
     draft.add(owner["kind"], owner["metadata"]["name"], metadata=metadata, spec=owner["spec"])
+
+
+def maybe_add_neighbour(
+    choices: Choices, draft: ClusterDraft, owner: Manifest, overlap: str, **changes: Any
+) -> None:
+    """Sometimes add a workload's copy: in another namespace, or as ``web-1`` beside it.
+
+    ``overlap`` names the second option, and ``changes`` are the spec fields in which it differs.
+    """
+    neighbour = choices.pick("neighbour", None, None, None, overlap, "namespace")
+    if neighbour == overlap:
+        draft.add(owner["kind"], "web-1", spec=owner["spec"] | changes)
+    elif neighbour == "namespace":
+        add_copy_in_other_namespace(draft, owner)

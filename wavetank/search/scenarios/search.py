@@ -256,11 +256,7 @@ class ScenarioSearch:
         self._tried.update(phases[index])
         if commands:
             return index, self._branch(positions[index], commands)
-
-        def events(generator: CommandSequenceGenerator) -> None:
-            for _ in range(random.choice((1, 1, 2))):
-                generator.play_event()
-
+        events = self._phrases(1, 1, 2, play=CommandSequenceGenerator.play_event)
         return index, self._branch(
             positions[index], (), self._phrases(1) if draw < 0.35 else events
         )
@@ -301,10 +297,16 @@ class ScenarioSearch:
         if len(self._corpus) > MAX_CORPUS_SIZE:
             self._corpus.remove(min(self._corpus, key=lambda each: each.energy))
 
-    def _phrases(self, *counts: int) -> Callable[[CommandSequenceGenerator], None]:
+    def _phrases(
+        self,
+        *counts: int,
+        play: Callable[[CommandSequenceGenerator], None] = CommandSequenceGenerator.play_phrase,
+    ) -> Callable[[CommandSequenceGenerator], None]:
+        """Return a function that calls ``play`` a number of times that it draws from ``counts``."""
+
         def grow(generator: CommandSequenceGenerator) -> None:
             for _ in range(self._random.choice(counts)):
-                generator.play_phrase()
+                play(generator)
 
         return grow
 

@@ -77,17 +77,14 @@ def _add_scale_target(choices: Choices, draft: ClusterDraft, kind: str) -> Manif
     pod, requests = template["spec"], {"cpu": "100m", "memory": "100Mi"}
     pod["containers"][0]["resources"] = {"requests": requests}
     helper: Manifest = {"name": "helper", "image": "helper:1", "resources": {"requests": requests}}
-    match choices.pick("helper", *(None,) * 6, "container", "unsized", "sidecar", "init", "pod"):
-        case "container":
-            pod["containers"].append(helper)
-        case "unsized":
-            pod["containers"].append(helper | {"resources": None})
-        case "sidecar":
-            pod["initContainers"] = [helper | {"restartPolicy": "Always"}]
-        case "init":
-            pod["initContainers"] = [helper]
-        case "pod":
-            pod["resources"] = {"requests": {"cpu": "200m"}}
+    helpers: dict[str, Manifest] = {
+        "container": {"containers": [*pod["containers"], helper]},
+        "unsized": {"containers": [*pod["containers"], helper | {"resources": None}]},
+        "sidecar": {"initContainers": [helper | {"restartPolicy": "Always"}]},
+        "init": {"initContainers": [helper]},
+        "pod": {"resources": {"requests": {"cpu": "200m"}}},
+    }
+    pod |= helpers.get(choices.pick("helper", *(None,) * 6, *helpers), {})
     spec = {
         "replicas": choices.pick("replicas", 1, 2, 2, 3, 0),
         "selector": {"matchLabels": LABELS},

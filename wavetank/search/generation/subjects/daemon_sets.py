@@ -14,11 +14,11 @@ from wavetank.search.generation.placement import (
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_quota
 from wavetank.search.generation.revisions import (
-    add_copy_in_other_namespace,
     add_old_revisions,
     allow_pod_failures,
     allow_pod_relabelling,
     change_cause_metadata,
+    maybe_add_neighbour,
     revisioned_workload_spec,
 )
 
@@ -132,11 +132,7 @@ def daemon_set_adoption(choices: Choices, draft: ClusterDraft) -> None:
         spec = plain_pod_spec(restart_policy="Never" if choices.flag("orphansFinish", 4) else None)
         spec["nodeName"] = None if node == "any" else node
         draft.add("Pod", f"old-{number}", metadata={"labels": LABELS}, spec=spec)
-    neighbour = choices.pick("neighbour", None, None, None, "selector", "namespace")
-    if neighbour == "selector":
-        draft.add("DaemonSet", "web-1", spec=owner["spec"])
-    elif neighbour == "namespace":
-        add_copy_in_other_namespace(draft, owner)
+    maybe_add_neighbour(choices, draft, owner, "selector")
     allow_pod_relabelling(draft)
 
 

@@ -47,6 +47,13 @@ SELECTORS: dict[str, Manifest | None] = {
 }
 
 
+_SERVICE_TYPES: dict[str, Manifest] = {
+    "headless": {"clusterIP": "None"},
+    "portless": {"clusterIP": "None", "ports": None},
+    "external": {"type": "ExternalName", "externalName": "example.com"},
+}
+
+
 def _add_service(
     choices: Choices, draft: ClusterDraft, name: str, namespace: str = "default"
 ) -> None:
@@ -55,13 +62,7 @@ def _add_service(
         "ports": choices.choose("ports", PORTS, first=2),
         "publishNotReadyAddresses": choices.flag("unready", 4),
     }
-    match choices.pick("type", *(None,) * 6, "headless", "headless", "portless", "external"):
-        case "headless":
-            spec["clusterIP"] = "None"
-        case "portless":
-            spec |= {"clusterIP": "None", "ports": None}
-        case "external":
-            spec |= {"type": "ExternalName", "externalName": "example.com"}
+    spec |= _SERVICE_TYPES.get(choices.pick("type", *(None,) * 6, "headless", *_SERVICE_TYPES), {})
     distribution = choices.pick("traffic", *(None,) * 4, "PreferSameZone", "PreferSameNode")
     labels: dict[str, Manifest] = {
         "none": {},

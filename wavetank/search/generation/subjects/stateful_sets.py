@@ -9,11 +9,11 @@ from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_policies
 from wavetank.search.generation.revisions import (
-    add_copy_in_other_namespace,
     add_old_revisions,
     allow_pod_failures,
     allow_pod_relabelling,
     change_cause_metadata,
+    maybe_add_neighbour,
     revisioned_workload_spec,
 )
 
@@ -103,11 +103,7 @@ def stateful_set_adoption(choices: Choices, draft: ClusterDraft) -> None:
         spec = plain_pod_spec(restart_policy="Never" if choices.flag("orphansFinish", 4) else None)
         labels = {} if choices.flag("orphansUnselected", 5) else LABELS
         draft.add("Pod", name, metadata={"labels": labels}, spec=spec)
-    neighbour = choices.pick("neighbour", None, None, None, "name", "namespace")
-    if neighbour == "name":  # its pod is web-1-0
-        draft.add("StatefulSet", "web-1", spec=owner["spec"] | {"replicas": 1})
-    elif neighbour == "namespace":
-        add_copy_in_other_namespace(draft, owner)
+    maybe_add_neighbour(choices, draft, owner, "name", replicas=1)  # its pod is web-1-0
     allow_pod_relabelling(draft)
     for label in ("statefulset.kubernetes.io/pod-name", "controller-revision-hash"):
         removal = {"metadata": {"labels": {label: None}}}
