@@ -14,7 +14,13 @@ from wavetank.search.generation.bound_pods import (
     run_only_controllers,
 )
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
+from wavetank.search.generation.draft import (
+    HOLD_FINALIZER,
+    LABELS,
+    ClusterDraft,
+    Manifest,
+    maybe_held,
+)
 from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import replicated_spec
 
@@ -41,6 +47,13 @@ SELECTORS: dict[str, Manifest | None] = {
 }
 
 
+_SERVICE_TYPES: dict[str, Manifest] = {
+    "headless": {"clusterIP": "None"},
+    "portless": {"clusterIP": "None", "ports": None},
+    "external": {"type": "ExternalName", "externalName": "example.com"},
+}
+
+
 def _add_service(
     choices: Choices, draft: ClusterDraft, name: str, namespace: str = "default"
 ) -> None:
@@ -49,13 +62,7 @@ def _add_service(
         "ports": choices.choose("ports", PORTS, first=2),
         "publishNotReadyAddresses": choices.flag("unready", 4),
     }
-    match choices.pick("type", *(None,) * 6, "headless", "headless", "portless", "external"):
-        case "headless":
-            spec["clusterIP"] = "None"
-        case "portless":
-            spec |= {"clusterIP": "None", "ports": None}
-        case "external":
-            spec |= {"type": "ExternalName", "externalName": "example.com"}
+    spec |= _SERVICE_TYPES.get(choices.pick("type", *(None,) * 6, "headless", *_SERVICE_TYPES), {})
     distribution = choices.pick("traffic", *(None,) * 4, "PreferSameZone", "PreferSameNode")
     labels: dict[str, Manifest] = {
         "none": {},
@@ -66,7 +73,7 @@ def _add_service(
     metadata = {
         "namespace": namespace,
         "labels": choices.choose("labels", labels, first=3),
-        "finalizers": [HOLD_FINALIZER] if choices.flag("held", 6) else None,
+        **maybe_held(choices, "held", 6),
     }
     draft.add("Service", name, metadata=metadata, spec=spec | {"trafficDistribution": distribution})
 
