@@ -12,15 +12,16 @@ from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 
 _DNS_LABEL_PATTERN = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
-_DNS_SUBDOMAIN_RE = re.compile(rf"{_DNS_LABEL_PATTERN}(\.{_DNS_LABEL_PATTERN})*\Z")
-_DNS_LABEL_RE = re.compile(rf"{_DNS_LABEL_PATTERN}\Z")
-_DNS_1035_LABEL_RE = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
-_QUALIFIED_NAME_RE = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]\Z")
-_CONFIG_KEY_RE = re.compile(r"[-._a-zA-Z0-9]+\Z")
+_DNS_SUBDOMAIN_PATTERN = rf"{_DNS_LABEL_PATTERN}(\.{_DNS_LABEL_PATTERN})*"
+_QUALIFIED_NAME_PATTERN = r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
 
-_match_label = lru_cache(1024)(_DNS_LABEL_RE.match)
-_match_subdomain = lru_cache(1024)(_DNS_SUBDOMAIN_RE.match)
-_match_qualified = lru_cache(1024)(_QUALIFIED_NAME_RE.match)
+
+@lru_cache(4096)
+def _format_error(text: str, max_length: int, pattern: str, mismatch: str) -> str | None:
+    """Check the length of the text, and then return ``mismatch`` unless the pattern matches it."""
+    if len(text) > max_length:
+        return f"must be no more than {max_length} characters"
+    return None if re.fullmatch(pattern, text) else mismatch
 
 
 def dns_subdomain_error(text: str, most: int = 253) -> str | None:
@@ -28,13 +29,12 @@ def dns_subdomain_error(text: str, most: int = 253) -> str | None:
 
     ``most`` is the maximum length.
     """
-    if len(text) > most:
-        return f"must be no more than {most} characters"
-    if _match_subdomain(text):
-        return None
-    return (
+    return _format_error(
+        text,
+        most,
+        _DNS_SUBDOMAIN_PATTERN,
         "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or "
-        "'.', and must start and end with an alphanumeric character (like 'example.com')"
+        "'.', and must start and end with an alphanumeric character (like 'example.com')",
     )
 
 
@@ -43,25 +43,24 @@ def dns_label_error(text: str, most: int = 63) -> str | None:
 
     ``most`` is the maximum length.
     """
-    if len(text) > most:
-        return f"must be no more than {most} characters"
-    if _match_label(text):
-        return None
-    return (
+    return _format_error(
+        text,
+        most,
+        _DNS_LABEL_PATTERN,
         "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and "
-        "must start and end with an alphanumeric character (like 'my-name' or '123-abc')"
+        "must start and end with an alphanumeric character (like 'my-name' or '123-abc')",
     )
 
 
 def dns_1035_label_error(text: str) -> str | None:
     """Check for an RFC 1035 label, which starts with a letter: the format of Service names."""
-    if len(text) > 63:
-        return "must be no more than 63 characters"
-    if _DNS_1035_LABEL_RE.match(text):
-        return None
-    return (
+    return _format_error(
+        text,
+        63,
+        "[a-z]([-a-z0-9]*[a-z0-9])?",
         "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an "
-        "alphabetic character, and end with an alphanumeric character (like 'my-name' or 'abc-123')"
+        "alphabetic character, and end with an alphanumeric character "
+        "(like 'my-name' or 'abc-123')",
     )
 
 
@@ -72,49 +71,49 @@ def qualified_name_error(text: str) -> str | None:
         return f"prefix part {dns_subdomain_error(prefix)}"
     if not name:
         return "name part must be non-empty"
-    if len(name) > 63:
-        return "name part must be no more than 63 characters"
-    if _match_qualified(name):
-        return None
-    return (
-        "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and "
-        "end with an alphanumeric character (like 'MyName', 'my.name' or '123-abc')"
+    error = _format_error(
+        name,
+        63,
+        _QUALIFIED_NAME_PATTERN,
+        "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an "
+        "alphanumeric character (like 'MyName', 'my.name' or '123-abc')",
     )
+    return error and f"name part {error}"
 
 
 def label_value_error(text: str) -> str | None:
     """Check a label value."""
-    if len(text) > 63:
-        return "must be no more than 63 characters"
-    if not text or _QUALIFIED_NAME_RE.match(text):
-        return None
-    return (
+    return _format_error(
+        text,
+        63,
+        f"|{_QUALIFIED_NAME_PATTERN}",
         "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or "
-        "'.', and must start and end with an alphanumeric character (like 'MyValue' or '12345')"
+        "'.', and must start and end with an alphanumeric character (like 'MyValue' or '12345')",
     )
 
 
 def config_key_error(text: str) -> str | None:
     """Check a ConfigMap or Secret key."""
-    if len(text) > 253:
-        return "must be no more than 253 characters"
-    if text in (".", "..") or text.startswith(".."):
+    if text == "." or text.startswith(".."):
         return "must not be '.' or start with '..'"
-    if _CONFIG_KEY_RE.match(text):
-        return None
-    return "a valid config key must consist of alphanumeric characters, '-', '_' or '.'"
+    return _format_error(
+        text,
+        253,
+        "[-._a-zA-Z0-9]+",
+        "a valid config key must consist of alphanumeric characters, '-', '_' or '.'",
+    )
 
 
 def port_name_error(text: str) -> str | None:
     """Check a container port name (an IANA service name)."""
-    if len(text) > 15:
-        return "must be no more than 15 characters"
-    if not _DNS_LABEL_RE.match(text) or "--" in text:
-        return (
-            "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-), and neither "
-            "start nor end with one nor have two in a row"
-        )
-    return None if re.search("[a-z]", text) else "must contain at least one letter (a-z)"
+    error = _format_error(
+        text,
+        15,
+        "[a-z0-9]+(-[a-z0-9]+)*",
+        "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-), and neither "
+        "start nor end with one nor have two in a row",
+    )
+    return error or (None if re.search("[a-z]", text) else "must contain at least one letter (a-z)")
 
 
 def env_var_name_error(text: str) -> str | None:
