@@ -174,7 +174,7 @@ def _validate_value(value: Any, type: str, path: str, strict: bool) -> Iterator[
                 yield from _validate_value(item, type[2:], join_field_path(path, key), strict)
     elif "/" in type:
         yield from validate_against_openapi(value, type, path, strict=strict)
-    else:
+    elif type != "any":
         yield from _validate_scalar(value, type, path)
 
 
@@ -183,72 +183,48 @@ _BASE64_RE = re.compile(r"[A-Za-z0-9+/\s]*+={0,2}\s*\Z")
 INT_MAGNITUDE_BITS = {"int32": 31, "int64": 63}
 
 
+_SCALAR_TYPES: Mapping[str, tuple[tuple[type, ...], str]] = {
+    "bool": ((bool,), "true or false"),
+    "int32": ((int,), "a whole number"),
+    "int64": ((int,), "a whole number"),
+    "intstr": ((int, str), "a whole number or a percentage like '25%'"),
+    "number": ((int, float), "a number"),
+    "quantity": ((int, float, str), "a quantity like 500m or 1Gi"),
+}
+"""The Python classes and the description of each scalar type. All other types are strings."""
+
+
 def _validate_scalar(value: Any, type: str, path: str) -> Iterator[Cause]:
-    if type == "any":
-        return
-    if type in INT_MAGNITUDE_BITS:
-        # A float this large is reported as out of range, not as having the wrong type.
-        is_huge = isinstance(value, float) and abs(value) >= 2**63
-        if isinstance(value, bool) or not (isinstance(value, int) or is_huge):
-            yield Cause(
-                path, TYPE_INVALID, f"expected a whole number, found {describe_json_value(value)}"
-            )
-        elif not -(2 ** INT_MAGNITUDE_BITS[type]) <= value < 2 ** INT_MAGNITUDE_BITS[type]:
-            maximum = 2 ** INT_MAGNITUDE_BITS[type] - 1
-            yield Cause(
-                path, INVALID, f"expected at most {maximum}, found {describe_json_value(value)}"
-            )
-    elif type == "bool":
-        if not isinstance(value, bool):
-            yield Cause(
-                path, TYPE_INVALID, f"expected true or false, found {describe_json_value(value)}"
-            )
-    elif type == "number":
-        finite = isinstance(value, int | float) and isfinite(value)
-        if isinstance(value, bool) or not finite:
-            yield Cause(
-                path, TYPE_INVALID, f"expected a number, found {describe_json_value(value)}"
-            )
-    elif type == "quantity":
-        yield from _validate_quantity(value, path)
-    elif type == "intstr":
-        if isinstance(value, bool) or not isinstance(value, int | str):
-            message = (
-                f"expected a whole number or a percentage "
-                f"like '25%', found {describe_json_value(value)}"
-            )
-            yield Cause(path, TYPE_INVALID, message)
-        elif isinstance(value, int) and not -(2**31) <= value < 2**31:
-            yield Cause(
-                path, INVALID, f"expected at most {2**31 - 1}, found {describe_json_value(value)}"
-            )
-    elif not isinstance(value, str):
-        hint = "; quote it" if isinstance(value, int | float) else ""
+    classes, description = _SCALAR_TYPES.get(type, ((str,), "a string"))
+    has_type = isinstance(value, classes) and isinstance(value, bool) == (type == "bool")
+    # A float this large is reported as out of range, not as having the wrong type.
+    is_huge = type in INT_MAGNITUDE_BITS and isinstance(value, float) and abs(value) >= 2**63
+    if not (has_type or is_huge) or (type == "number" and not isfinite(value)):
+        hint = "; quote it" if classes == (str,) and isinstance(value, int | float) else ""
         yield Cause(
-            path, TYPE_INVALID, f"expected a string, found {describe_json_value(value)}{hint}"
+            path, TYPE_INVALID, f"expected {description}, found {describe_json_value(value)}{hint}"
         )
-    elif type == "byte" and (not _BASE64_RE.match(value) or len("".join(value.split())) % 4):
-        yield Cause(path, INVALID, f"{INVALID_BASE64_MESSAGE}, found {describe_json_value(value)}")
-    elif type in ("time", "micro") and parse_time(value) is None:
-        message = f"expected a time like 2026-11-28T13:00:00Z, found {describe_json_value(value)}"
-        yield Cause(path, INVALID, message)
-    elif type == "micro" and not re.search(r"[.,]\d{6}\D", value):
-        message = (
-            f"expected microseconds, as in 2026-11-28T13:00:00.000000Z, "
-            f"found {describe_json_value(value)}"
-        )
-        yield Cause(path, INVALID, message)
+    elif type == "quantity":
+        try:
+            parse_quantity(_quantity_to_text(value))
+        except NotAQuantity as error:
+            yield Cause(path, INVALID, str(error))
+    elif type != "string" and (problem := _range_or_format_error(value, type)):
+        yield Cause(path, INVALID, f"{problem}, found {describe_json_value(value)}")
 
 
-def _validate_quantity(value: Any, path: str) -> Iterator[Cause]:
-    if isinstance(value, bool) or not isinstance(value, int | float | str):
-        message = f"expected a quantity like 500m or 1Gi, found {describe_json_value(value)}"
-        yield Cause(path, TYPE_INVALID, message)
-        return
-    try:
-        parse_quantity(_quantity_to_text(value))
-    except NotAQuantity as error:
-        yield Cause(path, INVALID, str(error))
+def _range_or_format_error(value: Any, type: str) -> str | None:
+    """Check the range of an integer or the format of a string, given that it has the right type."""
+    bits = 31 if type == "intstr" and isinstance(value, int) else INT_MAGNITUDE_BITS.get(type)
+    if bits is not None and not -(2**bits) <= value < 2**bits:
+        return f"expected at most {2**bits - 1}"
+    if type == "byte" and (not _BASE64_RE.match(value) or len("".join(value.split())) % 4):
+        return INVALID_BASE64_MESSAGE
+    if type in ("time", "micro") and parse_time(value) is None:
+        return "expected a time like 2026-11-28T13:00:00Z"
+    if type == "micro" and not re.search(r"[.,]\d{6}\D", value):
+        return "expected microseconds, as in 2026-11-28T13:00:00.000000Z"
+    return None
 
 
 def _quantity_to_text(value: int | float | str) -> str:

@@ -49,12 +49,8 @@ def validate_against_schema(
         return
     if value is None and node.get("nullable"):
         return
-    expected_type = node.get("type")
-    if node.get(X_INT_OR_STRING):
-        if isinstance(value, bool) or not isinstance(value, int | str):
-            yield _wrong_type_cause(path, "integer,string", value)
-            return
-    elif expected_type and not _is_of_type(value, expected_type):
+    expected_type = "integer,string" if node.get(X_INT_OR_STRING) else node.get("type")
+    if expected_type and not _is_of_type(value, expected_type):
         yield _wrong_type_cause(path, expected_type, value)
         return
     yield from _check_value_constraints(value, node, path)
@@ -79,6 +75,7 @@ _PYTHON_TYPES: Mapping[str, type | tuple[type, ...]] = {
     "boolean": bool,
     "number": (int, float),
     "integer": (int, float),
+    "integer,string": (int, str),
 }
 
 
