@@ -13,7 +13,7 @@ from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.label_validation import (
     validate_immutable,
-    validate_non_negative,
+    validate_non_negative_fields,
     validate_one_of,
 )
 from wavetank.model.api.name_formats import qualified_name_error
@@ -29,10 +29,13 @@ from wavetank.model.api.untyped_fields import (
 from wavetank.model.evolve import evolve
 
 _NON_NEGATIVE_FIELDS = (
-    "activeDeadlineSeconds",
-    "ttlSecondsAfterFinished",
-    "backoffLimitPerIndex",
-    "maxFailedIndexes",
+    "parallelism",
+    "completions",
+    "backoff_limit",
+    "active_deadline_seconds",
+    "ttl_seconds_after_finished",
+    "backoff_limit_per_index",
+    "max_failed_indexes",
 )
 
 
@@ -64,11 +67,7 @@ def validate_job(obj: Job) -> Causes:
 
 def _validate_job_spec(spec: JobSpec, path: str) -> Causes:
     untyped, template_path = _untyped_spec_fields(spec), f"{path}.template"
-    yield from validate_non_negative(spec.parallelism, f"{path}.parallelism")
-    yield from validate_non_negative(spec.completions, f"{path}.completions")
-    yield from validate_non_negative(spec.backoff_limit, f"{path}.backoffLimit")
-    for key in _NON_NEGATIVE_FIELDS:
-        yield from validate_non_negative(untyped.get(key), f"{path}.{key}")
+    yield from validate_non_negative_fields(spec, path, *_NON_NEGATIVE_FIELDS)
     yield from validate_untyped_fields(untyped, "batch/v1/JobSpec", path)
     is_indexed = spec.is_indexed
     if is_indexed and spec.completions is None:
@@ -207,8 +206,13 @@ def validate_cron_job(obj: CronJob) -> Causes:
         yield Cause("spec.schedule", REQUIRED, "the field is missing")
     elif (error := cron_schedule_error(spec.schedule)) is not None:
         yield Cause("spec.schedule", INVALID, error)
-    for key in ("startingDeadlineSeconds", "successfulJobsHistoryLimit", "failedJobsHistoryLimit"):
-        yield from validate_non_negative(untyped.get(key), f"spec.{key}")
+    yield from validate_non_negative_fields(
+        spec,
+        "spec",
+        "starting_deadline_seconds",
+        "successful_jobs_history_limit",
+        "failed_jobs_history_limit",
+    )
     zone = untyped.get("timeZone")
     if zone in ("", "Local"):
         message = "timeZone must be nil or the name of a time zone, like Europe/Amsterdam"

@@ -18,6 +18,7 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.label_validation import (
     validate_non_negative,
+    validate_non_negative_fields,
     validate_required,
     validate_schema_enum,
     validate_unique_name,
@@ -120,9 +121,9 @@ def _validate_probe(probe: Probe, path: str, *, live: bool) -> Causes:
         yield from validate_untyped_fields(probe.rest, "core/v1/Probe", path)
     yield from validate_non_negative(probe.initial_delay_seconds, f"{path}.initialDelaySeconds")
     yield from validate_non_negative(probe.rest.get("timeoutSeconds"), f"{path}.timeoutSeconds")
-    yield from validate_non_negative(probe.period_seconds, f"{path}.periodSeconds")
-    yield from validate_non_negative(probe.success_threshold, f"{path}.successThreshold")
-    yield from validate_non_negative(probe.failure_threshold, f"{path}.failureThreshold")
+    yield from validate_non_negative_fields(
+        probe, path, "period_seconds", "success_threshold", "failure_threshold"
+    )
     grace = probe.rest.get("terminationGracePeriodSeconds")
     if grace is not None and live and grace < 1:
         yield Cause(f"{path}.terminationGracePeriodSeconds", INVALID, "must be greater than 0")

@@ -18,6 +18,7 @@ from wavetank.model.api.causes import (
     Cause,
     Causes,
 )
+from wavetank.model.api.json_mapping import to_camel_case
 from wavetank.model.api.name_formats import label_value_error
 from wavetank.model.api.name_formats import qualified_name_error as not_a_key
 from wavetank.model.api.schema import openapi
@@ -28,6 +29,14 @@ def validate_non_negative(value: int | None, path: str) -> Causes:
     """Validate that a count or a number of seconds is not negative."""
     if value is not None and value < 0:
         yield Cause(path, INVALID, f"expected at least 0, found {value}")
+
+
+def validate_non_negative_fields(struct: object, path: str, *attributes: str) -> Causes:
+    """Apply :func:`validate_non_negative` to these attributes of the struct at this path."""
+    for attribute in attributes:
+        value = getattr(struct, attribute)
+        if value is not None and value < 0:
+            yield from validate_non_negative(value, f"{path}.{to_camel_case(attribute)}")
 
 
 def validate_range(value: int | None, path: str, least: int, most: int | None = None) -> Causes:

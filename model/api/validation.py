@@ -34,6 +34,7 @@ from wavetank.model.api.label_validation import (
     validate_label_selector,
     validate_labels,
     validate_non_negative,
+    validate_non_negative_fields,
     validate_one_of,
     validate_range,
     validate_required,
@@ -265,9 +266,14 @@ def validate_pdb(obj: PodDisruptionBudget) -> Causes:
 
 def validate_pdb_status(old: PodDisruptionBudget, new: PodDisruptionBudget) -> Causes:
     """Validate a PodDisruptionBudget's status: no count may be negative."""
-    status = new.status
-    for field in ("disruptions_allowed", "current_healthy", "desired_healthy", "expected_pods"):
-        yield from validate_non_negative(getattr(status, field), f"status.{to_camel_case(field)}")
+    yield from validate_non_negative_fields(
+        new.status,
+        "status",
+        "disruptions_allowed",
+        "current_healthy",
+        "desired_healthy",
+        "expected_pods",
+    )
 
 
 def validate_config_data(obj: ConfigMap | Secret) -> Causes:

@@ -24,6 +24,7 @@ from wavetank.model.api.label_validation import (
     validate_format,
     validate_label_selector,
     validate_non_negative,
+    validate_non_negative_fields,
     validate_one_of,
     validate_required,
 )
@@ -99,16 +100,14 @@ def _validate_long_running_template(obj: Workload | ReplicationController) -> Ca
 
 def validate_replica_set(obj: ReplicaSet) -> Causes:
     """Validate a ReplicaSet."""
-    yield from validate_non_negative(obj.spec.replicas, "spec.replicas")
-    yield from validate_non_negative(obj.spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative_fields(obj.spec, "spec", "replicas", "min_ready_seconds")
     yield from _validate_workload(obj)
 
 
 def validate_replication_controller(obj: ReplicationController) -> Causes:
     """Validate a ReplicationController."""
     spec = obj.spec
-    yield from validate_non_negative(spec.replicas, "spec.replicas")
-    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative_fields(spec, "spec", "replicas", "min_ready_seconds")
     if not spec.labels:
         yield Cause("spec.selector", REQUIRED, "must select at least one label")
     if spec.rest.get("template") is ABSENT or obj.rest.get("spec") is ABSENT:
@@ -129,9 +128,9 @@ def validate_deployment(obj: Deployment) -> Causes:
     yield from validate_non_negative(spec.replicas, "spec.replicas")
     yield from _validate_workload(obj)
     yield from _validate_deployment_strategy(obj)
-    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
-    yield from validate_non_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
-    yield from validate_non_negative(spec.progress_deadline_seconds, "spec.progressDeadlineSeconds")
+    yield from validate_non_negative_fields(
+        spec, "spec", "min_ready_seconds", "revision_history_limit", "progress_deadline_seconds"
+    )
     if spec.progress_deadline_seconds <= spec.min_ready_seconds:
         message = f"must be greater than minReadySeconds, {spec.min_ready_seconds}"
         yield Cause("spec.progressDeadlineSeconds", INVALID, message)
@@ -170,8 +169,7 @@ def validate_stateful_set(obj: StatefulSet) -> Causes:
     for key, value in (("whenDeleted", policy.when_deleted), ("whenScaled", policy.when_scaled)):
         path = f"spec.persistentVolumeClaimRetentionPolicy.{key}"
         yield from validate_one_of(value, ("Retain", "Delete"), path)
-    yield from validate_non_negative(spec.replicas, "spec.replicas")
-    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative_fields(spec, "spec", "replicas", "min_ready_seconds")
     yield from validate_non_negative(spec.start, "spec.ordinals.start")
     for number, each in enumerate(spec.volume_claim_templates):  # validated as pod volumes
         path, name = (
