@@ -18,7 +18,12 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.feature_gates import gate_hint
 from wavetank.model.api.json_mapping import UntypedFields
-from wavetank.model.api.label_validation import validate_one_of, validate_range, validate_required
+from wavetank.model.api.label_validation import (
+    validate_items,
+    validate_one_of,
+    validate_range,
+    validate_required,
+)
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.frozen_map import FrozenMap
 
@@ -39,8 +44,9 @@ def validate_autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
             getattr(spec.scale_target_ref, field), f"spec.scaleTargetRef.{field}"
         )
     raw_spec: UntypedFields = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
-    for index, metric in enumerate_list_field(raw_spec, "metrics"):
-        yield from _validate_metric_spec(metric, f"spec.metrics[{index}]")
+    yield from validate_items(
+        enumerate_list_field(raw_spec, "metrics"), _validate_metric_spec, "spec.metrics"
+    )
     for field in ("scaleUp", "scaleDown"):
         rules = nested_object(raw_spec, "behavior", field)
         if rules:

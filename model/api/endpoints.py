@@ -13,6 +13,7 @@ from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_items,
     validate_range,
     validate_required,
     validate_schema_enum,
@@ -53,8 +54,11 @@ def validate_endpoints(obj: Endpoints) -> Iterator[Cause]:
         if not any(map(subset.get, address_fields)):
             yield Cause(subset_path, REQUIRED, "expected addresses or notReadyAddresses")
         for key in address_fields:
-            for index, address in enumerate_list_field(subset, key):
-                yield from _validate_endpoint_address(address, f"{subset_path}.{key}[{index}]")
+            yield from validate_items(
+                enumerate_list_field(subset, key),
+                _validate_endpoint_address,
+                f"{subset_path}.{key}",
+            )
         for index, port in enumerate_list_field(subset, "ports"):
             yield from _validate_endpoint_port(
                 port, f"{subset_path}.ports[{index}]", is_alone=len(subset["ports"]) == 1

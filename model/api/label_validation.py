@@ -7,7 +7,7 @@ invalid label has the path of the map that contains the label.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from typing import Any
+from typing import Any, TypeVar
 
 from wavetank.model.api.causes import (
     DUPLICATE,
@@ -23,6 +23,8 @@ from wavetank.model.api.name_formats import label_value_error
 from wavetank.model.api.name_formats import qualified_name_error as not_a_key
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import LabelSelector, Requirement
+
+T = TypeVar("T")
 
 
 def validate_non_negative(value: int | None, path: str) -> Causes:
@@ -84,6 +86,22 @@ def validate_format(text: str | None, wrong: Callable[[str], str | None], path: 
         yield Cause(path, INVALID, f"{text!r}: {error}")
 
 
+def validate_formats(
+    texts: Iterable[str | None], wrong: Callable[[str], str | None], path: str
+) -> Causes:
+    """Apply :func:`validate_format` to each item of the list at this path."""
+    for index, text in enumerate(texts):
+        yield from validate_format(text, wrong, f"{path}[{index}]")
+
+
+def validate_items(
+    indexed_items: Iterable[tuple[int, T]], validate: Callable[[T, str], Causes], path: str
+) -> Causes:
+    """Call ``validate(item, item_path)`` for each (index, item) of the list at this path."""
+    for index, item in indexed_items:
+        yield from validate(item, f"{path}[{index}]")
+
+
 def validate_required(
     text: Any, path: str, wrong: Callable[[str], str | None] | None = None
 ) -> Causes:
@@ -140,7 +158,7 @@ def validate_selector_requirements(
             message = f"{requirement.operator!r} is not a valid selector operator"
             yield Cause(f"{item_path}.operator", INVALID, message)
         yield from validate_label_key(requirement.key, f"{item_path}.key")
-        for index, value in enumerate(
-            requirement.values if requirement.operator not in ("Gt", "Lt") else ()
-        ):
-            yield from validate_format(value, label_value_error, f"{item_path}.values[{index}]")
+        if requirement.operator not in ("Gt", "Lt"):
+            yield from validate_formats(
+                requirement.values, label_value_error, f"{item_path}.values"
+            )

@@ -14,6 +14,7 @@ from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.label_validation import (
     validate_format,
     validate_immutable,
+    validate_items,
     validate_label_selector,
     validate_one_of,
     validate_range,
@@ -78,10 +79,14 @@ def validate_network_policy(obj: NetworkPolicy) -> Causes:
     for direction, peers_field in _DIRECTION_PEER_FIELDS:
         for number, rule in enumerate_list_field(spec, direction):
             rule_path = f"spec.{direction}[{number}]"
-            for index, port in enumerate_list_field(rule, "ports"):
-                yield from _validate_policy_port(port, f"{rule_path}.ports[{index}]")
-            for index, peer in enumerate_list_field(rule, peers_field):
-                yield from _validate_peer(peer, f"{rule_path}.{peers_field}[{index}]")
+            yield from validate_items(
+                enumerate_list_field(rule, "ports"), _validate_policy_port, f"{rule_path}.ports"
+            )
+            yield from validate_items(
+                enumerate_list_field(rule, peers_field),
+                _validate_peer,
+                f"{rule_path}.{peers_field}",
+            )
     types = spec.get("policyTypes") or ()
     if len(types) > len(_DIRECTION_PEER_FIELDS):
         yield Cause("spec.policyTypes", INVALID, "may not specify more than two policyTypes")

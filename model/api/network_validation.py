@@ -13,6 +13,8 @@ from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
+    validate_items,
     validate_one_of,
     validate_required,
     validate_schema_enum,
@@ -45,8 +47,11 @@ def validate_ingress(obj: Ingress) -> Causes:
         yield from validate_required(
             nested_object(rule, "http").get("paths"), f"{item_path}.http.paths"
         )
-        for position, http_path in enumerate_list_field(nested_object(rule, "http"), "paths"):
-            yield from _validate_http_ingress_path(http_path, f"{item_path}.http.paths[{position}]")
+        yield from validate_items(
+            enumerate_list_field(nested_object(rule, "http"), "paths"),
+            _validate_http_ingress_path,
+            f"{item_path}.http.paths",
+        )
     yield from validate_format(
         spec.get("ingressClassName"), dns_subdomain_error, "spec.ingressClassName"
     )
@@ -55,10 +60,11 @@ def validate_ingress(obj: Ingress) -> Causes:
         yield from validate_format(
             tls.get("secretName") or None, dns_subdomain_error, f"{item_path}.secretName"
         )
-        for index, host in enumerate(tls.get("hosts") or ()):
-            yield from validate_format(
-                str(host).removeprefix("*."), dns_subdomain_error, f"{item_path}.hosts[{index}]"
-            )
+        yield from validate_formats(
+            (str(host).removeprefix("*.") for host in tls.get("hosts") or ()),
+            dns_subdomain_error,
+            f"{item_path}.hosts",
+        )
 
 
 def _validate_ingress_host(host: str, path: str) -> Causes:

@@ -26,6 +26,8 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.feature_gates import gate_hint
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
+    validate_items,
     validate_label_key,
     validate_label_selector,
     validate_range,
@@ -104,13 +106,13 @@ def validate_affinity(affinity: Affinity, path: str) -> Causes:
         field_path = f"{path}.nodeAffinity.{REQUIRED_TERMS_FIELD}.nodeSelectorTerms"
         if not terms:
             yield Cause(field_path, REQUIRED, "must have at least one node selector term")
-        for number, term in enumerate(terms):
-            yield from _validate_node_selector_term(term, f"{field_path}[{number}]")
+        yield from validate_items(enumerate(terms), _validate_node_selector_term, field_path)
     for name, pod_terms in (("podAffinity", affinity.pod), ("podAntiAffinity", affinity.pod_anti)):
-        for number, pod_term in enumerate(pod_terms):
-            yield from _validate_pod_affinity_term(
-                pod_term, f"{path}.{name}.{REQUIRED_TERMS_FIELD}[{number}]"
-            )
+        yield from validate_items(
+            enumerate(pod_terms),
+            _validate_pod_affinity_term,
+            f"{path}.{name}.{REQUIRED_TERMS_FIELD}",
+        )
     for number, preferred in enumerate(affinity.preferred_nodes):
         field_path = f"{path}.nodeAffinity.{PREFERRED_TERMS_FIELD}[{number}]"
         yield from validate_range(preferred.weight, f"{field_path}.weight", 1, 100)
@@ -147,8 +149,7 @@ def _validate_node_selector_term(term: NodeSelectorTerm, path: str) -> Causes:
                 f"{requirement.key!r} is not a valid field selector key",
             )
             continue
-        for index, value in enumerate(requirement.values):
-            yield from validate_format(value, dns_subdomain_error, f"{item_path}.values[{index}]")
+        yield from validate_formats(requirement.values, dns_subdomain_error, f"{item_path}.values")
 
 
 def _validate_pod_affinity_term(term: PodAffinityTerm, path: str) -> Causes:

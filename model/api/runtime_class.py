@@ -12,7 +12,7 @@ from typing import ClassVar
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.container_validation import validate_container_resource
 from wavetank.model.api.json_mapping import ApiStruct, json_field
-from wavetank.model.api.label_validation import validate_format, validate_labels
+from wavetank.model.api.label_validation import validate_format, validate_items, validate_labels
 from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import dns_label_error
 from wavetank.model.api.placement_validation import validate_toleration
@@ -60,5 +60,6 @@ def validate_runtime_class(obj: RuntimeClass) -> Iterator[Cause]:
         yield from validate_container_resource(name, amount, f"overhead.limits[{name}]")
     if obj.scheduling is not None:
         yield from validate_labels(obj.scheduling.node_selector, "scheduling.nodeSelector")
-        for number, each in enumerate(obj.scheduling.tolerations):
-            yield from validate_toleration(each, f"scheduling.tolerations[{number}]")
+        yield from validate_items(
+            enumerate(obj.scheduling.tolerations), validate_toleration, "scheduling.tolerations"
+        )

@@ -21,6 +21,7 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_labels,
     validate_one_of,
@@ -200,12 +201,11 @@ def _validate_type_specific_fields(spec: ServiceSpec) -> Causes:
             if untyped.get(key) is not None:
                 yield Cause(f"spec.{key}", FORBIDDEN, lb_only_message)
     else:
-        for number, network in enumerate(untyped.get("loadBalancerSourceRanges") or ()):
-            path = f"spec.LoadBalancerSourceRanges[{number}]"
-            yield from validate_format(str(network).strip(), cidr_error, path)
-        name = untyped.get("loadBalancerClass")
-        if name is not None:
-            yield from validate_format(str(name), qualified_name_error, "spec.loadBalancerClass")
+        ranges = (str(each).strip() for each in untyped.get("loadBalancerSourceRanges") or ())
+        yield from validate_formats(ranges, cidr_error, "spec.LoadBalancerSourceRanges")
+        yield from validate_format(
+            untyped.get("loadBalancerClass"), qualified_name_error, "spec.loadBalancerClass"
+        )
     distribution = untyped.get("trafficDistribution")
     yield from validate_one_of(distribution, _TRAFFIC_DISTRIBUTIONS, "spec.trafficDistribution")
     is_external = spec.type in ("NodePort", "LoadBalancer") or bool(untyped.get("externalIPs"))

@@ -16,6 +16,7 @@ from wavetank.model.api.codec import encode
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_non_negative,
     validate_one_of,
@@ -150,12 +151,10 @@ def _validate_pod_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
         new.get("nominatedNodeName"), dns_subdomain_error, "status.nominatedNodeName"
     )
     addresses = [each.get("ip", "") for each in new.get("podIPs", ())] or [new.get("podIP")]
-    for number, address in enumerate(addresses):
-        yield from validate_format(address, ip_address_error, f"status.podIPs[{number}]")
-    for number, each in enumerate(new.get("hostIPs", ())):
-        yield from validate_format(
-            each.get("ip", ""), ip_address_error, f"status.hostIPs[{number}]"
-        )
+    yield from validate_formats(addresses, ip_address_error, "status.podIPs")
+    yield from validate_formats(
+        (each.get("ip", "") for each in new.get("hostIPs", ())), ip_address_error, "status.hostIPs"
+    )
 
 
 def _validate_node_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:

@@ -24,6 +24,7 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.json_mapping import ABSENT, FrozenJson, UntypedFields
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_labels,
     validate_one_of,
@@ -314,8 +315,7 @@ def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
     servers = value.get("nameservers") or ()
     if len(servers) > 3:
         yield Cause(f"{path}.nameservers", INVALID, "must not have more than 3 nameservers")
-    for number, server in enumerate(servers):
-        yield from validate_format(str(server), ip_address_error, f"{path}.nameservers[{number}]")
+    yield from validate_formats(map(str, servers), ip_address_error, f"{path}.nameservers")
     for number, option in enumerate(value.get("options") or ()):
         if isinstance(option, FrozenMap) and not string_field(option, "name"):
             yield Cause(f"{path}.options[{number}]", REQUIRED, "must not be empty")

@@ -17,6 +17,7 @@ from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import decode, encode
 from wavetank.model.api.job_selector import validate_generated_selector, validate_job_selector
 from wavetank.model.api.json_mapping import UntypedFields, to_camel_case
+from wavetank.model.api.label_validation import validate_items
 from wavetank.model.api.node import Node
 from wavetank.model.api.placement_validation import validate_toleration
 from wavetank.model.api.pod import Container, Pod, PodSpec, restart_policy_of
@@ -76,8 +77,9 @@ def validate_pod_update(old: Pod, new: Pod) -> Iterator[Cause]:
         yield Cause("spec.tolerations", FORBIDDEN, message)
 
     elif spec.tolerations != old_spec.tolerations:
-        for number, each in enumerate(spec.tolerations):
-            yield from validate_toleration(each, f"spec.tolerations[{number}]")
+        yield from validate_items(
+            enumerate(spec.tolerations), validate_toleration, "spec.tolerations"
+        )
     old_gates = old_spec.rest.get(_GATES_FIELD) or ()
     for number, gate in enumerate(spec.rest.get(_GATES_FIELD) or ()):
         if gate not in old_gates:

@@ -30,6 +30,7 @@ from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.label_keys import validate_label_key_conflicts
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_label_selector,
     validate_labels,
@@ -243,8 +244,7 @@ def validate_node(obj: Node) -> Causes:
             else validate_required("", field_path)
         )
     networks = obj.spec.rest.get("podCIDRs") or ()
-    for number, network in enumerate(networks):
-        yield from validate_format(network, cidr_error, f"spec.podCIDRs[{number}]")
+    yield from validate_formats(networks, cidr_error, "spec.podCIDRs")
     if len({":" in network for network in networks}) < len(networks):
         yield Cause("spec.podCIDRs", INVALID, "expected at most one CIDR for each IP family")
     for name, amount in obj.status.allocatable.items():

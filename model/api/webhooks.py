@@ -13,7 +13,12 @@ from typing import ClassVar, TypeAlias
 from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.label_validation import validate_one_of, validate_required, validate_unique
+from wavetank.model.api.label_validation import (
+    validate_items,
+    validate_one_of,
+    validate_required,
+    validate_unique,
+)
 from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import dns_1035_label_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
@@ -83,8 +88,9 @@ def validate_webhook_configuration(obj: WebhookConfiguration) -> Iterator[Cause]
         yield from _validate_review_versions(
             hook.get("admissionReviewVersions") or (), f"{hook_path}.admissionReviewVersions"
         )
-        for index, rule in enumerate_list_field(hook, "rules"):
-            yield from _validate_webhook_rule(rule, f"{hook_path}.rules[{index}]")
+        yield from validate_items(
+            enumerate_list_field(hook, "rules"), _validate_webhook_rule, f"{hook_path}.rules"
+        )
 
 
 def _validate_service_reference(service: UntypedFields, path: str) -> Iterator[Cause]:

@@ -22,6 +22,7 @@ from wavetank.model.api.int_or_percent_validation import is_zero_or_unset, valid
 from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_items,
     validate_label_selector,
     validate_non_negative,
     validate_non_negative_fields,
@@ -188,8 +189,11 @@ def validate_stateful_set_create(obj: StatefulSet) -> Causes:
     if 63 < len(obj.metadata.name) <= 253:
         yield Cause("metadata.name", INVALID, "must be no more than 63 characters")
     yield from validate_format(obj.spec.service_name or None, dns_label_error, "spec.serviceName")
-    for number, each in enumerate(obj.spec.volume_claim_templates):
-        yield from validate_pvc_template(each, f"spec.volumeClaimTemplates[{number}]")
+    yield from validate_items(
+        enumerate(obj.spec.volume_claim_templates),
+        validate_pvc_template,
+        "spec.volumeClaimTemplates",
+    )
     pod_spec = obj.spec.template.spec
     volumes = [each.get("name") for _, each in enumerate_list_field(pod_spec.rest, "volumes")]
     volumes += [

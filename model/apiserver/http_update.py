@@ -14,7 +14,7 @@ from typing import Any, TypeAlias
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import kind_by_name
-from wavetank.model.api.label_validation import validate_format
+from wavetank.model.api.label_validation import validate_formats
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.model.api.service import Service
@@ -121,14 +121,11 @@ def _prepare_update_txn(
     """Return the transaction that updates the object or its subresource, or a response."""
     stored = found.value
     if subresource == "finalize":
-        names = enumerate(obj.spec.finalizers)
-        causes = [
-            c
-            for n, name in names
-            for c in validate_format(name, finalizer_name_error, f"spec.finalizers[{n}]")
-        ]
+        causes = tuple(
+            validate_formats(obj.spec.finalizers, finalizer_name_error, "spec.finalizers")
+        )
         if causes:
-            return invalid(stored.kind, key_of(stored), tuple(causes))
+            return invalid(stored.kind, key_of(stored), causes)
         return prepare_validated_update(
             found, with_server_managed_fields(stored, obj, options), options
         )

@@ -9,7 +9,12 @@ from __future__ import annotations
 
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause, Causes
 from wavetank.model.api.custom_resources import CustomResourceDefinition, CustomResourceVersion
-from wavetank.model.api.label_validation import validate_format, validate_one_of, validate_required
+from wavetank.model.api.label_validation import (
+    validate_format,
+    validate_formats,
+    validate_one_of,
+    validate_required,
+)
 from wavetank.model.api.name_formats import dns_1035_label_error, dns_subdomain_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 
@@ -31,8 +36,7 @@ def validate_crd_names(obj: CustomResourceDefinition) -> Causes:
         ("listKind", string_field(names.rest, "listKind").lower()),
     ):
         yield from validate_required(name, f"spec.names.{key}", dns_1035_label_error)
-    for number, name in enumerate(names.short_names):
-        yield from validate_format(name, dns_1035_label_error, f"spec.names.shortNames[{number}]")
+    yield from validate_formats(names.short_names, dns_1035_label_error, "spec.names.shortNames")
     yield from _validate_crd_versions(spec.versions)
 
 
