@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import CronJob, CronJobSpec, Job, JobSpec
-from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
+from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import encode
 from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.json_mapping import UntypedFields, freeze
@@ -15,6 +15,7 @@ from wavetank.model.api.label_validation import (
     validate_immutable,
     validate_non_negative_fields,
     validate_one_of,
+    validate_unique,
 )
 from wavetank.model.api.name_formats import qualified_name_error
 from wavetank.model.api.pod import PodTemplate
@@ -192,10 +193,9 @@ def _validate_pod_failure_policy(policy: UntypedFields, spec: JobSpec, path: str
         if list(values) != sorted(values):
             yield Cause(f"{rule_path}.onExitCodes.values", INVALID, "must be in ascending order")
         for index, value in enumerate(values):
-            if value in values[:index]:
-                yield Cause(f"{rule_path}.onExitCodes.values[{index}]", DUPLICATE, "is given twice")
+            value_path = f"{rule_path}.onExitCodes.values[{index}]"
+            yield from validate_unique(value, set(values[:index]), value_path, str(value))
             if value == 0 and string_field(codes, "operator") == "In":
-                value_path = f"{rule_path}.onExitCodes.values[{index}]"
                 yield Cause(value_path, INVALID, "must not be 0 for the In operator")
 
 

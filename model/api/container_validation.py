@@ -19,6 +19,7 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.label_validation import (
     validate_non_negative,
     validate_non_negative_fields,
+    validate_range,
     validate_required,
     validate_schema_enum,
     validate_unique_name,
@@ -94,8 +95,7 @@ def _validate_container_ports(ports: tuple[ContainerPort, ...], path: str) -> Ca
 
 def validate_port_number(port: int, path: str) -> Causes:
     """Validate a port number."""
-    if not 1 <= port <= 65535:
-        yield Cause(path, INVALID, f"expected a port between 1 and 65535, found {port}")
+    return validate_range(port, path, 1, 65535)
 
 
 def _validate_volume_mounts(

@@ -24,9 +24,7 @@ def parse_percent(value: int | str | None) -> int | None:
 
 def validate_int_or_percent(value: int | str | None, path: str, most: int | None = None) -> Causes:
     """Validate a non-negative integer, or a percentage of at most ``most``."""
-    if value is None:
-        return
-    if isinstance(value, int):
+    if not isinstance(value, str):
         yield from validate_non_negative(value, path)
         return
     percent = parse_percent(value)

@@ -20,8 +20,13 @@ from wavetank.model.api.label_validation import (
     validate_range,
     validate_required,
 )
-from wavetank.model.api.name_formats import dns_subdomain_error, parse_cidr, port_name_error
+from wavetank.model.api.name_formats import (
+    cidr_error,
+    dns_subdomain_error,
+    parse_cidr,
+)
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.struct_validation import validate_port_num_or_name
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.api.untyped_objects import UntypedObjectWithSpec
 from wavetank.model.evolve import evolve
@@ -104,9 +109,8 @@ def _validate_selector_field(parent: UntypedFields, key: str, path: str) -> Caus
 def _validate_policy_port(entry: UntypedFields, path: str) -> Causes:
     port, end_port = entry.get("port"), entry.get("endPort")
     yield from validate_one_of(entry.get("protocol"), ("TCP", "UDP", "SCTP"), f"{path}.protocol")
-    yield from validate_format(port, port_name_error, f"{path}.port")
-    if isinstance(port, int):
-        yield from validate_range(port, f"{path}.port", 1, 65535)
+    if port is not None:
+        yield from validate_port_num_or_name(port, f"{path}.port")
     if end_port is not None and not isinstance(port, int):
         yield Cause(f"{path}.endPort", INVALID, "may only be specified with a numeric `port`")
     elif end_port is not None:
@@ -133,18 +137,14 @@ def _validate_peer(peer: UntypedFields, path: str) -> Causes:
 
 def _validate_ip_block(block: UntypedFields, path: str) -> Causes:
     text = string_field(block, "cidr")
-    if not text:
-        yield Cause(f"{path}.cidr", REQUIRED, "the field is missing")
-        return
+    yield from validate_required(text, f"{path}.cidr", cidr_error)
     network = parse_cidr(text)
     if network is None:
-        yield Cause(f"{path}.cidr", INVALID, f"{text!r}: expected a CIDR like 10.9.8.0/24")
         return
     for number, each in enumerate(block.get("except") or ()):
         excepted = parse_cidr(str(each))
         if excepted is None:
-            message = f"{each!r}: expected a CIDR like 10.9.8.0/24"
-            yield Cause(f"{path}.except[{number}]", INVALID, message)
+            yield from validate_format(str(each), cidr_error, f"{path}.except[{number}]")
         elif excepted.network_address not in network or excepted.prefixlen <= network.prefixlen:
             yield Cause(f"{path}.except[{number}]", INVALID, "must be a strict subset of `cidr`")
 

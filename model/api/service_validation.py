@@ -11,7 +11,6 @@ from ipaddress import ip_address, ip_network
 from typing import Any
 
 from wavetank.model.api.causes import (
-    DUPLICATE,
     FORBIDDEN,
     INVALID,
     REQUIRED,
@@ -164,8 +163,9 @@ def validate_cluster_ips(spec: ServiceSpec) -> Causes:
         yield Cause(path, INVALID, "must be empty when `clusterIP` is not specified")
     for number, family in enumerate(families):
         yield from validate_one_of(str(family), IP_FAMILIES, f"spec.ipFamilies[{number}]")
-        if family in families[:number]:
-            yield Cause(f"spec.ipFamilies[{number}]", DUPLICATE, f"{family!r} is given twice")
+        yield from validate_unique(
+            family, set(families[:number]), f"spec.ipFamilies[{number}]", repr(family)
+        )
     if addresses[:1] == ("None",):
         if len(addresses) > 1:
             yield Cause(path, INVALID, "'None' must be the first and only value")

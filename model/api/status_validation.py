@@ -21,6 +21,7 @@ from wavetank.model.api.label_validation import (
     validate_non_negative,
     validate_one_of,
     validate_required,
+    validate_unique,
 )
 from wavetank.model.api.name_formats import dns_subdomain_error, ip_address_error
 from wavetank.model.api.struct_validation import validate_struct
@@ -67,8 +68,7 @@ def _validate_unique_conditions(old: StatusJson, new: StatusJson, obj: Any) -> C
     types = [each.get("type", "") for each in new.get("conditions", ())]
     for number, name in enumerate(types):
         yield from validate_required(name, type_path := f"status.conditions[{number}].type")
-        if name in types[:number]:
-            yield Cause(type_path, DUPLICATE, f"{name!r} is given twice")
+        yield from validate_unique(name, set(types[:number]), type_path, repr(name))
 
 
 def _validate_conditions(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
@@ -188,8 +188,9 @@ def _validate_resource_claim_status(old: StatusJson, new: StatusJson, obj: Any) 
     consumers, path = new.get("reservedFor") or (), "status.reservedFor"
     uids = [each.get("uid") for each in consumers]
     for index, uid in enumerate(uids):
-        if uid in uids[:index]:
-            yield Cause(f"{path}[{index}]", DUPLICATE, f"the claim is already reserved for {uid}")
+        yield from validate_unique(
+            uid, set(uids[:index]), f"{path}[{index}]", f"the consumer {uid}"
+        )
     adds_consumer = any(each not in (old.get("reservedFor") or ()) for each in consumers)
     old_allocation, allocation = old.get("allocation"), new.get("allocation")
     if consumers and allocation is None:

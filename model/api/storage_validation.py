@@ -100,8 +100,11 @@ def validate_pv_update(old: PersistentVolume, new: PersistentVolume) -> Causes:
     if any(allowed.get(field) != new.spec.rest.get(field) for field in _volume_source_fields()):
         message = "spec.persistentvolumesource is immutable after creation"
         yield Cause("spec.persistentvolumesource", FORBIDDEN, message)
-    if len({each.spec.rest.get("volumeMode", "Filesystem") for each in (old, new)}) > 1:
-        yield Cause("volumeMode", INVALID, "field is immutable")
+    yield from validate_immutable(
+        old.spec.rest.get("volumeMode", "Filesystem"),
+        new.spec.rest.get("volumeMode", "Filesystem"),
+        "volumeMode",
+    )
 
     if old.spec.rest.get("nodeAffinity") not in (None, new.spec.rest.get("nodeAffinity")):
         yield Cause("nodeAffinity", INVALID, "field is immutable")

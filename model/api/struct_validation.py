@@ -153,8 +153,8 @@ def validate_port_num_or_name(port: Any, path: str) -> Causes:
     """Validate a port given as a number or as the name of a container port."""
     if isinstance(port, str):
         yield from validate_format(port, port_name_error, path)
-    elif not 1 <= (port or 0) <= 65535:
-        yield Cause(path, INVALID, f"expected a port between 1 and 65535, found {port}")
+    else:
+        yield from validate_range(port or 0, path, 1, 65535)
 
 
 def _validate_port_field(value: UntypedFields, path: str) -> Causes:

@@ -368,12 +368,13 @@ def validate_config_data_update(old: ConfigMap | Secret, new: ConfigMap | Secret
     """Validate that an update does not change a ConfigMap or Secret that is marked immutable."""
     if not old.immutable:
         return
-    if not new.immutable:
-        yield Cause("immutable", FORBIDDEN, "field is immutable when `immutable` is set")
-    if old.data != new.data:
-        yield Cause("data", FORBIDDEN, "field is immutable when `immutable` is set")
-    if old.rest.get("binaryData") != new.rest.get("binaryData"):
-        yield Cause("binaryData", FORBIDDEN, "field is immutable when `immutable` is set")
+    for field, before, after in (
+        ("immutable", old.immutable, new.immutable),
+        ("data", old.data, new.data),
+        ("binaryData", old.rest.get("binaryData"), new.rest.get("binaryData")),
+    ):
+        if before != after:
+            yield Cause(field, FORBIDDEN, "field is immutable when `immutable` is set")
 
 
 def accept_any_update(old: Any, new: Any) -> Causes:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, TypeAlias
 
-from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.label_validation import (
@@ -68,10 +68,7 @@ def validate_webhook_configuration(obj: WebhookConfiguration) -> Iterator[Cause]
                 yield Cause(
                     f"{hook_path}.{field}", REQUIRED, f"must specify one of {', '.join(allowed)}"
                 )
-            elif value is not None and value not in allowed:
-                yield Cause(
-                    f"{hook_path}.{field}", NOT_SUPPORTED, f"expected one of {', '.join(allowed)}"
-                )
+            yield from validate_one_of(value, allowed, f"{hook_path}.{field}")
         seconds = hook.get("timeoutSeconds", 10)
         if not isinstance(seconds, int) or not 1 <= seconds <= 30:
             message = "the timeout value must be between 1 and 30 seconds"

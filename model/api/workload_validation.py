@@ -139,14 +139,11 @@ def validate_deployment(obj: Deployment) -> Causes:
 
 def _validate_deployment_strategy(obj: Deployment) -> Causes:
     strategy, path = obj.spec.strategy, "spec.strategy.rollingUpdate"
-    if strategy.type == "Recreate":
-        if strategy.rolling_update is not None:
-            message = "may not be specified when strategy `type` is 'Recreate'"
-            yield Cause(path, FORBIDDEN, message)
-        return
+    yield from validate_one_of(strategy.type, ("RollingUpdate", "Recreate"), "spec.strategy")
+    if strategy.type == "Recreate" and strategy.rolling_update is not None:
+        message = "may not be specified when strategy `type` is 'Recreate'"
+        yield Cause(path, FORBIDDEN, message)
     if strategy.type != "RollingUpdate":
-        message = f"expected RollingUpdate or Recreate, found {strategy.type!r}"
-        yield Cause("spec.strategy", NOT_SUPPORTED, message)
         return
     surge, unavailable = strategy.max_surge, strategy.max_unavailable
     yield from validate_int_or_percent(unavailable, f"{path}.maxUnavailable", most=100)

@@ -16,7 +16,7 @@ from wavetank.model.api.event_validation import STRICT_EVENT_API_VERSION, valida
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
 from wavetank.model.api.job_selector import validate_new_job_selector, with_generated_selector
 from wavetank.model.api.kinds import validate_object_create
-from wavetank.model.api.label_validation import validate_one_of
+from wavetank.model.api.label_validation import validate_one_of, validate_range
 from wavetank.model.api.pod_validation import validate_sleep_actions
 from wavetank.model.api.time_zones import ZONES
 from wavetank.model.api.workload_validation import validate_stateful_set_create
@@ -44,9 +44,10 @@ def validate_manifest_object(
             with_generated_selector(job, CURRENT_RELEASE.job_labels)
         )
     for index, port in enumerate(obj.spec.ports if obj.kind == "Service" else ()):
-        if not 0 <= (node_port := port.rest.get("nodePort") or 0) <= 65535:
-            message = f"expected 1 to 65535, found {node_port}"  # whatever the cluster's range is
-            yield Cause(f"spec.ports[{index}].nodePort", INVALID, message)
+        # The bounds do not depend on the cluster's range of node ports.
+        yield from validate_range(
+            port.rest.get("nodePort") or None, f"spec.ports[{index}].nodePort", 1, 65535
+        )
 
 
 def validate_external_write(
