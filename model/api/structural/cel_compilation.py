@@ -13,10 +13,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
-from wavetank.model.api.codec import same_json
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.structural.cel_validation import escaped_field_names
+from wavetank.model.api.structural.crd_validation import version_schemas
 from wavetank.model.api.structural.schema import (
     EMPTY_SCHEMA,
     IMPLICIT_ROOT_FIELDS,
@@ -47,15 +46,8 @@ class _CompileError(ValueError):
 
 def validate_cel_rules_compile(definition: CustomResourceDefinition) -> Iterator[Cause]:
     """Yield a cause for each rule of a structurally valid definition that does not compile."""
-    schemas = [thaw(version.rest.get("schema")) or {} for version in definition.spec.versions]
-    # A schema that all versions share is reported once, under spec.validation.
-    is_shared = all(same_json(schema, schemas[0]) for schema in schemas)
-    for number, schema in enumerate(schemas[:1] if is_shared else schemas):
-        schema_path = "spec.validation" if is_shared else f"spec.versions[{number}].schema"
-        root = schema.get("openAPIV3Schema") or {}
-        yield from _compile_errors_in_schema(
-            {**root, X_EMBEDDED_RESOURCE: True}, f"{schema_path}.openAPIV3Schema"
-        )
+    for root, path in version_schemas(definition):
+        yield from _compile_errors_in_schema({**(root or {}), X_EMBEDDED_RESOURCE: True}, path)
 
 
 def _compile_errors_in_schema(node: Any, path: str) -> Iterator[Cause]:

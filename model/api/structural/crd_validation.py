@@ -29,6 +29,7 @@ from wavetank.model.api.structural.schema import (
     SchemaNode,
 )
 from wavetank.model.api.structural.value_validation import validate_against_schema
+from wavetank.model.api.untyped_fields import nested_object
 
 MAX_SCHEMA_DEPTH = 100
 """The maximum nesting depth of a schema. The real API server is limited only by its memory."""
@@ -47,21 +48,29 @@ _V1BETA1_API_VERSION = "apiextensions.k8s.io/v1beta1"
 
 def validate_crd_schemas(definition: CustomResourceDefinition) -> Causes:
     """Validate the schemas of a definition."""
-    spec = definition.spec
-    if spec.rest.get("preserveUnknownFields") is True:
+    if definition.spec.rest.get("preserveUnknownFields") is True:
         message = "must be false in order to use defaults in the schema"
         yield Cause("spec.preserveUnknownFields", INVALID, message)
-    schemas = [thaw(version.rest.get("schema")) or {} for version in spec.versions]
-    for number, each in enumerate(schemas):
-        schema_path = f"spec.versions[{number}].schema.openAPIV3Schema"
-        root = each.get("openAPIV3Schema")
+    for root, path in version_schemas(definition):
         if root is None:
-            yield Cause(schema_path, REQUIRED, "schemas are required")
-        elif all(same_json(each, other) for other in schemas):
-            if not number:
-                yield from _validate_root_schema(root, "spec.validation.openAPIV3Schema")
+            yield Cause(path, REQUIRED, "schemas are required")
         else:
-            yield from _validate_root_schema(root, schema_path)
+            yield from _validate_root_schema(root, path)
+
+
+def version_schemas(definition: CustomResourceDefinition) -> list[tuple[SchemaNode | None, str]]:
+    """Return the root schema of each version, or None, with the path under which it is reported."""
+    roots = [
+        thaw(nested_object(each.rest, "schema").get("openAPIV3Schema"))
+        for each in definition.spec.versions
+    ]
+    # A schema that all versions share is reported once, under spec.validation.
+    if roots and all(root is not None and same_json(root, roots[0]) for root in roots):
+        return [(roots[0], "spec.validation.openAPIV3Schema")]
+    return [
+        (root, f"spec.versions[{number}].schema.openAPIV3Schema")
+        for number, root in enumerate(roots)
+    ]
 
 
 _UNSUPPORTED_KEYWORDS = (
@@ -139,12 +148,11 @@ def _validate_child_schemas(node: SchemaNode, path: str, depth: int) -> Causes:
     if additional is False:
         message = "must not be false"
         yield Cause(f"{path}.additionalProperties", FORBIDDEN, message)
-    elif additional is not None:
-        if fields and additional is not True:
+    elif additional is not None and additional is not True:
+        if fields:
             message = "additionalProperties and properties are mutual exclusive"
             yield Cause(f"{path}.additionalProperties", FORBIDDEN, message)
-        if additional is not True:
-            yield from _validate_schema_node(additional, f"{path}.additionalProperties", depth + 1)
+        yield from _validate_schema_node(additional, f"{path}.additionalProperties", depth + 1)
     if isinstance(items, list):
         message = "items must be a schema object and not an array"
         yield Cause(f"{path}.items", FORBIDDEN, message)
