@@ -25,7 +25,7 @@ from wavetank.model.api.label_validation import (
     validate_unique_name,
 )
 from wavetank.model.api.name_formats import dns_label_error, port_name_error, qualified_name_error
-from wavetank.model.api.pod import Container, ContainerPort, Probe
+from wavetank.model.api.pod import STANDARD_CONTAINER_RESOURCES, Container, ContainerPort, Probe
 from wavetank.model.api.quantity import format_resource_quantity, parse_quantity
 from wavetank.model.api.struct_validation import validate_single_handler, validate_untyped_fields
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
@@ -165,10 +165,6 @@ def _validate_resources(container: Container, path: str) -> Causes:
     names = {*limits, *requests}
     if any(map(_is_huge_page_resource, names)) and not names & {"cpu", "memory"}:
         yield Cause(path, FORBIDDEN, "HugePages require cpu or memory")
-
-
-STANDARD_CONTAINER_RESOURCES = ("cpu", "memory", "ephemeral-storage")
-"""The standard container resources, apart from huge pages. Other names need a domain prefix."""
 
 
 def validate_container_resource(name: str, amount: int, path: str) -> Causes:

@@ -12,9 +12,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 
+from wavetank.model.api.autoscaling import cpu_utilization_metric
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json
-from wavetank.model.api.untyped_fields import value_at_path
-from wavetank.model.json_data import JsonObject
+from wavetank.model.json_data import JsonObject, value_at_path
 
 Converter: TypeAlias = Callable[[JsonObject], JsonObject]
 
@@ -190,9 +191,7 @@ def _hpa_to_v2(data: JsonObject) -> JsonObject:
     metrics = [_metric_to_v2(each) for each in v2_fields["metrics"] or [] if isinstance(each, dict)]
     percent = spec.pop(V1_TARGET_CPU_FIELD, None)
     if percent is not None:
-        target = {"type": "Utilization", "averageUtilization": percent}
-        resource = {"name": "cpu", "target": target}
-        metrics.append({"type": "Resource", "resource": resource})
+        metrics.append(thaw(cpu_utilization_metric(percent)))
     if metrics:
         spec["metrics"] = metrics
     if isinstance(v2_fields["behavior"], dict):

@@ -13,6 +13,7 @@ from wavetank.model.api.batch import Job
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.label_validation import validate_required
 from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.workload_validation import SELECTOR_MISMATCH_MESSAGE
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -70,8 +71,7 @@ def validate_job_selector(job: Job) -> Iterator[Cause]:
     spec = job.spec
     yield from validate_required(spec.selector, "spec.selector")
     if not matches(spec.selector, spec.template.labels):
-        message = "`selector` does not match template `labels`"
-        yield Cause("spec.template.metadata.labels", INVALID, message)
+        yield Cause("spec.template.metadata.labels", INVALID, SELECTOR_MISMATCH_MESSAGE)
 
 
 def validate_generated_selector(job: Job, old: Job | None = None) -> Iterator[Cause]:

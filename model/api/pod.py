@@ -28,6 +28,8 @@ MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
 """Mirror pod annotation that holds the static pod's UID."""
 
 
+STANDARD_CONTAINER_RESOURCES = ("cpu", "memory", "ephemeral-storage")
+"""The standard container resources, apart from huge pages. Other names need a domain prefix."""
 APP_ARMOR_ANNOTATION_PREFIX = "container.apparmor.security.beta.kubernetes.io/"
 
 

@@ -14,7 +14,7 @@ from wavetank.model.api.label_validation import (
     validate_one_of,
     validate_unique,
 )
-from wavetank.model.api.quantity import NotAQuantity, parse_quantity
+from wavetank.model.api.quantity import try_parse_quantity
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 
@@ -25,19 +25,11 @@ SYSTEM_PRIORITY_CLASSES = ("system-cluster-critical", "system-node-critical")
 """The built-in PriorityClasses that every cluster has."""
 
 
-def _milli_value(amounts: UntypedFields, name: str) -> int | None:
-    """Return an amount in thousandths, or None if it is missing or malformed."""
-    try:
-        return parse_quantity(str(amounts[name]), 1000) if name in amounts else None
-    except NotAQuantity:
-        return None
-
-
 def validate_resource_quota(obj: ResourceQuota) -> Causes:
     """Validate a ResourceQuota."""
     hard = nested_object(obj.spec.rest, "hard")
     for name in hard:
-        amount = _milli_value(hard, name) or 0
+        amount = try_parse_quantity(hard[name], 1000) or 0
         if amount < 0:
             yield Cause(f"spec.hard[{name}]", INVALID, "must be greater than or equal to 0")
         elif amount % 1000 and (name == "pods" or name.startswith("count/")):
@@ -99,8 +91,8 @@ def _validate_limit_order(item: UntypedFields, path: str) -> Causes:
     for lower_field, higher_field, reported_field in _LIMIT_ORDER_RULES:
         for name in nested_object(item, lower_field):
             low, high = (
-                _milli_value(nested_object(item, lower_field), name),
-                _milli_value(nested_object(item, higher_field), name),
+                try_parse_quantity(nested_object(item, each).get(name), 1000)
+                for each in (lower_field, higher_field)
             )
             if low is not None and high is not None and low > high:
                 message = f"{lower_field} value of {name} is greater than {higher_field} value"
@@ -108,7 +100,8 @@ def _validate_limit_order(item: UntypedFields, path: str) -> Causes:
     key = "maxLimitRequestRatio"
     for name in nested_object(item, key):
         ratio, low, high = (
-            _milli_value(nested_object(item, each), name) for each in (key, "min", "max")
+            try_parse_quantity(nested_object(item, each).get(name), 1000)
+            for each in (key, "min", "max")
         )
         # All three amounts are in thousandths.
         if (ratio or 0) < 1000:

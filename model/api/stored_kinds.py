@@ -18,7 +18,6 @@ from wavetank.model.api.meta import ApiObject, UntypedStruct
 from wavetank.model.api.name_formats import parse_cidr
 from wavetank.model.api.untyped_fields import (
     string_field,
-    value_at_path,
     with_missing_defaults,
     with_struct_defaults,
 )
@@ -28,6 +27,7 @@ from wavetank.model.api.untyped_objects import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.json_data import value_at_path
 from wavetank.model.values import frozen
 
 

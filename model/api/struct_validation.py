@@ -42,6 +42,7 @@ from wavetank.model.api.name_formats import (
     qualified_name_error,
     relative_path_error,
 )
+from wavetank.model.api.pod import STANDARD_CONTAINER_RESOURCES
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import Requirement
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
@@ -192,7 +193,6 @@ _VOLUME_DOWNWARD_PATHS = (
     "metadata.labels",
     "metadata.annotations",
 )
-_DOWNWARD_RESOURCES = ("cpu", "memory", "ephemeral-storage")
 
 
 def _validate_field_ref(
@@ -222,7 +222,7 @@ def _validate_resource_field_ref(selector: UntypedFields, path: str) -> Causes:
     resource = string_field(selector, "resource")
     kind, _, name = resource.partition(".")
     is_known = kind in ("limits", "requests") and (
-        name in _DOWNWARD_RESOURCES or name[:10] == "hugepages-"
+        name in STANDARD_CONTAINER_RESOURCES or name[:10] == "hugepages-"
     )
     if resource and not is_known:
         yield Cause(

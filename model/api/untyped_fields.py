@@ -46,13 +46,6 @@ def string_field(carried: UntypedFields, key: str) -> str:
     return value if isinstance(value, str) else ""
 
 
-def value_at_path(data: Any, path: str) -> Any:
-    """Return the value at a path such as ``target.value`` in plain or frozen JSON, or None."""
-    for key in path.split("."):
-        data = data.get(key) if isinstance(data, dict) else None
-    return data
-
-
 def with_missing_defaults(said: UntypedFields, defaults: Mapping[str, FrozenJson]) -> UntypedFields:
     """Add defaults for the missing keys. Return the same object if no key is missing."""
     return said.update({key: value for key, value in defaults.items() if key not in said})

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api import batch_validation, service_validation
-from wavetank.model.api.affinity import Affinity
+from wavetank.model.api.affinity import REQUIRED_TERMS_FIELD, Affinity
 from wavetank.model.api.batch import Job
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import decode, encode
@@ -118,8 +118,7 @@ def _validate_gated_pod_update(old_spec: PodSpec, new_spec: PodSpec) -> Iterator
     if not old_spec.node_selector.items() <= new_spec.node_selector.items():
         yield Cause("spec.nodeSelector", INVALID, "labels may only be added")
     before, after = ((each.affinity or Affinity()).node or () for each in (old_spec, new_spec))
-    required = "requiredDuringSchedulingIgnoredDuringExecution"
-    terms_path = f"spec.affinity.nodeAffinity.{required}.nodeSelectorTerms"
+    terms_path = f"spec.affinity.nodeAffinity.{REQUIRED_TERMS_FIELD}.nodeSelectorTerms"
     if before and len(before) != len(after):
         yield Cause(terms_path, INVALID, "terms may be neither added nor taken away")
         return

@@ -8,13 +8,14 @@ to pods that a kubelet has started to manage and to nodes that have a kubelet.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.pod import TERMINAL_PHASES
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.evolve import evolve
+from wavetank.model.json_data import value_at_path
 
 _NODE_INFO = {
     "architecture": "amd64",
@@ -36,7 +37,7 @@ def add_derived_fields(data: dict[str, Any]) -> None:
     if data["kind"] == "Pod" and status.get("startTime") and status.get("containerStatuses"):
         _add_derived_pod_status(data["spec"], status)
     elif data["kind"] == "Node" and any(
-        c.get("type") == "Ready" for c in _status_list(status, "conditions")
+        c.get("type") == "Ready" for c in value_at_path(status, "conditions", ())
     ):
         status.setdefault("capacity", status.get("allocatable", {}))
         status.setdefault("nodeInfo", _NODE_INFO)
@@ -96,24 +97,21 @@ def _add_lease_times(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:
         spec.setdefault("renewTime", format_time(created, micro=True))
 
 
-def _status_list(status: Mapping[str, Any], key: str) -> Iterable[dict[str, Any]]:
-    items: Iterable[dict[str, Any]] = status.get(key) or ()
-    return items
-
-
 def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
     """Add each container's ``started`` and the kubelet's standard pod conditions, in place."""
     init_statuses, app_statuses = (
-        _status_list(status, "initContainerStatuses"),
+        value_at_path(status, "initContainerStatuses", ()),
         status["containerStatuses"],
     )
     for each in (*init_statuses, *app_statuses):
         each.setdefault("started", "running" in each.get("state", {}))
     start_time, phase = status["startTime"], status.get("phase")
-    reported = {each.get("type"): each for each in _status_list(status, "conditions")}
+    reported = {each.get("type"): each for each in value_at_path(status, "conditions", ())}
     ready = _build_condition("Ready", False, start_time) | reported.get("Ready", {})
     sidecars = {
-        each["name"] for each in _status_list(spec, "initContainers") if "restartPolicy" in each
+        each["name"]
+        for each in value_at_path(spec, "initContainers", ())
+        if "restartPolicy" in each
     }
     long_running = (*(each for each in init_statuses if each["name"] in sidecars), *app_statuses)
     unready_reason = _false_condition_details(

@@ -16,8 +16,8 @@ from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.name_formats import label_value_error, qualified_name_error
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.selectors import Requirement, matches_requirement
-from wavetank.model.api.untyped_fields import value_at_path
 from wavetank.model.apiserver.routes import Route
+from wavetank.model.json_data import value_at_path
 from wavetank.model.values import frozen
 
 

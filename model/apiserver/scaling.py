@@ -12,7 +12,6 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.structural.schema import StructuralSchema
 from wavetank.model.api.times import format_time
-from wavetank.model.api.untyped_fields import value_at_path
 from wavetank.model.apiserver.field_paths import FieldPath
 from wavetank.model.apiserver.managed_fields import (
     VersionedFieldSet,
@@ -22,6 +21,7 @@ from wavetank.model.apiserver.managed_fields import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.json_data import value_at_path
 from wavetank.model.values import frozen
 
 _SET_OPERATORS = {"In": "in", "NotIn": "notin"}

@@ -25,7 +25,7 @@ from wavetank.model.apiserver.field_paths import (
     key_path_element,
     value_path_element,
 )
-from wavetank.model.grouping import group_by
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.values import frozen
 
 
@@ -130,10 +130,8 @@ class FieldDiff:
 
 def diff_fields(old: Any, new: Any, shape: MergeType) -> FieldDiff:
     """Return the fields that differ between ``old`` and ``new``."""
-    paths_by_change: dict[str, set[FieldPath]] = {"written": set(), "removed": set()}
-    for change, path in _diff_paths(old, new, shape, ()):
-        paths_by_change[change].add(path)
-    return FieldDiff(**{change: frozenset(paths) for change, paths in paths_by_change.items()})
+    paths = group_pairs(_diff_paths(old, new, shape, ()))
+    return FieldDiff(frozenset(paths.get("written", ())), frozenset(paths.get("removed", ())))
 
 
 def _diff_paths(

@@ -13,6 +13,7 @@ from typing import Any
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.admission.lifecycle import cached_crd_of
 from wavetank.model.apiserver.admission.recorded_replies import RecordedReplies
 from wavetank.model.apiserver.body_decoding import Unreadable
 from wavetank.model.apiserver.conversion_webhooks import conversion_error
@@ -120,10 +121,8 @@ REINITIALIZING_MESSAGE = "storage is (re)initializing"
 
 def _is_conversion_failing(route: Route, cache: WatchCache, admission: Admission) -> bool:
     """Return whether conversion to the route's API version fails."""
-    kind_info = route.row
-    definitions = cache.objects.get(CustomResourceDefinition.kind, NO_OBJECTS)
-    crd = definitions.get(f"{kind_info.plural}.{kind_info.group}")
-    return crd is not None and conversion_error(crd.obj, kind_info.version, admission) is not None
+    crd = _run_against_cache(cached_crd_of(route.row), cache)
+    return crd is not None and conversion_error(crd, route.row.version, admission) is not None
 
 
 def _run_against_cache(subroutine: Subroutine, cache: WatchCache) -> Any:

@@ -13,6 +13,7 @@ from functools import cache
 from typing import Any
 
 from wavetank.model.api.schema.openapi import FieldSchema
+from wavetank.model.grouping import group_pairs
 
 _POINTER_FIELDS_TABLE = """
 admissionregistration/v1/MatchResources matchPolicy
@@ -145,12 +146,9 @@ storage/v1/VolumeNodeResources count
 
 
 @cache
-def _pointer_fields_by_struct() -> Mapping[str, frozenset[str]]:
-    by_struct: dict[str, set[str]] = {}
-    for line in _POINTER_FIELDS_TABLE.split("\n"):
-        name, *fields = line.split() or [""]
-        by_struct.setdefault(name, set()).update(fields)
-    return {name: frozenset(fields) for name, fields in by_struct.items()}
+def _pointer_fields_by_struct() -> Mapping[str, list[str]]:
+    rows = map(str.split, _POINTER_FIELDS_TABLE.strip().splitlines())
+    return group_pairs((name, field) for name, *fields in rows for field in fields)
 
 
 _ZERO_VALUES = {"string": "", "byte": "", "bool": False, "int32": 0, "int64": 0, "number": 0}
@@ -171,4 +169,4 @@ def is_serialized(value: Any, name: str, key: str, field: FieldSchema) -> bool:
     zero = _ZERO_VALUES.get(field.type)
     if type(value) is not type(zero) or value != zero:  # a zero of the wrong type is an error
         return True
-    return key in _pointer_fields_by_struct().get(name, frozenset())
+    return key in _pointer_fields_by_struct().get(name, ())

@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.network_policy import IngressClass
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.api.untyped_fields import with_untyped_field
 from wavetank.model.api.volume_binding import storage_class_name_of
 from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
 from wavetank.model.apiserver.effects import ListFromCache, Subroutine
@@ -60,6 +61,4 @@ def with_default_ingress_class(about: AdmissionAttributes) -> Subroutine:
     name: str | None = yield from _find_default_class(
         IngressClass.kind, DEFAULT_INGRESS_ANNOTATIONS
     )
-    if name is None:
-        return ingress
-    return evolve(ingress, spec=evolve(ingress.spec, rest=rest.set("ingressClassName", str(name))))
+    return evolve(ingress, spec=with_untyped_field(ingress.spec, "ingressClassName", name))

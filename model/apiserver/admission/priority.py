@@ -15,7 +15,6 @@ from wavetank.model.api.untyped_fields import string_field
 from wavetank.model.apiserver.admission.attributes import CREATE, AdmissionAttributes
 from wavetank.model.apiserver.denial import DenialReason
 from wavetank.model.apiserver.effects import ListFromCache, Subroutine
-from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 
 SYSTEM_PRIORITIES = {
@@ -114,6 +113,5 @@ def check_single_global_default(about: AdmissionAttributes) -> Subroutine:
             message = (
                 f"PriorityClass {name} is already marked as default. Only one default can exist"
             )
-            rejection: Response = about.refused(message)
-            return rejection
+            return about.refused(message)
     return None

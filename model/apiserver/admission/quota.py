@@ -24,7 +24,6 @@ from wavetank.model.apiserver.admission.attributes import (
     AdmissionAttributes,
 )
 from wavetank.model.apiserver.admission.quota_usage import (
-    COMPUTE_RESOURCES,
     QuotaUsage,
     base_resource_name,
     entry_applies_to_kind,
@@ -146,7 +145,7 @@ def _describe_missing_resources(obj: object, names: Iterable[str]) -> str:
     for name in names:
         resource = base_resource_name(name)
         # Only cpu and memory must be specified.
-        if resource not in COMPUTE_RESOURCES[:2]:
+        if resource not in ("cpu", "memory"):
             continue
         field = "limits" if name.startswith("limits.") else "requests"
         containers = (*obj.spec.containers, *obj.spec.init_containers)

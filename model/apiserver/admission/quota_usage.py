@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kind import Kind
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import STANDARD_CONTAINER_RESOURCES, Pod
 from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.quantity import (
     canonical_quantity,
@@ -37,14 +37,15 @@ from wavetank.model.frozen_map import FrozenMap
 
 QuotaUsage = Mapping[str, int]
 
-COMPUTE_RESOURCES = ("cpu", "memory", "ephemeral-storage")
+
 _STORAGE_CLASS_INFIX = ".storageclass.storage.k8s.io/"
 _QUOTA_ENTRY_PATTERNS = {
     "ConfigMap": "configmaps",
     "PersistentVolumeClaim": (
         rf"(.+{_STORAGE_CLASS_INFIX})?(persistentvolumeclaims|requests\.storage)"
     ),
-    "Pod": rf"pods|(requests\.|limits\.)?({'|'.join(COMPUTE_RESOURCES)})|(requests\.)?hugepages-.+"
+    "Pod": rf"pods|(requests\.|limits\.)?({'|'.join(STANDARD_CONTAINER_RESOURCES)})"
+    r"|(requests\.)?hugepages-.+"
     r"|requests\..+/.+",
     "ReplicationController": "replicationcontrollers",
     "ResourceQuota": "resourcequotas",
@@ -106,10 +107,10 @@ def quota_usage_of(obj: Any, row: Kind) -> QuotaUsage:
 def _compute_resource_usage(requests: QuotaUsage, limits: QuotaUsage) -> Iterator[tuple[str, int]]:
     for name, amount in requests.items():
         yield f"requests.{name}", amount
-        if name in COMPUTE_RESOURCES or name.startswith("hugepages-"):
+        if name in STANDARD_CONTAINER_RESOURCES or name.startswith("hugepages-"):
             yield name, amount
     for name, amount in limits.items():
-        if name in COMPUTE_RESOURCES:
+        if name in STANDARD_CONTAINER_RESOURCES:
             yield f"limits.{name}", amount
 
 
