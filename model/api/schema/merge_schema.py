@@ -91,23 +91,13 @@ def _child_merge_type(type: str, name: str) -> MergeType:
 
 
 @frozen
-class DeducedMergeType:
+class DeducedMergeType(OpenApiMergeType):
     """The shape of a value without a schema: map entries are owned separately, lists are atomic.
 
-    ``is_atomic``, ``list_keys``: see :class:`MergeType`.
+    Its ``type`` is ``any``, which declares no fields.
     """
 
-    is_atomic: bool = False
-    list_keys: tuple[str, ...] | None = None
-
-    def has_field(self, name: str) -> bool:
-        return False
-
-    def inside(self, name: str = "") -> MergeType:
-        return DEDUCED_MERGE_TYPE
-
-    def default_of(self, name: str) -> Any:
-        return None
+    type: str = "any"
 
 
 DEDUCED_MERGE_TYPE = DeducedMergeType()

@@ -94,24 +94,10 @@ def call_mutating_webhooks(
             continue
         if not (yield from should_call_webhook(hook, about, terms)):
             continue
-        if is_real_webhook(hook, terms):
-            changed = yield from _call_real_webhook(
-                hook, about, terms, REINVOKE if before else MUTATE
-            )
-            if isinstance(changed, Response):
-                return changed
-            progress = progress.then(changed)
-        else:
-            verdict = _call_simulated_webhook(
-                (yield from _resolve_webhook_backend(hook, about)), about, terms
-            )
-            if isinstance(verdict, Response):
-                return verdict
-            if verdict.patch and about.subresource not in SUBRESOURCE_BODY_KINDS:
-                changed = _apply_webhook_patch(hook, about, verdict)
-                if isinstance(changed, Response):
-                    return changed
-                progress = progress.then(changed)
+        changed = yield from _call_webhook(hook, about, terms, REINVOKE if before else MUTATE)
+        if isinstance(changed, Response):
+            return changed
+        progress = progress.then(changed)
         if string_field(hook, "reinvocationPolicy") == "IfNeeded":
             progress = evolve(progress, asked=progress.asked | {index})
     return progress
@@ -123,26 +109,30 @@ def call_validating_webhooks(about: AdmissionAttributes, terms: HandlerOptions) 
     for hook in (yield from _list_webhooks(ValidatingWebhookConfiguration.kind, about)):
         if not (yield from should_call_webhook(hook, about, terms)):
             continue
-        if is_real_webhook(hook, terms):  # each of these is called, whatever the others respond
-            result = yield from _call_real_webhook(hook, about, terms, VALIDATE)
-            if rejection is None and isinstance(result, Response):
-                rejection = result
-        else:
-            verdict = _call_simulated_webhook(
-                (yield from _resolve_webhook_backend(hook, about)), about, terms
-            )
-            if isinstance(verdict, Response):
-                return rejection or verdict
+        result = yield from _call_webhook(hook, about, terms, VALIDATE)
+        if isinstance(result, Response):
+            rejection = rejection or result
+            if not is_real_webhook(hook, terms):  # a real one's rejection stops no other call
+                break
     return rejection
 
 
-def _call_real_webhook(
+def _call_webhook(
     hook: UntypedFields, attributes: AdmissionAttributes, options: HandlerOptions, phase: str
 ) -> Subroutine:
-    # Imported on demand: only external clients have real webhooks.
-    from wavetank.model.apiserver.admission.real_webhooks import call_real_webhook
+    """Call a real or simulated webhook; return the patched object, or a rejection."""
+    if is_real_webhook(hook, options):
+        # Imported on demand: only external clients have real webhooks.
+        from wavetank.model.apiserver.admission.real_webhooks import call_real_webhook
 
-    return call_real_webhook(hook, attributes, options, phase)
+        return (yield from call_real_webhook(hook, attributes, options, phase))
+    hook = yield from _resolve_webhook_backend(hook, attributes)
+    verdict = _call_simulated_webhook(hook, attributes, options)
+    if isinstance(verdict, Response):
+        return verdict
+    if not verdict.patch or phase == VALIDATE or attributes.subresource in SUBRESOURCE_BODY_KINDS:
+        return attributes.obj
+    return _apply_webhook_patch(hook, attributes, verdict)
 
 
 def _list_webhooks(kind: str, attributes: AdmissionAttributes) -> Subroutine:
