@@ -88,8 +88,24 @@ def _describe_containers(names: Sequence[str]) -> str:
     return f"{_pluralize('container', names)} {_join_quoted(names)}"
 
 
-def _use_or_uses(items: Sequence[str]) -> str:
-    return "uses" if len(items) == 1 else "use"
+def _violation_by(offenders: Sequence[str], reason: str, rule: str) -> Violation | None:
+    """Return the violation that states the rule for the offenders, or None if there are none."""
+    return Violation(reason, f"{' and '.join(offenders)} {rule}") if offenders else None
+
+
+def _violation_by_use(
+    used: Sequence[tuple[str, str]],
+    reason: str,
+    user_noun: str,
+    value_noun: str,
+    quote: Callable[[str], str] = to_canonical_json,
+) -> Violation | None:
+    """Return a violation such as ``container "a" uses hostPort 80`` for (name, value) pairs."""
+    names, values = list(dict(used)), sorted({value for _, value in used})
+    users = f"{_pluralize(user_noun, names)} {_join_quoted(names)}"
+    listed = f"{_pluralize(value_noun, values)} {', '.join(map(quote, values))}"
+    verb = "uses" if len(names) == 1 else "use"
+    return Violation(reason, f"{users} {verb} {listed}") if used else None
 
 
 _CONFINED_PROFILE_TYPES = ("", "RuntimeDefault", "Localhost")
@@ -115,13 +131,12 @@ def _check_app_armor_profile(pod: _PodUnderReview) -> Violation | None:
         *sorted(pod.values("appArmorProfile", "type").difference(_CONFINED_PROFILE_TYPES)),
         *annotations,
     ]
-    if not values:
-        return None
     offenders += [_pluralize("annotation", annotations)] * bool(annotations)
     listed = ", ".join(f'"{each}"' for each in values)
-    return Violation(
+    return _violation_by(
+        offenders,
         _pluralize("forbidden AppArmor profile", values),
-        f"{' and '.join(offenders)} must not set AppArmor profile type to {listed}",
+        f"must not set AppArmor profile type to {listed}",
     )
 
 
@@ -178,11 +193,7 @@ def _check_host_ports(pod: _PodUnderReview) -> Violation | None:
         for _, port in enumerate_list_field(container, "ports")
         if port.get("hostPort")
     ]
-    if not used:
-        return None
-    names, ports = list(dict(used)), sorted({port for _, port in used})
-    listed = f"{_pluralize('hostPort', ports)} {', '.join(ports)}"
-    return Violation("hostPort", f"{_describe_containers(names)} {_use_or_uses(names)} {listed}")
+    return _violation_by_use(used, "hostPort", "container", "hostPort", quote=str)
 
 
 _HANDLER_PATHS = (
@@ -199,12 +210,10 @@ def _check_probe_hosts(pod: _PodUnderReview) -> Violation | None:
         for action in ("httpGet", "tcpSocket")
         if (host := string_field(nested_object(container, *path, action), "host"))
     ]
-    if not used or pod.version < 34:
+    if pod.version < 34:
         return None
-    names, hosts = sorted(dict(used)), sorted({host for _, host in used})
-    listed = f"{_pluralize('probe or lifecycle host', hosts)} {_join_quoted(hosts)}"
-    return Violation(
-        "probe or lifecycle host", f"{_describe_containers(names)} {_use_or_uses(names)} {listed}"
+    return _violation_by_use(
+        sorted(used), "probe or lifecycle host", "container", "probe or lifecycle host"
     )
 
 
@@ -238,13 +247,14 @@ def _check_se_linux_options(pod: _PodUnderReview) -> Violation | None:
         )
 
     offenders = pod.offenders(is_bad)
-    if not offenders:
-        return None
     types = sorted(pod.values("seLinuxOptions", "type") - allowed)
     parts = [f"{_pluralize('type', types)} {_join_quoted(types)}"] * bool(types)
     parts += [f"{k} may not be set" for k in ("user", "role") if pod.values("seLinuxOptions", k)]
-    detail = f"{' and '.join(offenders)} set forbidden securityContext.seLinuxOptions"
-    return Violation("seLinuxOptions", f"{detail}: {'; '.join(parts)}")
+    return _violation_by(
+        offenders,
+        "seLinuxOptions",
+        f"set forbidden securityContext.seLinuxOptions: {'; '.join(parts)}",
+    )
 
 
 def _check_seccomp_annotations(pod: _PodUnderReview) -> Violation | None:
@@ -267,10 +277,9 @@ def _check_seccomp_baseline(pod: _PodUnderReview) -> Violation | None:
     types = _join_quoted(
         sorted(pod.values("seccompProfile", "type").difference(_CONFINED_PROFILE_TYPES))
     )
-    detail = (
-        f"{' and '.join(offenders)} must not set securityContext.seccompProfile.type to {types}"
+    return _violation_by(
+        offenders, "seccompProfile", f"must not set securityContext.seccompProfile.type to {types}"
     )
-    return Violation("seccompProfile", detail) if offenders else None
 
 
 _SAFE_SYSCTLS = {
@@ -301,10 +310,9 @@ def _check_windows_host_process(pod: _PodUnderReview) -> Violation | None:
     offenders = pod.offenders(
         lambda context: nested_object(context, "windowsOptions").get("hostProcess")
     )
-    detail = (
-        f"{' and '.join(offenders)} must not set securityContext.windowsOptions.hostProcess=true"
+    return _violation_by(
+        offenders, "hostProcess", "must not set securityContext.windowsOptions.hostProcess=true"
     )
-    return Violation("hostProcess", detail) if offenders else None
 
 
 # -- restricted ---------------------------------------------------------------------------------
@@ -349,12 +357,7 @@ def _check_restricted_volumes(pod: _PodUnderReview) -> Violation | None:
         for source in volume
         if source != "name" and source not in _ALLOWED_VOLUME_TYPES
     ]
-    if not used:
-        return None
-    names, types = list(dict(used)), sorted({source for _, source in used})
-    listed = f"{_pluralize('restricted volume type', types)} {_join_quoted(types)}"
-    detail = f"{_pluralize('volume', names)} {_join_quoted(names)} {_use_or_uses(names)} {listed}"
-    return Violation("restricted volume types", detail)
+    return _violation_by_use(used, "restricted volume types", "volume", "restricted volume type")
 
 
 def _check_run_as_non_root(pod: _PodUnderReview) -> Violation | None:
