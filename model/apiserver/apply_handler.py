@@ -16,7 +16,7 @@ from wavetank.model.apiserver.effects import Subroutine
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.http_update import DesiredObject
 from wavetank.model.apiserver.options import bool_query_param
-from wavetank.model.apiserver.rendering import render_error_response
+from wavetank.model.apiserver.rendering import raise_if_error, render_error_response
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.verbs import (
     RoutedRequest,
@@ -53,9 +53,7 @@ def apply_object(call: RoutedRequest) -> Subroutine:
 
 def _create_on_apply(call: RoutedRequest, applied: Any) -> Subroutine:
     """Create the object from the applied configuration, because it does not exist."""
-    missing = yield from check_namespace_exists(call.route.namespace)
-    if missing is not None:
-        return missing
+    raise_if_error((yield from check_namespace_exists(call.route.namespace)))
     merged = _merge_applied_config(call, None, applied)
     if isinstance(merged, Response):
         return render_error_response(call.route, merged)

@@ -24,7 +24,6 @@ from wavetank.model.apiserver.body_decoding import Unreadable
 from wavetank.model.apiserver.conversion_webhooks import check_conversion, run_with_conversion
 from wavetank.model.apiserver.effects import GetFromCache, HandlerEffect, Subroutine
 from wavetank.model.apiserver.options import (
-    Refused,
     bool_query_param,
     check_write_options,
     parse_query,
@@ -33,8 +32,13 @@ from wavetank.model.apiserver.patch import APPLY_PATCH, accepted_patch_types
 from wavetank.model.apiserver.patch_errors import Unpatchable, unsupported_media_type
 from wavetank.model.apiserver.pod_subresources import POD_SUBRESOURCE_STRATEGIES
 from wavetank.model.apiserver.release import CURRENT_RELEASE, Release
+from wavetank.model.apiserver.rendering import (
+    HttpError,
+    failure_response,
+    raise_if_error,
+    render_error_response,
+)
 from wavetank.model.apiserver.rendering import HttpResponse as HttpResponse
-from wavetank.model.apiserver.rendering import failure_response, render_error_response
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.routes import (
     ApiPath,
@@ -108,13 +112,11 @@ def serve_http(
     ``now`` is the server's clock in seconds, and ``admission`` its admission configuration.
     """
     try:
-        forbidden: HttpResponse | None = yield from authorize_request(request)
-        if forbidden is not None:
-            return forbidden
+        raise_if_error((yield from authorize_request(request)))
         response: HttpResponse = yield from _dispatch_request(request, now, release, admission)
     except Unreadable as error:
         return failure_response(error.code, str(error))
-    except Refused as error:
+    except HttpError as error:
         return error.answer
     except Unpatchable as error:
         return failure_response(error.code, error.message, error.reason, causes=error.causes)

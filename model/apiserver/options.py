@@ -29,7 +29,7 @@ from wavetank.model.apiserver.query_selectors import (
     parse_field_selector,
     parse_label_selector,
 )
-from wavetank.model.apiserver.rendering import failure_response
+from wavetank.model.apiserver.rendering import HttpError, failure_response
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.semantic_types import Uid
 from wavetank.model.values import frozen
@@ -38,16 +38,15 @@ EXACT, NOT_OLDER = "Exact", "NotOlderThan"
 _RESOURCE_VERSION_MATCHES = ("", EXACT, NOT_OLDER)
 
 
-class Refused(ValueError):
+class Refused(HttpError):
     """Error for invalid options of the type ``kind``, with the validation errors ``causes``.
 
     ``answer`` is the 422 response for the client.
     """
 
     def __init__(self, kind: str, *causes: Cause) -> None:
-        super().__init__(f"{kind} is invalid")
         details = {"group": "meta.k8s.io", "kind": kind}
-        self.answer = failure_response(422, str(self), "Invalid", details, causes)
+        super().__init__(failure_response(422, f"{kind} is invalid", "Invalid", details, causes))
 
 
 def parse_query(text: str) -> Mapping[str, str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import Any
+from typing import Any, TypeVar
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.conversion import convert_to_served_version
@@ -34,6 +34,8 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.values import frozen
 
+T = TypeVar("T")
+
 
 @frozen
 class HttpResponse:
@@ -53,6 +55,21 @@ class HttpResponse:
     def ok(self) -> bool:
         """Return whether the request succeeded."""
         return self.code < 400
+
+
+class HttpError(ValueError):
+    """Error that ends the handling of an HTTP request. ``answer`` is the response to send."""
+
+    def __init__(self, answer: HttpResponse) -> None:
+        super().__init__(answer.body["message"])
+        self.answer = answer
+
+
+def raise_if_error(result: T | HttpResponse) -> T:
+    """Return the result of a step, or raise :class:`HttpError` if it is an error response."""
+    if isinstance(result, HttpResponse):
+        raise HttpError(result)
+    return result
 
 
 def render_frozen_object(

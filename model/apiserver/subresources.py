@@ -32,6 +32,7 @@ from wavetank.model.apiserver.patch import (
     invalid_patch_result_error,
 )
 from wavetank.model.apiserver.rendering import (
+    HttpError,
     HttpResponse,
     failure_response,
     render_error_response,
@@ -171,10 +172,7 @@ def bind_pod(call: RoutedRequest, *, of_any_uid: bool = False) -> Subroutine:
     ``of_any_uid`` is true for a POST to the namespace's ``bindings``, which ignores the UID.
     """
     route = call.route
-    rejection = yield from check_namespace_lifecycle(Pod.kind, route.namespace, route.name)
-    if rejection is not None:
-        return render_error_response(evolve(route, subresource=""), rejection)
-    data = validate_subresource_body(parse_json_body(call.body), "Binding", route)
+    data = yield from _read_posted_object(call, "Binding")
     target = nested_object(data, "target")
     if target.get("kind") not in (None, "", "Node") or not target.get("name"):
         return failure_response(500, "target.name: the name of a Node is required")
@@ -214,10 +212,7 @@ def legacy_binding_path(path: str, body: str) -> str:
 def evict_pod(call: RoutedRequest) -> Subroutine:
     """Handle a POST to a pod's eviction."""
     route = evolve(call.route, subresource="")
-    rejection = yield from check_namespace_lifecycle(Pod.kind, route.namespace, route.name)
-    if rejection is not None:
-        return render_error_response(route, rejection)
-    data = validate_subresource_body(parse_json_body(call.body), "Eviction", route)
+    data = yield from _read_posted_object(call, "Eviction")
     options = parse_delete_options(call.query, dict(nested_object(data, "deleteOptions")))
     terms = evolve(call.terms, dry_run=options.dry_run or call.terms.dry_run)
     if rejection := (yield from admit_binding_or_eviction(route.key, "eviction", terms)):
@@ -239,3 +234,12 @@ def evict_pod(call: RoutedRequest) -> Subroutine:
         if response.ok
         else render_error_response(route, response, of_kind=response.code == 409)
     )
+
+
+def _read_posted_object(call: RoutedRequest, kind: str) -> Subroutine:
+    """Return the body of a POST to a pod's subresource. Raises in a terminating namespace."""
+    route = evolve(call.route, subresource="")
+    rejection = yield from check_namespace_lifecycle(Pod.kind, route.namespace, route.name)
+    if rejection is not None:
+        raise HttpError(render_error_response(route, rejection))
+    return validate_subresource_body(parse_json_body(call.body), kind, route)

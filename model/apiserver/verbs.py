@@ -47,7 +47,12 @@ from wavetank.model.apiserver.http_update import (
     handle_http_update,
 )
 from wavetank.model.apiserver.ip_families import IP_FAMILIES_FIELD, IPS, POLICY
-from wavetank.model.apiserver.listing import check_version_not_too_large, fetch_list, render_list
+from wavetank.model.apiserver.listing import (
+    ListResult,
+    check_version_not_too_large,
+    fetch_list,
+    render_list,
+)
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.namespaces import delete_namespace
 from wavetank.model.apiserver.options import (
@@ -62,6 +67,7 @@ from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.rendering import (
     HttpResponse,
     failure_response,
+    raise_if_error,
     render_error_response,
     render_frozen_object,
     render_object,
@@ -203,11 +209,11 @@ def get_object(call: RoutedRequest) -> Subroutine:
     kind = route.row.name
     if version:
         cache: WatchCache = yield GetWatchCache()
-        error = check_version_not_too_large(
-            parse_resource_version(version, "resourceVersion", 500), cache.revision
+        raise_if_error(
+            check_version_not_too_large(
+                parse_resource_version(version, "resourceVersion", 500), cache.revision
+            )
         )
-        if error is not None:
-            return error
         cached = cache.objects.get(kind, NO_OBJECTS).get(route.key)
         if cached is None:
             return render_error_response(route, Response(404, "NotFound"))
@@ -222,9 +228,9 @@ def get_object(call: RoutedRequest) -> Subroutine:
 
 def list_objects(call: RoutedRequest) -> Subroutine:
     """Handle a GET of a collection."""
-    listing = yield from fetch_list(call.route, parse_list_options(call.query, call.route))
-    if isinstance(listing, HttpResponse):
-        return listing
+    listing: ListResult = raise_if_error(
+        (yield from fetch_list(call.route, parse_list_options(call.query, call.route)))
+    )
     return HttpResponse(200, freeze(render_list(call.route, listing, call.release)))
 
 
@@ -233,9 +239,7 @@ def create_object(call: RoutedRequest) -> Subroutine:
     data = parse_json_body(call.body)
     obj, warnings = call.read(data, call.body)
     obj = ensure_request_namespace(obj, call.route)
-    namespace_error = yield from check_namespace_exists(call.route.namespace)
-    if namespace_error is not None:
-        return namespace_error
+    raise_if_error((yield from check_namespace_exists(call.route.namespace)))
     request = Create(
         update_managed_fields(call, default_client_object(call.route.row.new(obj), is_new=True))
     )
@@ -378,9 +382,7 @@ def _replace_missing_object(call: RoutedRequest, obj: KubeObject) -> Subroutine:
         )
     if is_service_precheck or not route.row.made_by_update:
         return render_error_response(route, Response(404, "NotFound"))
-    namespace_error = yield from check_namespace_exists(route.namespace)
-    if namespace_error is not None:
-        return namespace_error
+    raise_if_error((yield from check_namespace_exists(route.namespace)))
     new = update_managed_fields(call, prepare_for_storage(route.row.new(obj)))
     return (yield from create_and_respond(call, Create(new)))
 
@@ -473,9 +475,9 @@ def delete_collection(call: RoutedRequest) -> Subroutine:
     """Handle a DELETE of a collection: delete the objects one by one, each in its current state."""
     options = parse_delete_options(call.query, parse_json_body(call.body) if call.body else None)
     route = call.route
-    listing = yield from fetch_list(route, parse_list_options(call.query, route))
-    if isinstance(listing, HttpResponse):
-        return listing
+    listing: ListResult = raise_if_error(
+        (yield from fetch_list(route, parse_list_options(call.query, route)))
+    )
     for kv in listing.found:
         metadata = kv.value.metadata
         item_route = evolve(route, name=metadata.name)
