@@ -37,7 +37,7 @@ def validate_non_negative_fields(struct: object, path: str, *attributes: str) ->
     """Apply :func:`validate_non_negative` to these attributes of the struct at this path."""
     for attribute in attributes:
         value = getattr(struct, attribute)
-        if value is not None and value < 0:
+        if value is not None and value < 0:  # only an error needs the path
             yield from validate_non_negative(value, f"{path}.{to_camel_case(attribute)}")
 
 

@@ -20,11 +20,7 @@ from wavetank.model.api.label_validation import (
     validate_range,
     validate_required,
 )
-from wavetank.model.api.name_formats import (
-    cidr_error,
-    dns_subdomain_error,
-    parse_cidr,
-)
+from wavetank.model.api.name_formats import cidr_error, dns_subdomain_error, parse_cidr
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.struct_validation import validate_port_num_or_name
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field

@@ -37,7 +37,6 @@ from wavetank.model.frozen_map import FrozenMap
 
 QuotaUsage = Mapping[str, int]
 
-
 _STORAGE_CLASS_INFIX = ".storageclass.storage.k8s.io/"
 _QUOTA_ENTRY_PATTERNS = {
     "ConfigMap": "configmaps",
@@ -45,8 +44,7 @@ _QUOTA_ENTRY_PATTERNS = {
         rf"(.+{_STORAGE_CLASS_INFIX})?(persistentvolumeclaims|requests\.storage)"
     ),
     "Pod": rf"pods|(requests\.|limits\.)?({'|'.join(STANDARD_CONTAINER_RESOURCES)})"
-    r"|(requests\.)?hugepages-.+"
-    r"|requests\..+/.+",
+    r"|(requests\.)?hugepages-.+|requests\..+/.+",
     "ReplicationController": "replicationcontrollers",
     "ResourceQuota": "resourcequotas",
     "Secret": "secrets",
