@@ -210,7 +210,7 @@ def _check_probe_hosts(pod: _PodUnderReview) -> Violation | None:
         for action in ("httpGet", "tcpSocket")
         if (host := string_field(nested_object(container, *path, action), "host"))
     ]
-    if pod.version < 34:
+    if not used or pod.version < 34:
         return None
     return _violation_by_use(
         sorted(used), "probe or lifecycle host", "container", "probe or lifecycle host"
