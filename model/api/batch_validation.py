@@ -7,14 +7,15 @@ from __future__ import annotations
 
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import CronJob, CronJobSpec, Job, JobSpec
-from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
+from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import encode
 from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.label_validation import (
     validate_immutable,
-    validate_non_negative,
+    validate_non_negative_fields,
     validate_one_of,
+    validate_unique,
 )
 from wavetank.model.api.name_formats import qualified_name_error
 from wavetank.model.api.pod import PodTemplate
@@ -29,10 +30,13 @@ from wavetank.model.api.untyped_fields import (
 from wavetank.model.evolve import evolve
 
 _NON_NEGATIVE_FIELDS = (
-    "activeDeadlineSeconds",
-    "ttlSecondsAfterFinished",
-    "backoffLimitPerIndex",
-    "maxFailedIndexes",
+    "parallelism",
+    "completions",
+    "backoff_limit",
+    "active_deadline_seconds",
+    "ttl_seconds_after_finished",
+    "backoff_limit_per_index",
+    "max_failed_indexes",
 )
 
 
@@ -64,11 +68,7 @@ def validate_job(obj: Job) -> Causes:
 
 def _validate_job_spec(spec: JobSpec, path: str) -> Causes:
     untyped, template_path = _untyped_spec_fields(spec), f"{path}.template"
-    yield from validate_non_negative(spec.parallelism, f"{path}.parallelism")
-    yield from validate_non_negative(spec.completions, f"{path}.completions")
-    yield from validate_non_negative(spec.backoff_limit, f"{path}.backoffLimit")
-    for key in _NON_NEGATIVE_FIELDS:
-        yield from validate_non_negative(untyped.get(key), f"{path}.{key}")
+    yield from validate_non_negative_fields(spec, path, *_NON_NEGATIVE_FIELDS)
     yield from validate_untyped_fields(untyped, "batch/v1/JobSpec", path)
     is_indexed = spec.is_indexed
     if is_indexed and spec.completions is None:
@@ -193,10 +193,9 @@ def _validate_pod_failure_policy(policy: UntypedFields, spec: JobSpec, path: str
         if list(values) != sorted(values):
             yield Cause(f"{rule_path}.onExitCodes.values", INVALID, "must be in ascending order")
         for index, value in enumerate(values):
-            if value in values[:index]:
-                yield Cause(f"{rule_path}.onExitCodes.values[{index}]", DUPLICATE, "is given twice")
+            value_path = f"{rule_path}.onExitCodes.values[{index}]"
+            yield from validate_unique(value, set(values[:index]), value_path, str(value))
             if value == 0 and string_field(codes, "operator") == "In":
-                value_path = f"{rule_path}.onExitCodes.values[{index}]"
                 yield Cause(value_path, INVALID, "must not be 0 for the In operator")
 
 
@@ -207,8 +206,13 @@ def validate_cron_job(obj: CronJob) -> Causes:
         yield Cause("spec.schedule", REQUIRED, "the field is missing")
     elif (error := cron_schedule_error(spec.schedule)) is not None:
         yield Cause("spec.schedule", INVALID, error)
-    for key in ("startingDeadlineSeconds", "successfulJobsHistoryLimit", "failedJobsHistoryLimit"):
-        yield from validate_non_negative(untyped.get(key), f"spec.{key}")
+    yield from validate_non_negative_fields(
+        spec,
+        "spec",
+        "starting_deadline_seconds",
+        "successful_jobs_history_limit",
+        "failed_jobs_history_limit",
+    )
     zone = untyped.get("timeZone")
     if zone in ("", "Local"):
         message = "timeZone must be nil or the name of a time zone, like Europe/Amsterdam"

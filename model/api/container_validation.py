@@ -18,12 +18,14 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.label_validation import (
     validate_non_negative,
+    validate_non_negative_fields,
+    validate_range,
     validate_required,
     validate_schema_enum,
     validate_unique_name,
 )
 from wavetank.model.api.name_formats import dns_label_error, port_name_error, qualified_name_error
-from wavetank.model.api.pod import Container, ContainerPort, Probe
+from wavetank.model.api.pod import STANDARD_CONTAINER_RESOURCES, Container, ContainerPort, Probe
 from wavetank.model.api.quantity import format_resource_quantity, parse_quantity
 from wavetank.model.api.struct_validation import validate_single_handler, validate_untyped_fields
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
@@ -93,8 +95,7 @@ def _validate_container_ports(ports: tuple[ContainerPort, ...], path: str) -> Ca
 
 def validate_port_number(port: int, path: str) -> Causes:
     """Validate a port number."""
-    if not 1 <= port <= 65535:
-        yield Cause(path, INVALID, f"expected a port between 1 and 65535, found {port}")
+    return validate_range(port, path, 1, 65535)
 
 
 def _validate_volume_mounts(
@@ -120,9 +121,9 @@ def _validate_probe(probe: Probe, path: str, *, live: bool) -> Causes:
         yield from validate_untyped_fields(probe.rest, "core/v1/Probe", path)
     yield from validate_non_negative(probe.initial_delay_seconds, f"{path}.initialDelaySeconds")
     yield from validate_non_negative(probe.rest.get("timeoutSeconds"), f"{path}.timeoutSeconds")
-    yield from validate_non_negative(probe.period_seconds, f"{path}.periodSeconds")
-    yield from validate_non_negative(probe.success_threshold, f"{path}.successThreshold")
-    yield from validate_non_negative(probe.failure_threshold, f"{path}.failureThreshold")
+    yield from validate_non_negative_fields(
+        probe, path, "period_seconds", "success_threshold", "failure_threshold"
+    )
     grace = probe.rest.get("terminationGracePeriodSeconds")
     if grace is not None and live and grace < 1:
         yield Cause(f"{path}.terminationGracePeriodSeconds", INVALID, "must be greater than 0")
@@ -164,10 +165,6 @@ def _validate_resources(container: Container, path: str) -> Causes:
     names = {*limits, *requests}
     if any(map(_is_huge_page_resource, names)) and not names & {"cpu", "memory"}:
         yield Cause(path, FORBIDDEN, "HugePages require cpu or memory")
-
-
-STANDARD_CONTAINER_RESOURCES = ("cpu", "memory", "ephemeral-storage")
-"""The standard container resources, apart from huge pages. Other names need a domain prefix."""
 
 
 def validate_container_resource(name: str, amount: int, path: str) -> Causes:

@@ -7,7 +7,7 @@ invalid label has the path of the map that contains the label.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from typing import Any
+from typing import Any, TypeVar
 
 from wavetank.model.api.causes import (
     DUPLICATE,
@@ -18,16 +18,27 @@ from wavetank.model.api.causes import (
     Cause,
     Causes,
 )
+from wavetank.model.api.json_mapping import to_camel_case
 from wavetank.model.api.name_formats import label_value_error
 from wavetank.model.api.name_formats import qualified_name_error as not_a_key
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import LabelSelector, Requirement
+
+T = TypeVar("T")
 
 
 def validate_non_negative(value: int | None, path: str) -> Causes:
     """Validate that a count or a number of seconds is not negative."""
     if value is not None and value < 0:
         yield Cause(path, INVALID, f"expected at least 0, found {value}")
+
+
+def validate_non_negative_fields(struct: object, path: str, *attributes: str) -> Causes:
+    """Apply :func:`validate_non_negative` to these attributes of the struct at this path."""
+    for attribute in attributes:
+        value = getattr(struct, attribute)
+        if value is not None and value < 0:  # only an error needs the path
+            yield from validate_non_negative(value, f"{path}.{to_camel_case(attribute)}")
 
 
 def validate_range(value: int | None, path: str, least: int, most: int | None = None) -> Causes:
@@ -73,6 +84,22 @@ def validate_format(text: str | None, wrong: Callable[[str], str | None], path: 
     """
     if isinstance(text, str) and (error := wrong(text)) is not None:
         yield Cause(path, INVALID, f"{text!r}: {error}")
+
+
+def validate_formats(
+    texts: Iterable[str | None], wrong: Callable[[str], str | None], path: str
+) -> Causes:
+    """Apply :func:`validate_format` to each item of the list at this path."""
+    for index, text in enumerate(texts):
+        yield from validate_format(text, wrong, f"{path}[{index}]")
+
+
+def validate_items(
+    indexed_items: Iterable[tuple[int, T]], validate: Callable[[T, str], Causes], path: str
+) -> Causes:
+    """Call ``validate(item, item_path)`` for each (index, item) of the list at this path."""
+    for index, item in indexed_items:
+        yield from validate(item, f"{path}[{index}]")
 
 
 def validate_required(
@@ -131,7 +158,7 @@ def validate_selector_requirements(
             message = f"{requirement.operator!r} is not a valid selector operator"
             yield Cause(f"{item_path}.operator", INVALID, message)
         yield from validate_label_key(requirement.key, f"{item_path}.key")
-        for index, value in enumerate(
-            requirement.values if requirement.operator not in ("Gt", "Lt") else ()
-        ):
-            yield from validate_format(value, label_value_error, f"{item_path}.values[{index}]")
+        if requirement.operator not in ("Gt", "Lt"):
+            yield from validate_formats(
+                requirement.values, label_value_error, f"{item_path}.values"
+            )

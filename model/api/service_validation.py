@@ -11,7 +11,6 @@ from ipaddress import ip_address, ip_network
 from typing import Any
 
 from wavetank.model.api.causes import (
-    DUPLICATE,
     FORBIDDEN,
     INVALID,
     REQUIRED,
@@ -21,6 +20,7 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_labels,
     validate_one_of,
@@ -163,8 +163,9 @@ def validate_cluster_ips(spec: ServiceSpec) -> Causes:
         yield Cause(path, INVALID, "must be empty when `clusterIP` is not specified")
     for number, family in enumerate(families):
         yield from validate_one_of(str(family), IP_FAMILIES, f"spec.ipFamilies[{number}]")
-        if family in families[:number]:
-            yield Cause(f"spec.ipFamilies[{number}]", DUPLICATE, f"{family!r} is given twice")
+        yield from validate_unique(
+            family, set(families[:number]), f"spec.ipFamilies[{number}]", repr(family)
+        )
     if addresses[:1] == ("None",):
         if len(addresses) > 1:
             yield Cause(path, INVALID, "'None' must be the first and only value")
@@ -200,12 +201,11 @@ def _validate_type_specific_fields(spec: ServiceSpec) -> Causes:
             if untyped.get(key) is not None:
                 yield Cause(f"spec.{key}", FORBIDDEN, lb_only_message)
     else:
-        for number, network in enumerate(untyped.get("loadBalancerSourceRanges") or ()):
-            path = f"spec.LoadBalancerSourceRanges[{number}]"
-            yield from validate_format(str(network).strip(), cidr_error, path)
-        name = untyped.get("loadBalancerClass")
-        if name is not None:
-            yield from validate_format(str(name), qualified_name_error, "spec.loadBalancerClass")
+        ranges = (str(each).strip() for each in untyped.get("loadBalancerSourceRanges") or ())
+        yield from validate_formats(ranges, cidr_error, "spec.LoadBalancerSourceRanges")
+        yield from validate_format(
+            untyped.get("loadBalancerClass"), qualified_name_error, "spec.loadBalancerClass"
+        )
     distribution = untyped.get("trafficDistribution")
     yield from validate_one_of(distribution, _TRAFFIC_DISTRIBUTIONS, "spec.trafficDistribution")
     is_external = spec.type in ("NodePort", "LoadBalancer") or bool(untyped.get("externalIPs"))

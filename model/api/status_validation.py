@@ -16,10 +16,12 @@ from wavetank.model.api.codec import encode
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_non_negative,
     validate_one_of,
     validate_required,
+    validate_unique,
 )
 from wavetank.model.api.name_formats import dns_subdomain_error, ip_address_error
 from wavetank.model.api.struct_validation import validate_struct
@@ -66,8 +68,7 @@ def _validate_unique_conditions(old: StatusJson, new: StatusJson, obj: Any) -> C
     types = [each.get("type", "") for each in new.get("conditions", ())]
     for number, name in enumerate(types):
         yield from validate_required(name, type_path := f"status.conditions[{number}].type")
-        if name in types[:number]:
-            yield Cause(type_path, DUPLICATE, f"{name!r} is given twice")
+        yield from validate_unique(name, set(types[:number]), type_path, repr(name))
 
 
 def _validate_conditions(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
@@ -150,12 +151,10 @@ def _validate_pod_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
         new.get("nominatedNodeName"), dns_subdomain_error, "status.nominatedNodeName"
     )
     addresses = [each.get("ip", "") for each in new.get("podIPs", ())] or [new.get("podIP")]
-    for number, address in enumerate(addresses):
-        yield from validate_format(address, ip_address_error, f"status.podIPs[{number}]")
-    for number, each in enumerate(new.get("hostIPs", ())):
-        yield from validate_format(
-            each.get("ip", ""), ip_address_error, f"status.hostIPs[{number}]"
-        )
+    yield from validate_formats(addresses, ip_address_error, "status.podIPs")
+    yield from validate_formats(
+        (each.get("ip", "") for each in new.get("hostIPs", ())), ip_address_error, "status.hostIPs"
+    )
 
 
 def _validate_node_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
@@ -189,8 +188,9 @@ def _validate_resource_claim_status(old: StatusJson, new: StatusJson, obj: Any) 
     consumers, path = new.get("reservedFor") or (), "status.reservedFor"
     uids = [each.get("uid") for each in consumers]
     for index, uid in enumerate(uids):
-        if uid in uids[:index]:
-            yield Cause(f"{path}[{index}]", DUPLICATE, f"the claim is already reserved for {uid}")
+        yield from validate_unique(
+            uid, set(uids[:index]), f"{path}[{index}]", f"the consumer {uid}"
+        )
     adds_consumer = any(each not in (old.get("reservedFor") or ()) for each in consumers)
     old_allocation, allocation = old.get("allocation"), new.get("allocation")
     if consumers and allocation is None:

@@ -24,6 +24,7 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.json_mapping import ABSENT, FrozenJson, UntypedFields
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_labels,
     validate_one_of,
@@ -41,6 +42,7 @@ from wavetank.model.api.name_formats import (
     qualified_name_error,
     relative_path_error,
 )
+from wavetank.model.api.pod import STANDARD_CONTAINER_RESOURCES
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import Requirement
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
@@ -152,8 +154,8 @@ def validate_port_num_or_name(port: Any, path: str) -> Causes:
     """Validate a port given as a number or as the name of a container port."""
     if isinstance(port, str):
         yield from validate_format(port, port_name_error, path)
-    elif not 1 <= (port or 0) <= 65535:
-        yield Cause(path, INVALID, f"expected a port between 1 and 65535, found {port}")
+    else:
+        yield from validate_range(port or 0, path, 1, 65535)
 
 
 def _validate_port_field(value: UntypedFields, path: str) -> Causes:
@@ -191,7 +193,6 @@ _VOLUME_DOWNWARD_PATHS = (
     "metadata.labels",
     "metadata.annotations",
 )
-_DOWNWARD_RESOURCES = ("cpu", "memory", "ephemeral-storage")
 
 
 def _validate_field_ref(
@@ -221,7 +222,7 @@ def _validate_resource_field_ref(selector: UntypedFields, path: str) -> Causes:
     resource = string_field(selector, "resource")
     kind, _, name = resource.partition(".")
     is_known = kind in ("limits", "requests") and (
-        name in _DOWNWARD_RESOURCES or name[:10] == "hugepages-"
+        name in STANDARD_CONTAINER_RESOURCES or name[:10] == "hugepages-"
     )
     if resource and not is_known:
         yield Cause(
@@ -314,8 +315,7 @@ def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
     servers = value.get("nameservers") or ()
     if len(servers) > 3:
         yield Cause(f"{path}.nameservers", INVALID, "must not have more than 3 nameservers")
-    for number, server in enumerate(servers):
-        yield from validate_format(str(server), ip_address_error, f"{path}.nameservers[{number}]")
+    yield from validate_formats(map(str, servers), ip_address_error, f"{path}.nameservers")
     for number, option in enumerate(value.get("options") or ()):
         if isinstance(option, FrozenMap) and not string_field(option, "name"):
             yield Cause(f"{path}.options[{number}]", REQUIRED, "must not be empty")

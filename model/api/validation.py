@@ -30,10 +30,12 @@ from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.label_keys import validate_label_key_conflicts
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_formats,
     validate_label_key,
     validate_label_selector,
     validate_labels,
     validate_non_negative,
+    validate_non_negative_fields,
     validate_one_of,
     validate_range,
     validate_required,
@@ -242,8 +244,7 @@ def validate_node(obj: Node) -> Causes:
             else validate_required("", field_path)
         )
     networks = obj.spec.rest.get("podCIDRs") or ()
-    for number, network in enumerate(networks):
-        yield from validate_format(network, cidr_error, f"spec.podCIDRs[{number}]")
+    yield from validate_formats(networks, cidr_error, "spec.podCIDRs")
     if len({":" in network for network in networks}) < len(networks):
         yield Cause("spec.podCIDRs", INVALID, "expected at most one CIDR for each IP family")
     for name, amount in obj.status.allocatable.items():
@@ -265,9 +266,14 @@ def validate_pdb(obj: PodDisruptionBudget) -> Causes:
 
 def validate_pdb_status(old: PodDisruptionBudget, new: PodDisruptionBudget) -> Causes:
     """Validate a PodDisruptionBudget's status: no count may be negative."""
-    status = new.status
-    for field in ("disruptions_allowed", "current_healthy", "desired_healthy", "expected_pods"):
-        yield from validate_non_negative(getattr(status, field), f"status.{to_camel_case(field)}")
+    yield from validate_non_negative_fields(
+        new.status,
+        "status",
+        "disruptions_allowed",
+        "current_healthy",
+        "desired_healthy",
+        "expected_pods",
+    )
 
 
 def validate_config_data(obj: ConfigMap | Secret) -> Causes:
@@ -362,12 +368,13 @@ def validate_config_data_update(old: ConfigMap | Secret, new: ConfigMap | Secret
     """Validate that an update does not change a ConfigMap or Secret that is marked immutable."""
     if not old.immutable:
         return
-    if not new.immutable:
-        yield Cause("immutable", FORBIDDEN, "field is immutable when `immutable` is set")
-    if old.data != new.data:
-        yield Cause("data", FORBIDDEN, "field is immutable when `immutable` is set")
-    if old.rest.get("binaryData") != new.rest.get("binaryData"):
-        yield Cause("binaryData", FORBIDDEN, "field is immutable when `immutable` is set")
+    for field, before, after in (
+        ("immutable", old.immutable, new.immutable),
+        ("data", old.data, new.data),
+        ("binaryData", old.rest.get("binaryData"), new.rest.get("binaryData")),
+    ):
+        if before != after:
+            yield Cause(field, FORBIDDEN, "field is immutable when `immutable` is set")
 
 
 def accept_any_update(old: Any, new: Any) -> Causes:

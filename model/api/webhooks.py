@@ -10,10 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, TypeAlias
 
-from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.container_validation import validate_port_number
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.label_validation import validate_one_of, validate_required, validate_unique
+from wavetank.model.api.label_validation import (
+    validate_items,
+    validate_one_of,
+    validate_required,
+    validate_unique,
+)
 from wavetank.model.api.meta import ApiObject
 from wavetank.model.api.name_formats import dns_1035_label_error
 from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
@@ -63,10 +68,7 @@ def validate_webhook_configuration(obj: WebhookConfiguration) -> Iterator[Cause]
                 yield Cause(
                     f"{hook_path}.{field}", REQUIRED, f"must specify one of {', '.join(allowed)}"
                 )
-            elif value is not None and value not in allowed:
-                yield Cause(
-                    f"{hook_path}.{field}", NOT_SUPPORTED, f"expected one of {', '.join(allowed)}"
-                )
+            yield from validate_one_of(value, allowed, f"{hook_path}.{field}")
         seconds = hook.get("timeoutSeconds", 10)
         if not isinstance(seconds, int) or not 1 <= seconds <= 30:
             message = "the timeout value must be between 1 and 30 seconds"
@@ -83,8 +85,9 @@ def validate_webhook_configuration(obj: WebhookConfiguration) -> Iterator[Cause]
         yield from _validate_review_versions(
             hook.get("admissionReviewVersions") or (), f"{hook_path}.admissionReviewVersions"
         )
-        for index, rule in enumerate_list_field(hook, "rules"):
-            yield from _validate_webhook_rule(rule, f"{hook_path}.rules[{index}]")
+        yield from validate_items(
+            enumerate_list_field(hook, "rules"), _validate_webhook_rule, f"{hook_path}.rules"
+        )
 
 
 def _validate_service_reference(service: UntypedFields, path: str) -> Iterator[Cause]:

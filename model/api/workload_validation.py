@@ -22,8 +22,10 @@ from wavetank.model.api.int_or_percent_validation import is_zero_or_unset, valid
 from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.label_validation import (
     validate_format,
+    validate_items,
     validate_label_selector,
     validate_non_negative,
+    validate_non_negative_fields,
     validate_one_of,
     validate_required,
 )
@@ -99,16 +101,14 @@ def _validate_long_running_template(obj: Workload | ReplicationController) -> Ca
 
 def validate_replica_set(obj: ReplicaSet) -> Causes:
     """Validate a ReplicaSet."""
-    yield from validate_non_negative(obj.spec.replicas, "spec.replicas")
-    yield from validate_non_negative(obj.spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative_fields(obj.spec, "spec", "replicas", "min_ready_seconds")
     yield from _validate_workload(obj)
 
 
 def validate_replication_controller(obj: ReplicationController) -> Causes:
     """Validate a ReplicationController."""
     spec = obj.spec
-    yield from validate_non_negative(spec.replicas, "spec.replicas")
-    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative_fields(spec, "spec", "replicas", "min_ready_seconds")
     if not spec.labels:
         yield Cause("spec.selector", REQUIRED, "must select at least one label")
     if spec.rest.get("template") is ABSENT or obj.rest.get("spec") is ABSENT:
@@ -129,9 +129,9 @@ def validate_deployment(obj: Deployment) -> Causes:
     yield from validate_non_negative(spec.replicas, "spec.replicas")
     yield from _validate_workload(obj)
     yield from _validate_deployment_strategy(obj)
-    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
-    yield from validate_non_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
-    yield from validate_non_negative(spec.progress_deadline_seconds, "spec.progressDeadlineSeconds")
+    yield from validate_non_negative_fields(
+        spec, "spec", "min_ready_seconds", "revision_history_limit", "progress_deadline_seconds"
+    )
     if spec.progress_deadline_seconds <= spec.min_ready_seconds:
         message = f"must be greater than minReadySeconds, {spec.min_ready_seconds}"
         yield Cause("spec.progressDeadlineSeconds", INVALID, message)
@@ -139,14 +139,11 @@ def validate_deployment(obj: Deployment) -> Causes:
 
 def _validate_deployment_strategy(obj: Deployment) -> Causes:
     strategy, path = obj.spec.strategy, "spec.strategy.rollingUpdate"
-    if strategy.type == "Recreate":
-        if strategy.rolling_update is not None:
-            message = "may not be specified when strategy `type` is 'Recreate'"
-            yield Cause(path, FORBIDDEN, message)
-        return
+    yield from validate_one_of(strategy.type, ("RollingUpdate", "Recreate"), "spec.strategy")
+    if strategy.type == "Recreate" and strategy.rolling_update is not None:
+        message = "may not be specified when strategy `type` is 'Recreate'"
+        yield Cause(path, FORBIDDEN, message)
     if strategy.type != "RollingUpdate":
-        message = f"expected RollingUpdate or Recreate, found {strategy.type!r}"
-        yield Cause("spec.strategy", NOT_SUPPORTED, message)
         return
     surge, unavailable = strategy.max_surge, strategy.max_unavailable
     yield from validate_int_or_percent(unavailable, f"{path}.maxUnavailable", most=100)
@@ -170,8 +167,7 @@ def validate_stateful_set(obj: StatefulSet) -> Causes:
     for key, value in (("whenDeleted", policy.when_deleted), ("whenScaled", policy.when_scaled)):
         path = f"spec.persistentVolumeClaimRetentionPolicy.{key}"
         yield from validate_one_of(value, ("Retain", "Delete"), path)
-    yield from validate_non_negative(spec.replicas, "spec.replicas")
-    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative_fields(spec, "spec", "replicas", "min_ready_seconds")
     yield from validate_non_negative(spec.start, "spec.ordinals.start")
     for number, each in enumerate(spec.volume_claim_templates):  # validated as pod volumes
         path, name = (
@@ -190,8 +186,11 @@ def validate_stateful_set_create(obj: StatefulSet) -> Causes:
     if 63 < len(obj.metadata.name) <= 253:
         yield Cause("metadata.name", INVALID, "must be no more than 63 characters")
     yield from validate_format(obj.spec.service_name or None, dns_label_error, "spec.serviceName")
-    for number, each in enumerate(obj.spec.volume_claim_templates):
-        yield from validate_pvc_template(each, f"spec.volumeClaimTemplates[{number}]")
+    yield from validate_items(
+        enumerate(obj.spec.volume_claim_templates),
+        validate_pvc_template,
+        "spec.volumeClaimTemplates",
+    )
     pod_spec = obj.spec.template.spec
     volumes = [each.get("name") for _, each in enumerate_list_field(pod_spec.rest, "volumes")]
     volumes += [
