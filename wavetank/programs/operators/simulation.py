@@ -184,7 +184,11 @@ class OperatorSimulation(OperatorCluster):
         """Handle simultaneous requests in sorted order, independent of memory addresses."""
         pending, self._queued_requests = self._queued_requests, []
         for talk, request in sorted(pending, key=_request_sort_key):
-            self._handle(talk, request)
+            self._route(talk, request)
+
+    def _route(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        """Pass a request to the API server. A subclass may hold it back or refuse it."""
+        self._handle(talk, request)
 
     def _handle(self, talk: ServerConnection, request: IncomingRequest) -> None:
         if talk.is_closed or not self.is_up:

@@ -17,19 +17,14 @@ from weakref import WeakKeyDictionary
 
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.statements import Symptom, attach_symptom
+from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.process.process_run import ProcessRun, WaitTimeouts, with_json_body
-from wavetank.programs.operators.process.simulated_time import (
-    SimulatedTimeSimulation,
-    is_leader_election_request,
-)
-from wavetank.programs.operators.process.simulation import ProcessSimulation
 from wavetank.programs.operators.process.states import Event, Failover, next_state
 from wavetank.programs.operators.request_text import describe_target, describe_write, resource_of
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
-from wavetank.programs.processes.process_group import ProcessGroup
 from wavetank.programs.serve.fault_schedule import FAILOVER, FaultSchedule
 from wavetank.programs.serve.handler import IncomingRequest, error_response
 
@@ -43,6 +38,14 @@ _NON_LEADER_WRITABLE_KINDS = re.compile(
     r"(Event|Lease|\w+Review|\w+WebhookConfiguration|CustomResourceDefinition|APIService)\b"
 )
 """Kinds that every replica may write: it reports, authenticates and serves webhooks by itself."""
+
+
+def is_leader_election_request(request: IncomingRequest) -> bool:
+    """Return whether a request reads or writes a single Lease."""
+    place = parse_api_path(request.target.partition("?")[0])
+    if place is None or (place.group, place.plural) != ("coordination.k8s.io", "leases"):
+        return False
+    return request.method == "POST" or len(place.within) > 1
 
 
 class ReplicatedRun(ProcessRun):
@@ -196,12 +199,20 @@ class ReplicatedRun(ProcessRun):
 
     # -- The other replica ------------------------------------------------------------------------
 
+    def _poll_replica(self, pod: OperatorPod, seconds: float) -> bool:
+        """Wait up to ``seconds`` for a replica's traffic. Return whether there was any."""
+        self._polled_pod = pod
+        try:
+            return pod.listener.poll(seconds)
+        finally:
+            self._polled_pod = None
+
     def ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
         """Queue a request, and remember which replica has sent it."""
         self._senders.setdefault(talk, self._polled_pod or self.pod)
         super().ask(talk, request)
 
-    def _handle(self, talk: ServerConnection, request: IncomingRequest) -> None:
+    def _route(self, talk: ServerConnection, request: IncomingRequest) -> None:
         sender = self._senders.get(talk, self.pod)
         if self._failover is not Failover.NOT_BEGUN and is_leader_election_request(request):
             self._contenders.add(sender)
@@ -214,7 +225,7 @@ class ReplicatedRun(ProcessRun):
                 return
             if sender is not self.pod and self._failover is Failover.TAKEN_OVER:
                 self._note_former_leader(with_json_body(request))
-        super()._handle(talk, request)
+        super()._route(talk, request)
 
     def _note_former_leader(self, request: IncomingRequest) -> None:
         """Record a write, unless it is to what a replica maintains for itself."""
@@ -231,6 +242,11 @@ class ReplicatedRun(ProcessRun):
                 "former leader writes", resource_of(request), values=(request.method,)
             )
             self.election_errors[attach_symptom(error, symptom)] = None
+
+    def _replicas(self) -> list[OperatorPod]:
+        """Return the operator's replicas that are running."""
+        self._note_other_exit()
+        return ([self.pod] if self.is_up else []) + ([self._other] if self._other else [])
 
     def _note_other_exit(self) -> None:
         if self._other is not None and (code := self._other.process.exit_code) is not None:
@@ -254,52 +270,3 @@ class ReplicatedRun(ProcessRun):
         """Stop injecting faults. One replica remains."""
         self._stop_other()
         super().end_faults()
-
-
-class ReplicaSimulation(ReplicatedRun, ProcessSimulation):
-    """Such a run on a real clock."""
-
-    def _can_wait(self, seconds: float) -> bool:
-        return seconds <= self.waiting.limit
-
-    def _wait_at_most(self, seconds: float) -> None:
-        self._meter.idle = 0.0  # this is no pause of the operator
-        self.wait_a_moment()
-
-    def _wait_until(self, is_done: Callable[[], bool], seconds: float) -> bool:
-        is_met = super()._wait_until(is_done, seconds)
-        self._deadline, self._meter.idle = self.spent + self.waiting.limit, 0.0
-        return is_met
-
-    def _processes(self) -> list[ProcessGroup]:
-        self._note_other_exit()
-        return super()._processes() + ([self._other.process] if self._other else [])
-
-    def _poll(self, seconds: float) -> bool:
-        self._polled_pod = self._other
-        has_traffic = self._other is not None and self._other.listener.poll(0)
-        self._polled_pod = None
-        return super()._poll(0 if has_traffic else seconds) or has_traffic
-
-
-class SimulatedTimeReplicas(ReplicatedRun, SimulatedTimeSimulation):
-    """Such a run on a controlled clock, which both replicas share."""
-
-    def _replicas(self) -> list[OperatorPod]:
-        self._note_other_exit()
-        return super()._replicas() + ([self._other] if self._other else [])
-
-    def _await_idle(self, pod: OperatorPod) -> float:
-        self._polled_pod = pod
-        try:
-            return super()._await_idle(pod)
-        finally:
-            self._polled_pod = None
-
-    def _can_wait(self, seconds: float) -> bool:
-        return True
-
-    def _wait_at_most(self, seconds: float) -> None:
-        if self.agenda.next_due > self.agenda.now + seconds:
-            self.agenda.after(seconds, lambda: None)
-        self.wait_a_moment()

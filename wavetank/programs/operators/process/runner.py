@@ -17,7 +17,8 @@ from wavetank.programs.operators.manager import manager_in_config
 from wavetank.programs.operators.mock_skeleton import noting_mock_skeleton
 from wavetank.programs.operators.process.certificates import can_issue_certificates
 from wavetank.programs.operators.process.process_run import ProcessRun, WaitTimeouts
-from wavetank.programs.operators.process.replicas import ReplicaSimulation, SimulatedTimeReplicas
+from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation
+from wavetank.programs.operators.process.simulation import ProcessSimulation
 from wavetank.programs.operators.request_text import describe_failed_attempts
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.operators.watch_scope import reject_unwatched_samples
@@ -68,7 +69,7 @@ class ProcessRunner(OperatorRunner):
         self, config: Any, operations: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator to the end. Raises ``BadInput``, with its log, if it does not work."""
-        simulation = ReplicaSimulation if self.why_real_time else SimulatedTimeReplicas
+        simulation = ProcessSimulation if self.why_real_time else SimulatedTimeSimulation
         with guarded_temp_folder("wavetank-operator-") as home, ExitStack() as stack:
             cluster: ProcessRun = simulation(
                 config,
@@ -103,7 +104,7 @@ class ProcessRunner(OperatorRunner):
                 fate = FaultSchedule(fate.seed, fate.given, without=fate.without)
                 return self.run(config, operations, fate)
         self._has_run = True
-        if not fate.struck and isinstance(cluster, ReplicaSimulation):
+        if not fate.struck and isinstance(cluster, ProcessSimulation):
             self.longest_pause = max(self.longest_pause, cluster.longest_pause)
         return OperatorRun(
             cluster,

@@ -7,12 +7,12 @@ threads sleep and none of its requests is unread, so the load of the machine cha
 
 from __future__ import annotations
 
+from functools import partial
 from itertools import pairwise
 from math import inf
 from typing import Any
 
 from wavetank.invariants.served.final_state import object_name
-from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -29,7 +29,7 @@ from wavetank.programs.operators.process.pacing import (
 )
 from wavetank.programs.operators.process.periodic_creations import PeriodicCreations
 from wavetank.programs.operators.process.pod import OperatorPod
-from wavetank.programs.operators.process.process_run import ProcessRun
+from wavetank.programs.operators.process.replicas import ReplicatedRun, is_leader_election_request
 from wavetank.programs.operators.process.states import Clock, Ending, Event, next_state
 from wavetank.programs.operators.process.stopwatch import CutShortError
 from wavetank.programs.operators.simulation import (
@@ -51,15 +51,7 @@ _MAX_CHILD_WAIT_S = 3.0
 """Real seconds in a run for which time is real because the operator waits for a child process."""
 
 
-def is_leader_election_request(request: IncomingRequest) -> bool:
-    """Return whether a request reads or writes a single Lease."""
-    place = parse_api_path(request.target.partition("?")[0])
-    if place is None or (place.group, place.plural) != ("coordination.k8s.io", "leases"):
-        return False
-    return request.method == "POST" or len(place.within) > 1
-
-
-class SimulatedTimeSimulation(ProcessRun):
+class SimulatedTimeSimulation(ReplicatedRun):
     """One run on a controlled clock. ``play`` raises ``UncontrollableError`` if there is none.
 
     All runs with the same number of user operations end at the same time.
@@ -131,10 +123,6 @@ class SimulatedTimeSimulation(ProcessRun):
 
     # -- Time -------------------------------------------------------------------------------------
 
-    def _replicas(self) -> list[OperatorPod]:
-        """Return the operator's replicas that are running."""
-        return [self.pod] if self.is_up else []
-
     def _step(self) -> None:
         """Wait until the operator is idle, then advance to the next timer or event."""
         self._operator_due = due = min(map(self._await_idle, self._replicas()), default=inf)
@@ -168,6 +156,14 @@ class SimulatedTimeSimulation(ProcessRun):
         self._pacing.asked_at = self.agenda.now
         self._step()
 
+    def _can_wait(self, seconds: float) -> bool:
+        return True
+
+    def _wait_at_most(self, seconds: float) -> None:
+        if self.agenda.next_due > self.agenda.now + seconds:
+            self.agenda.after(seconds, lambda: None)
+        self.wait_a_moment()
+
     def _set_clocks(self, now: float) -> None:
         for pod in self._replicas():
             moment, clock = INITIAL_CLOCK_TIME + now, pod.process.clock
@@ -186,11 +182,12 @@ class SimulatedTimeSimulation(ProcessRun):
     def _await_idle(self, pod: OperatorPod) -> float:
         """Read a replica's requests until it sleeps, and return the time of its next timer."""
         deadline, pause = self.spent + self.waiting.limit, _FIRST_POLL_S
+        poll = partial(self._poll_replica, pod)
         while True:
             timer = pod.process.clock.next_timer()
             if timer is None and pause == _LONGEST_POLL_S:  # shorter waits are not worth measuring
-                self.stopwatch.wait([pod.process], pod.listener.poll, pause)
-            elif pod.listener.poll(pause if timer is None else 0):
+                self.stopwatch.wait([pod.process], poll, pause)
+            elif poll(pause if timer is None else 0):
                 pause = _FIRST_POLL_S
             elif timer is not None:
                 return pod.process.clock.now - INITIAL_CLOCK_TIME + timer

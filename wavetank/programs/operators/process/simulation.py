@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.lifecycle import format_duration
 from wavetank.programs.operators.process.idle_meter import IdleMeter
-from wavetank.programs.operators.process.process_run import ProcessRun
+from wavetank.programs.operators.process.replicas import ReplicatedRun
 from wavetank.programs.operators.process.states import Connection, Event, next_state
 from wavetank.programs.operators.process.stopwatch import CutShortError, WaitMeasurement
 from wavetank.programs.operators.simulation import (
@@ -26,7 +26,6 @@ from wavetank.programs.operators.simulation import (
 )
 from wavetank.programs.operators.time_limit import is_time_limit_reached
 from wavetank.programs.operators.user_operations import UserOperation
-from wavetank.programs.processes.process_group import ProcessGroup
 from wavetank.programs.serve.fault_schedule import USER_CATEGORY, InjectedFault
 from wavetank.programs.serve.faults import request_pattern
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
@@ -49,7 +48,7 @@ _BACK_TO_BACK_OPERATION_S = 60.0
 """A user operation that follows within this time does not wait for the operator."""
 
 
-class ProcessSimulation(ProcessRun):
+class ProcessSimulation(ReplicatedRun):
     """One run on a real clock."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -194,7 +193,7 @@ class ProcessSimulation(ProcessRun):
             raise CutShortError
         interval = min(max(POLL_INTERVAL_S, self._silence / 10), 5 * POLL_INTERVAL_S)
         interval = min(interval, _FIRST_POLL_S + self._silence)
-        lap = self.stopwatch.wait(self._processes(), self._poll, interval)
+        lap = self.stopwatch.wait([pod.process for pod in self._replicas()], self._poll, interval)
         self._silence = 0.0 if lap.has_traffic else self._silence + interval
         if self.process.exit_code is not None:
             self._note_exit()
@@ -216,11 +215,21 @@ class ProcessSimulation(ProcessRun):
         self._has_slept &= not lap.has_traffic
         return seconds
 
-    def _processes(self) -> list[ProcessGroup]:
-        return [self.process]
-
     def _poll(self, seconds: float) -> bool:
-        return self.pod.listener.poll(seconds)
+        has_traffic = self._other is not None and self._poll_replica(self._other, 0)
+        return self._poll_replica(self.pod, 0 if has_traffic else seconds) or has_traffic
+
+    def _can_wait(self, seconds: float) -> bool:
+        return seconds <= self.waiting.limit
+
+    def _wait_at_most(self, seconds: float) -> None:
+        self._meter.idle = 0.0  # this is no pause of the operator
+        self.wait_a_moment()
+
+    def _wait_until(self, is_done: Callable[[], bool], seconds: float) -> bool:
+        is_met = super()._wait_until(is_done, seconds)
+        self._deadline, self._meter.idle = self.spent + self.waiting.limit, 0.0
+        return is_met
 
     def _operator_time(self) -> float:
         return self.stopwatch.seconds
