@@ -16,30 +16,26 @@ from attrs import frozen
 
 from wavetank.core.support.forking import ForkedCall
 from wavetank.programs.operators.interface import OperatorRun
-from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.operators.search_order import PlanWithFaults
 from wavetank.programs.operators.time_limit import OutOfTimeError
 from wavetank.programs.serve.fault_schedule import InjectedFault
-from wavetank.search.causes import Cause
 from wavetank.search.hunts.loop import SearchLoop
+
+_MERGED_RECORDS = ("has_injected", "refused", "unanswered", "notes", "missing_rules", "premature")
+"""The attributes of a hunt that become the union of its own value and that of a fork."""
 
 
 @frozen
 class _AttemptReport:
-    """What one attempt has added to the records of a hunt, which have the same names."""
+    """What one attempt has added to a hunt. ``records`` has the fork's ``_MERGED_RECORDS``."""
 
     runs: int
     steps: int
     undecided: int
-    has_injected: bool
-    refused: dict[str, None]
-    unanswered: dict[str, None]
-    notes: dict[str, None]
-    missing_rules: set[MissingRule]
     unrepeated: list[str]
-    premature: dict[frozenset[Cause], str]
+    records: dict[str, Any]
     violations: dict[str, str]
     has_new_expectation: bool
 
@@ -103,13 +99,8 @@ class ParallelProcessHunt(ProcessHunt):
             self.runs - runs,
             self.steps,
             self.undecided,
-            self.has_injected,
-            self.refused,
-            self.unanswered,
-            self.notes,
-            self.missing_rules,
             self.unrepeated,
-            self.premature,
+            {name: getattr(self, name) for name in _MERGED_RECORDS},
             violations,
             self._oracle.expected(plan.operations) is not expected,
         )
@@ -135,13 +126,9 @@ class ParallelProcessHunt(ProcessHunt):
                 continue
             self.runs += report.runs
             self.steps += report.steps
-            self.has_injected |= report.has_injected
-            self.refused |= report.refused
-            self.unanswered |= report.unanswered
-            self.notes |= report.notes
-            self.missing_rules |= report.missing_rules
             self.unrepeated += report.unrepeated
-            self.premature |= report.premature
+            for name, value in report.records.items():
+                setattr(self, name, getattr(self, name) | value)
             if report.violations or report.has_new_expectation:
                 self._reported[attempt] = report.violations
                 yield attempt
