@@ -13,6 +13,7 @@ from typing import Any
 
 from attrs import asdict, evolve, frozen
 
+from wavetank.core.support.relations import reachable
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.replay import ReplayStep
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
@@ -150,18 +151,14 @@ class _GeneratedNameIndex:
         self.groups: dict[tuple[str, str], list[str]] = {}
 
     def note(self, plane: ControlPlane) -> None:
-        objects = [obj for kind in _GENERATED_KINDS for obj in plane.objects(kind)]
-        by_uid = {obj.metadata.uid: obj for obj in objects}
-        for obj in sorted(objects, key=lambda each: each.metadata.uid):
-            owners, seen = obj.metadata.owner_references, {obj.metadata.uid}
-            if not owners or (obj.kind, owners[0].kind) == ("Pod", "StatefulSet"):
+        objects = (obj for kind in _GENERATED_KINDS for obj in plane.objects(kind))
+        owned = {obj.metadata.uid: obj for obj in objects if obj.metadata.owner_references}
+        owners = {uid: obj.metadata.owner_references[0] for uid, obj in owned.items()}
+        for uid, obj in sorted(owned.items()):
+            if (obj.kind, owners[uid].kind) == ("Pod", "StatefulSet"):
                 continue
-            while (parent := by_uid.get(owners[0].uid)) and parent.metadata.owner_references:
-                if parent.metadata.uid in seen:
-                    break
-                seen.add(parent.metadata.uid)
-                owners = parent.metadata.owner_references
-            workload = f"{obj.metadata.namespace}/{owners[0].name}"
+            *_, topmost = reachable([uid], lambda each: owned.keys() & {owners[each].uid})
+            workload = f"{obj.metadata.namespace}/{owners[topmost].name}"
             group = self.groups.setdefault((obj.kind, workload), [])
             if key_of(obj) not in group:
                 group.append(key_of(obj))

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.core.runs.run import Run
+from wavetank.core.support.differences import Difference, find_differences, pair_json_children
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.codec import encode
 from wavetank.model.api.json_mapping import thaw
@@ -106,11 +107,14 @@ def _write_words(event: ApiEvent) -> Iterator[str]:
 
 def _changed_fields(old: dict[str, Any], new: dict[str, Any]) -> Iterator[str]:
     """Yield the paths that differ, down to the fields of the metadata, spec and status."""
-    for part in (name for name in old.keys() | new.keys() if old.get(name) != new.get(name)):
-        if part not in ("metadata", "spec", "status"):
-            yield part
-            continue
-        before, after = old.get(part) or {}, new.get(part) or {}
-        for name in before.keys() | after.keys():
-            if before.get(name) != after.get(name) and name not in _SET_BY_SERVER:
-                yield f"{part}.{name}"
+
+    def split(path: str, before: Any, after: Any) -> list[Difference] | None:
+        return (
+            pair_json_children(path, before, after)
+            if path in ("", "metadata", "spec", "status")
+            else None
+        )
+
+    for path, _, _ in find_differences("", old, new, split):
+        if path.partition(".")[2] not in _SET_BY_SERVER:
+            yield path

@@ -11,7 +11,6 @@ import sys
 import tempfile
 import weakref
 from contextlib import suppress
-from importlib.util import find_spec
 from pathlib import Path
 from select import select
 from shutil import rmtree
@@ -19,6 +18,8 @@ from time import sleep
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.extras import require_package
+from wavetank.core.support.platforms import require_posix
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.mocks import HTTP, has_mocks
 from wavetank.programs.operators.process.volume_files import write_in_place
@@ -64,13 +65,8 @@ class ForkServer:
         path = program.path
         if path is not None and not path.is_file():
             raise BadInput(f"{program.name}: no such file; expected a Python file or a module")
-        if find_spec("time_machine") is None:
-            raise BadInput(
-                "--operator needs time-machine, which is not installed: pip install time-machine"
-            )
-        if not hasattr(os, "fork"):
-            raise BadInput("--operator needs fork(), which this system lacks; use Linux or macOS")
-        self._name = program.name
+        require_package("--operator", "time_machine")
+        require_posix("--operator")
         self.libraries: list[ImportBatch] = []
         folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
         kubeconfig, account = folder / "kubeconfig", folder / "serviceaccount"
@@ -135,7 +131,7 @@ class ForkServer:
                 self._blocked += _SAMPLE_INTERVAL_S
             if self._blocked >= MAX_BLOCKED_S or waited >= UNRESPONSIVE_AFTER_S:
                 raise BadInput(
-                    f"{self._name}: the operator is blocked{self._place(sleepers)} in a call that "
+                    f"{self.program.name}: the operator is blocked{self._place(sleepers)} in a call that "
                     "is not simulated, such as an event loop or a lock of a C extension; use "
                     "asyncio or threading there, or test it as a command: --operator -- COMMAND"
                 )
@@ -144,7 +140,7 @@ class ForkServer:
         except EOFError:
             last = "".join(f": {each}" for each in self.take_output()[-1:])
             raise BadInput(
-                f"{self._name}: the operator's fork server ended unexpectedly{last}"
+                f"{self.program.name}: the operator's fork server ended unexpectedly{last}"
             ) from None
 
     def _place(self, processes: list[int]) -> str:

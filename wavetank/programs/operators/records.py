@@ -16,7 +16,7 @@ from wavetank.invariants.served.operators import (
     record_creation,
 )
 from wavetank.invariants.statements import Symptom, attach_facts, copy_facts
-from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.meta import is_deleting, key_of
@@ -24,6 +24,7 @@ from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.programs.operators.failures import OperatorFailures
 from wavetank.programs.operators.request_text import (
     changed_fields,
@@ -44,6 +45,11 @@ MIN_HEARTBEAT_INTERVAL_S = 0.9
 """Status updates of one object that are this far apart come from a timer, not from a hot loop."""
 
 _ROUTINE_WRITES = ("creates Event ", "patches Event ", "updates Lease ", "patches Lease ")
+
+
+@memoize_last_call
+def _kinds_by_plural(*definitions: CustomResourceDefinition) -> dict[str, Kind]:
+    return {row.plural: row for row in served_kinds(definitions)}
 
 
 class RunRecords:
@@ -116,7 +122,6 @@ class RunRecords:
         self._needs: dict[str, str] = {}
         self._existed: set[str] = set()
         self._updated: dict[str, float] = {}
-        self._known: tuple[Any, dict[str, Kind]] | None = None
         self._deleted: dict[str, str] = {}
         self._deleted_since_operation: set[str] = set()
         self._statuses: set[str] = set()
@@ -229,10 +234,7 @@ class RunRecords:
         return is_new
 
     def _rows(self) -> dict[str, Kind]:
-        definitions = self.session.definitions()
-        if self._known is None or self._known[0] != definitions:
-            self._known = definitions, {row.plural: row for row in served_kinds(definitions)}
-        return self._known[1]
+        return _kinds_by_plural(*self.session.definitions())
 
     def _note(
         self,

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from wavetank.core.support.differences import find_differences
+from wavetank.invariants.plurals import first_items
 from wavetank.invariants.served.final_state import is_timestamp
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json
 from wavetank.model.api.kind_table import Kind
@@ -130,8 +131,7 @@ def describe_error(path: str, code: int, message: object) -> str:
 
 def format_names(names: Sequence[str], limit: int = MAX_LISTED_NAMES) -> str:
     """List the first few names, and count the others."""
-    more = len(names) - limit
-    return ", ".join(names[:limit]) + (f", and {more} more" if more > 0 else "")
+    return ", ".join(first_items(names, limit))
 
 
 def _parse_api_path(request: IncomingRequest) -> tuple[str, str, list[str]]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from heapq import heappop, heappush
+from itertools import count
 from math import inf
 
 
@@ -23,12 +24,11 @@ class TimerQueue:
         self.now = 0.0
         self.on_time = on_time
         self._due: list[tuple[float, int, Callable[[], None]]] = []
-        self._count = 0
+        self._order = count()
 
     def after(self, seconds: float, work: Callable[[], None]) -> None:
         """Schedule ``work`` to run ``seconds`` from now."""
-        self._count += 1
-        heappush(self._due, (self.now + seconds, self._count, work))
+        heappush(self._due, (self.now + seconds, next(self._order), work))
 
     @property
     def next_due(self) -> float:
@@ -41,14 +41,12 @@ class TimerQueue:
         Return whether a callback ran. Raises :class:`DeadlockError` if there is neither a callback
         nor a deadline.
         """
-        when = self._due[0][0] if self._due else None
-        if when is None and until is None:
-            raise DeadlockError
-        if when is None or (until is not None and until < when):
-            assert until is not None
+        if until is not None and (not self._due or until < self.next_due):
             self._pass(until)
             return False
-        self._pass(when)
+        if not self._due:
+            raise DeadlockError
+        self._pass(self.next_due)
         heappop(self._due)[2]()
         return True
 

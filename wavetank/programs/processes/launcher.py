@@ -20,7 +20,7 @@ from pathlib import Path
 from threading import Thread
 from typing import IO, Any, Self
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.interrupts import defer_interrupts
 from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
 
@@ -104,10 +104,8 @@ class Process:
             streams["start_new_session"] = True
             if self._on_line is not None:
                 streams["stderr"] = subprocess.STDOUT
-            try:
+            with errors_at(f"cannot run {command[0]}", OSError):
                 self._child = subprocess.Popen(command, **streams | self._options | options)
-            except OSError as error:
-                raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
             _running.add(self)
             register_cleanup(self._child.pid)
             if self._on_line is not None:

@@ -19,7 +19,11 @@ from urllib.parse import urlsplit
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import (
+    BadInput,
+    errors_at,
+    require_known,
+)
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.loop_thread import running_in_thread
 from wavetank.core.traces.trace_file import dump_trace, read_trace
@@ -100,21 +104,15 @@ def load_cluster_config(
 
 
 def _parse_feature_gates_flag(text: str) -> dict[str, bool]:
-    try:
+    with errors_at("--feature-gates", ValueError):
         return parse_gate_settings(text)
-    except ValueError as error:
-        raise BadInput(f"--feature-gates: {error}") from None
 
 
 def _without_admission_plugins(config: KubeConfig, names: str) -> KubeConfig:
     """Return the configuration with a list of plugins disabled. Raises ``BadInput``."""
     disabled = tuple(filter(None, map(str.strip, names.split(","))))
     for name in disabled:
-        if name not in OPTIONAL_PLUGINS:
-            raise BadInput(
-                f"--disable-admission-plugins: unknown plugin {truncate_name(name)!r}"
-                f"{did_you_mean(name, OPTIONAL_PLUGINS)}"
-            )
+        require_known("plugin", name, OPTIONAL_PLUGINS, "--disable-admission-plugins")
     return evolve(config, disabled_admission_plugins=disabled) if disabled else config
 
 
@@ -356,10 +354,8 @@ def serving(
             allow_hosts=hosts,
             fault_client=fault_options.client,
         )
-        try:
+        with errors_at(f"cannot listen on port {port}", OSError):
             bound_port = asyncio.run_coroutine_threadsafe(server.start(port), loop).result()
-        except OSError as error:
-            raise BadInput(f"cannot listen on port {port}: {error.strerror}") from None
         try:
             yield Cluster(
                 server, loop, f"{server.scheme}://{HOST}:{bound_port}", Path(folder), authority
