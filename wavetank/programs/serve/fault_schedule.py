@@ -127,6 +127,18 @@ MAX_FAULTS_PER_RUN = 6
 """Maximum number of faults in one run."""
 
 
+_SUBJECT_BY_CATEGORY = {
+    READ_CATEGORY: "{where}{occurrence}",
+    WRITE_CATEGORY: "{where}{occurrence}",
+    WATCH_CATEGORY: "watch events for {where}{occurrence}",
+    CONTROLLER_CATEGORY: "round {number} of the built-in controllers",
+    USER_CATEGORY: "user operation {number}",
+    TERMINATION_CATEGORY: "a pod{occurrence}",
+    HISTORY_CATEGORY: "an API server's cache stops just before {where}{occurrence}; later,",
+}
+"""How the description of a fault begins. The words of its type follow."""
+
+
 @frozen
 class InjectedFault:
     """One injected fault.
@@ -156,24 +168,11 @@ class InjectedFault:
 
     def sentence(self) -> str:
         """Describe the fault and its target in one clause."""
-        description = self.said
         occurrence = "" if self.number == 1 else f" (occurrence {self.number})"
-        match self.sort:
-            case "watch":
-                return f"watch events for {self.where}{occurrence} {description}"
-            case "controllers":
-                return f"round {self.number} of the built-in controllers {description}"
-            case "user":
-                return f"user operation {self.number} {description}"
-            case "termination":
-                return f"a pod{occurrence} {description}"
-            case "history":
-                return (
-                    f"an API server's cache stops just before "
-                    f"{self.where}{occurrence}; later, {description}"
-                )
-            case _:
-                return f"{self.where}{occurrence} {description}"
+        subject = _SUBJECT_BY_CATEGORY[self.sort].format(
+            where=self.where, number=self.number, occurrence=occurrence
+        )
+        return f"{subject} {self.said}"
 
 
 SINGLE_FAULT_ORDER = (

@@ -175,7 +175,6 @@ class FaultInjector:
     late: float = 0
     mends: list[tuple[int, Action]] = field(factory=list)
     _held: dict[str, float] = field(factory=dict)
-    _next: dict[str, InjectedFault | None] = field(factory=dict)
     client: str = field(default="", kw_only=True)
     requests: int = field(default=0, init=False)
     eligible: Counter[str] = field(factory=Counter, init=False)
@@ -195,7 +194,6 @@ class FaultInjector:
     def opened(self, watch: str) -> None:
         """Note that the last request has opened a watch."""
         self._held.pop(watch, None)  # an earlier watch had this name
-        self._next.pop(watch, None)
         (self._spared_watches.discard if self._is_selected else self._spared_watches.add)(watch)
 
     def _draw(
@@ -246,16 +244,16 @@ class FaultInjector:
         """Return the fault for pending events: "", ``doubled``, ``dropped``, or None if delayed."""
         if watch in self._spared_watches:
             return ""
-        if watch not in self._next:
+        if watch not in self._held:
             path = open_client_watches(self.session.plane)[watch].request.path
-            fault = self._next[watch] = self._draw(WATCH_CATEGORY, f"{watch} {path}")
-            if fault is not None and fault.what == "late":
-                self._held[watch] = self.session.now + fault.seconds
-        if self._held.get(watch, 0) > self.session.now:
+            fault = self._draw(WATCH_CATEGORY, f"{watch} {path}")
+            if fault is None or fault.what != "late":
+                return "" if fault is None else fault.what
+            self._held[watch] = self.session.now + fault.seconds
+        if self._held[watch] > self.session.now:
             return None
-        self._held.pop(watch, None)
-        fault = self._next.pop(watch)
-        return "" if fault is None or fault.what == "late" else fault.what
+        del self._held[watch]
+        return ""
 
     @property
     def waits(self) -> bool:

@@ -106,17 +106,17 @@ def _iter_wire_fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
 
 
 def _as_string(data: int | bytes) -> str:
-    if isinstance(data, int):
-        raise ProtobufDecodeError("invalid protobuf: expected a string, found a number")
     try:
-        return data.decode()
+        return _as_bytes(data).decode()
     except UnicodeDecodeError:
         raise ProtobufDecodeError("invalid protobuf: a string is not valid UTF-8") from None
 
 
 def _as_bytes(data: int | bytes) -> bytes:
     if isinstance(data, int):
-        raise ProtobufDecodeError("invalid protobuf: expected a message, found a number")
+        raise ProtobufDecodeError(
+            "invalid protobuf: expected a message or a string, found a number"
+        )
     return data
 
 

@@ -98,7 +98,6 @@ class SessionServer:
         self.tokens = TokenIssuer(is_required=tls is not None)
         self._webhooks = WebhookCaller(session, webhook_services or {})
         self._active_webhook_calls = 0
-        self._conversions: set[asyncio.Task[None]] = set()
         self.session, self.pace = session, pace
         self.faults = None if fate is None else FaultInjector(session, fate, client=fault_client)
         if self.faults is not None:
@@ -106,7 +105,7 @@ class SessionServer:
         session.alter = self._alter
         self._open_watches: dict[str, _OpenWatch] = {}
         self._connections: set[Connection] = set()
-        self._tasks: list[asyncio.Task[None]] = []
+        self._tasks: set[asyncio.Task[None]] = set()
         self._wake_clock = asyncio.Event()
         self._last_request_at = 0.0
         self._idle_seconds = 0
@@ -121,10 +120,10 @@ class SessionServer:
         self._server = await loop.create_server(
             partial(Connection, self), HOST, port, ssl=self._tls
         )
-        self._tasks = [
+        self._tasks = {
             loop.create_task(self._advance_time()),
             loop.create_task(self._check_timeouts()),
-        ]
+        }
         number: int = self._server.sockets[0].getsockname()[1]
         return number
 
@@ -132,7 +131,6 @@ class SessionServer:
         """Close the listener and all connections, and cancel the background tasks."""
         if self._server is not None:
             self._server.close()
-        self._tasks += self._conversions
         for task in self._tasks:
             task.cancel()
         if self._jobs_held is not None:
@@ -245,8 +243,8 @@ class SessionServer:
             if events and watch.converter is not None:
                 watch.converting = True
                 task = asyncio.create_task(self._send_converted_events(watch, events, ends))
-                self._conversions.add(task)
-                task.add_done_callback(self._conversions.discard)
+                self._tasks.add(task)
+                task.add_done_callback(self._tasks.discard)
                 continue
             if events:
                 self._send_events(watch, events)
