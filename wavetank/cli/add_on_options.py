@@ -6,7 +6,7 @@ import argparse
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.options import parse_timeout_seconds, positive_int
+from wavetank.cli.options import parse_timeout_seconds, positive_int, reject_dependent_options
 from wavetank.core.support.errors import BadInput
 
 ACCEPTANCE_OPTIONS = ("config", "accept", "write_accepted")
@@ -130,12 +130,19 @@ def has_operator_command(options: argparse.Namespace) -> bool:
         raise BadInput("--from is empty; expected the old version of the operator")
     if options.after_dashes:
         return True
-    for name in ("deployment", "strict_rbac", "values") if options.operator is None else ():
-        if getattr(options, name, None):
-            raise BadInput(f"--{name.replace('_', '-')} needs --operator")
+    if options.operator is None:
+        reject_dependent_options(
+            options,
+            "--operator",
+            "deployment",
+            "strict_rbac",
+            "values",
+            "script",
+            "show_fault_free",
+        )
     if options.operator == "":
         raise BadInput("--operator needs a Python file or module, or a command after --")
-    for name in ("patience", "runs", "idle", "controllers"):
-        if getattr(options, name, None) is not None:
-            raise BadInput(f"--{name} needs --operator with a command after --")
+    reject_dependent_options(
+        options, "--operator with a command after --", "patience", "runs", "idle", "controllers"
+    )
     return False

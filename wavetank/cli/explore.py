@@ -28,6 +28,7 @@ from wavetank.cli.options import (
     add_timeout_option,
     budget_from_options,
     positive_int,
+    reject_dependent_options,
     reject_unsupported_options,
     restrictions_from_options,
     trace_folder_of,
@@ -201,8 +202,7 @@ def run(options: argparse.Namespace) -> int:
     warn_of_unused_extensions(options, question.model)
     if options.delays is not None:
         return run_delay_bounded_search(options, question, defect)
-    if options.delay_seconds:
-        raise BadInput("--delay-seconds needs --delays")
+    reject_dependent_options(options, "--delays", "delay_seconds")
     if any(map(is_refinement, question.invariants)):
         # Each step must be checked, and counted in this process.
         reject_unsupported_options(options, "--refine", ["symmetry", "confluence", "checkpoint"])

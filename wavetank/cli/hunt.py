@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import gc
 import sys
-from collections.abc import Callable
 from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -38,6 +37,7 @@ from wavetank.cli.options import (
     budget_from_options,
     parse_driver_name,
     positive_int,
+    reject_dependent_options,
     reject_unsupported_options,
     restrictions_from_options,
     trace_folder_of,
@@ -238,28 +238,18 @@ def _add_search_options(group: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Run the hunt that the options select, and return its exit code."""
-    return _select_hunt(options)(options)
-
-
-def _select_hunt(options: argparse.Namespace) -> Callable[[argparse.Namespace], int]:
-    """Return the function that runs the hunt. Reject the options that need another kind of hunt."""
+    """Run the hunt that the options select. Reject the options that need another kind of hunt."""
     if options.real:
-        return _hunt_real_components
-    if options.components is not None:
-        raise BadInput("--components needs --real")
+        return _hunt_real_components(options)
+    reject_dependent_options(options, "--real", "components")
     if options.plain and (options.tour or options.operator is not None):  # 0.1.0 accepted this
         warn(f"--plain has no effect with {'--tour' if options.tour else '--operator'}")
         options.plain = False
     is_process = has_operator_command(options)
     if options.operator is not None:
-        return _hunt_operator_process if is_process else _hunt_python_operator
-    if options.script is not None:
-        raise BadInput("--script needs --operator")
-    if options.show_fault_free:
-        raise BadInput("--show-fault-free needs --operator")
+        return _hunt_operator(options, is_process=is_process)
     reject_unsupported_options(options, "a hunt without --operator or --real", ACCEPTANCE_OPTIONS)
-    return _run_tour if options.tour else _hunt_model
+    return _run_tour(options) if options.tour else _hunt_model(options)
 
 
 def _hunt_real_components(options: argparse.Namespace) -> int:
@@ -268,26 +258,19 @@ def _hunt_real_components(options: argparse.Namespace) -> int:
     return int(hunt(options, _hunt_request_kwargs(options), lambda: _create_worker_pool(options)))
 
 
-def _hunt_operator_process(options: argparse.Namespace) -> int:
-    if options.operator:  # argparse took the first path for the option's value
+def _hunt_operator(options: argparse.Namespace, *, is_process: bool) -> int:
+    """Reject what only a model hunt supports, set ``options.manifests``, and test the operator."""
+    if is_process and options.operator:  # argparse took the first path for the option's value
         options.words.insert(0, options.operator)
-    _prepare_operator_options(options, allows_jobs=True)
-    return int(offered("hunt_operator_process")(options, may_fork=_is_main_program()))
-
-
-def _hunt_python_operator(options: argparse.Namespace) -> int:
-    _prepare_operator_options(options, allows_jobs=options.jobs == 1)
-    return int(offered("hunt_operator")(options))
-
-
-def _prepare_operator_options(options: argparse.Namespace, *, allows_jobs: bool) -> None:
-    """Reject what only a model hunt supports, and set ``options.manifests``."""
-    supported = ("invariant", "findings", *(["jobs"] if allows_jobs else []))
+    supported = ("invariant", "findings", *(["jobs"] if is_process or options.jobs == 1 else []))
     unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in supported]
     reject_unsupported_options(options, "--operator", (*unsupported, "tour"))
     options.manifests, settings = _split_paths_and_settings(options.words)
     if settings:
         raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
+    if is_process:
+        return int(offered("hunt_operator_process")(options, may_fork=_is_main_program()))
+    return int(offered("hunt_operator")(options))
 
 
 def _run_tour(options: argparse.Namespace) -> int:

@@ -266,17 +266,27 @@ def parse_driver_name(text: str) -> str:
     return DRIVER_ALIASES.get(text.replace("_", " ").replace("-", " "), text)
 
 
-def reject_unsupported_options(
-    options: argparse.Namespace, mode: str, names: Iterable[str]
-) -> None:
-    """Raise ``BadInput`` if the user gave one of the options ``names``, which ``mode`` ignores."""
-    values = {name: getattr(options, name) for name in names}
-    given = [
+def _given_flags(options: argparse.Namespace, names: Iterable[str]) -> list[str]:
+    """Return the flags of those options that the command has, and that the user gave."""
+    values = {name: getattr(options, name, None) for name in names}
+    return [
         f"--{name.replace('_', '-')}"
         for name, value in values.items()
         if value is not None and value is not False and value != []
     ]
-    if given:
+
+
+def reject_dependent_options(options: argparse.Namespace, absent: str, *names: str) -> None:
+    """Raise ``BadInput`` if the user gave one of the options ``names``, which need ``absent``."""
+    for flag in _given_flags(options, names):
+        raise BadInput(f"{flag} needs {absent}")
+
+
+def reject_unsupported_options(
+    options: argparse.Namespace, mode: str, names: Iterable[str]
+) -> None:
+    """Raise ``BadInput`` if the user gave one of the options ``names``, which ``mode`` ignores."""
+    if given := _given_flags(options, names):
         raise BadInput(f"{mode} cannot be combined with {', '.join(given)}; leave out one of them")
 
 
