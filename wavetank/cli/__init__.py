@@ -33,7 +33,7 @@ from wavetank.cli.command_parser import (
     subcommands_of,
 )
 from wavetank.cli.streams import discard_output, tolerate_closed_pipes
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, did_you_mean, require_known, truncate_name
 from wavetank.core.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
@@ -175,11 +175,8 @@ def _format_command_groups() -> list[str]:
 
 def check_command_name(name: str) -> None:
     """Raise ``BadInput`` unless ``name`` is a command."""
-    if name not in COMMANDS and name not in COMMAND_ALIASES:
-        raise BadInput(
-            f"unknown command {truncate_name(name)!r}{did_you_mean(name, COMMANDS)}; "
-            f"choose from: {', '.join(COMMANDS)}"
-        )
+    if name not in COMMAND_ALIASES:
+        require_known("command", name, COMMANDS)
 
 
 def _has_operator_command(arguments: Sequence[str]) -> bool:

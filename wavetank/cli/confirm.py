@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import asdict
 
 from wavetank.cli.command_parser import add_command
-from wavetank.cli.options import add_extension_option, add_format_option
+from wavetank.cli.options import add_extension_option, add_format_option, positive_int
 from wavetank.cli.terminal import print_lines, print_result, print_stderr, status_line
 from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.extras import require_package
@@ -57,7 +57,7 @@ def register_command(commands: Any) -> None:
     )
     parser.add_argument(
         "--repeats",
-        type=int,
+        type=positive_int,
         default=DEFAULT_REPEATS,
         metavar="N",
         help=f"Try N times, each with its own control run (default: {DEFAULT_REPEATS})",
@@ -71,8 +71,6 @@ def run(options: argparse.Namespace) -> int:
     require_package("confirm", "h11")
     from wavetank.programs.kubernetes.confirm import ConfirmationVerdict
 
-    if options.repeats < 1:
-        raise BadInput(f"--repeats {options.repeats}: expected 1 or more")
     release, counts = find_release(options.real), Counter[str]()
     for path in options.files:
         try:

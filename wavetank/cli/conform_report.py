@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.command_parser import add_command
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.options import add_format_option
 from wavetank.cli.terminal import is_verbose, print_diff, print_line, print_result, status_line
 from wavetank.cli.terminal import print_table as show_table
@@ -59,16 +60,11 @@ def validate_theme_names(names: Iterable[str], known: Iterable[str]) -> None:
         require_known("theme", name, list(known))
 
 
-def require_positive(options: argparse.Namespace, *names: str) -> None:
-    """Raise :class:`BadInput` if one of these options has a value below 1."""
-    for name in names:
-        if (count := getattr(options, name)) is not None and count < 1:
-            raise BadInput(f"--{name.replace('_', '-')} {count}: expected a number of at least 1")
-
-
 def validate_count_options(options: argparse.Namespace, *names: str) -> None:
     """Raise :class:`BadInput` unless these options are at least 1 and ``--seed`` is in range."""
-    require_positive(options, *names)
+    for name in names:
+        if (count := getattr(options, name)) < 1:
+            raise BadInput(f"--{name} {count}: expected a number of at least 1")
     if not 0 <= options.seed < 2**32:
         raise BadInput(f"--seed {options.seed}: expected a number from 0 to 2^32 - 1")
 
@@ -92,9 +88,8 @@ def run_suite(suite: Suite[Any, Any], paths: Iterable[Path], options: argparse.N
         print_result(suite.summary(report))
     if report.errors:
         raise BadInput("; ".join(map(str, report.errors)))
-    if any(not each.is_undecided for each in report.differing):
-        return 1
-    return 3 if report.differing else 0
+    differs = any(not each.is_undecided for each in report.differing)
+    return exit_code(violated=differs, interrupted=False, undecided=report.differing)
 
 
 def print_table(rows: Sequence[Mapping[str, Any]]) -> None:

@@ -8,8 +8,8 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.conform_report import add_suite_parser, require_positive, run_suite
-from wavetank.cli.options import add_renamed_option
+from wavetank.cli.conform_report import add_suite_parser, run_suite
+from wavetank.cli.options import add_renamed_option, positive_int
 from wavetank.selftest.conformance.raft_trace import MAX_CANDIDATE_STATES
 from wavetank.selftest.conformance.suite import load_suite
 
@@ -43,7 +43,7 @@ def register_command(suites: Any) -> None:
     )
     parser.add_argument(
         "--max-inflight",
-        type=int,
+        type=positive_int,
         metavar="N",
         help=(
             "Assume this Config.MaxInflightMsgs (default: 256, "
@@ -52,7 +52,7 @@ def register_command(suites: Any) -> None:
     )
     parser.add_argument(
         "--states",
-        type=int,
+        type=positive_int,
         default=MAX_CANDIDATE_STATES,
         metavar="N",
         help="Give up if more than N node states are possible at once (default: %(default)s)",
@@ -70,7 +70,6 @@ def run(options: argparse.Namespace) -> int:
     """Validate each file and print the results."""
     from wavetank.selftest.conformance.raft_trace.validate import Assumptions
 
-    require_positive(options, "max_inflight", "states")
     check_quorum, validation = (
         None if each is None else each == "yes"
         for each in (options.check_quorum, options.conf_change_validation)

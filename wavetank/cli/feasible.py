@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import gc
 import json
-import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -92,6 +91,7 @@ def register_command(commands: Any) -> None:
         parser,
         "Stop after this time, including reading: 30, 30s or 2m "
         f"(default: {DEFAULT_TIMEOUT_SECONDS:g}s after reading)",
+        most=MAX_TIMEOUT_SECONDS,
     )
     add_format_option(parser)
     add_namespace_option(parser)
@@ -100,11 +100,6 @@ def register_command(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Decide feasibility and print the result."""
     seconds, question = options.timeout, _build_feasibility_question(options)
-    if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= MAX_TIMEOUT_SECONDS):
-        raise BadInput(
-            f"--timeout {seconds:g}: expected more than 0 and at most {MAX_TIMEOUT_SECONDS:g} "
-            "seconds"
-        )
     left = (
         start_deadline(max(0.97 * seconds - OVERHEAD_SECONDS, 0.6 * seconds)) if seconds else None
     )

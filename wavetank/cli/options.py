@@ -10,6 +10,7 @@ import argparse
 import sys
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -59,12 +60,16 @@ def add_model_option(
     add_renamed_option(parser, "--model", old=old, metavar="MODEL", help=help, **details)
 
 
-def parse_timeout_seconds(text: str) -> float:
+def parse_timeout_seconds(text: str, most: float = inf) -> float:
     """Parse the value of ``--timeout``: ``30``, ``30s``, ``2m`` or ``1h``."""
     value = parse_seconds(text)
     if value is None:
         raise argparse.ArgumentTypeError(
             f"expected a duration above 0, such as 30, 30s or 2m; found {truncate_name(text)!r}"
+        )
+    if value > most:
+        raise argparse.ArgumentTypeError(
+            f"expected at most {most:g} seconds; found {truncate_name(text)!r}"
         )
     return value
 
@@ -87,6 +92,7 @@ def add_timeout_option(
     help: str,
     *,
     default: float | None = None,
+    most: float = inf,
     old: Sequence[str] = (),
 ) -> None:
     """Add ``--timeout`` as ``options.timeout``, in seconds. ``help`` should state the default."""
@@ -94,7 +100,7 @@ def add_timeout_option(
         parser,
         "--timeout",
         old=old,
-        type=parse_timeout_seconds,
+        type=partial(parse_timeout_seconds, most=most),
         default=default,
         metavar="TIME",
         help=help,

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +21,7 @@ from wavetank.cli.options import (
     add_model_option,
     add_namespace_option,
     add_save_options,
+    parse_bounded_int,
     parse_fault_kinds,
     trace_folder_of,
     warn,
@@ -87,7 +89,11 @@ def register_command(commands: Any) -> None:
         "number, otherwise 0)",
     )
     add(
-        "--port", type=int, default=0, metavar="N", help="Listen on this port (default: a free one)"
+        "--port",
+        type=partial(parse_bounded_int, lowest=0, highest=65_535),
+        default=0,
+        metavar="N",
+        help="Listen on this port (default: a free one)",
     )
     add(
         "--controllers",
@@ -195,8 +201,6 @@ def run(options: argparse.Namespace) -> int:
     from wavetank.programs.serve.recorded_session import divergences_by_client, read_session
     from wavetank.programs.serve.webhook_client import parse_service_port
 
-    if not 0 <= options.port < 65536:
-        raise BadInput(f"--port {options.port}: expected a port from 0 to 65535")
     folder = trace_folder_of(options)
 
     def tell(broken: Any) -> None:

@@ -126,7 +126,9 @@ def register_command(commands: Any) -> None:
     parser.add_argument(
         "--scheduler-config", metavar="FILE", type=Path, help="Use this KubeSchedulerConfiguration"
     )
-    add_timeout_option(parser, "Stop after this time: 30, 30s or 2m (default: 10m)", default=600.0)
+    add_timeout_option(
+        parser, "Stop after this time: 30, 30s or 2m (default: 10m)", default=600.0, most=86_400
+    )
     parser.add_argument(
         "--plan-only", action="store_true", help="Compute the plan without simulating the drains"
     )
@@ -153,10 +155,6 @@ def _is_path(word: str) -> bool:
 
 def run(options: argparse.Namespace) -> int:
     """Evaluate the scenario and print the result."""
-    if not 0 < options.timeout <= 86_400:
-        raise BadInput(
-            f"--timeout {options.timeout:g}: expected more than 0 and at most 86400 seconds"
-        )
     paths = options.filename or list(filter(_is_path, options.words))
     verb, *words = [each for each in options.words if options.filename or each not in paths] or [""]
     given = {name: getattr(options, name) for name in VERBS_BY_OPTION}

@@ -86,7 +86,7 @@ def test_bad_input(tmp_path: Path) -> None:
     path.write_text('{"event": {"name": "Ready"}}\n')
     with pytest.raises(BadInput, match=r"t\.ndjson:1: event has no field 'state'"):
         run(str(path))
-    with pytest.raises(BadInput, match="--max-inflight 0: expected a number of at least 1"):
+    with pytest.raises(BadInput, match="--max-inflight: expected a whole number of at least 1"):
         run(str(path), "--max-inflight", "0")
 
 
