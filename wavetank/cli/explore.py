@@ -3,11 +3,7 @@
 from __future__ import annotations
 
 import argparse
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
-from time import monotonic
 from typing import Any
 
 from attrs import evolve
@@ -35,9 +31,8 @@ from wavetank.cli.options import (
     warn_of_unused_extensions,
 )
 from wavetank.cli.terminal import (
-    is_quiet,
     is_verbose,
-    status_line,
+    logged_status_line,
 )
 from wavetank.core.defects.bank import defect_named, is_applicable_to
 from wavetank.core.defects.defect import Defect
@@ -63,10 +58,8 @@ from wavetank.report.search_summary import (
 from wavetank.search.explore.bounds import UNBOUNDED_ACTIONS, build_search_problem
 from wavetank.search.explore.explore import ExplorationResult, SearchMode, explore
 from wavetank.search.explore.search import (
-    ProgressCallback,
     SearchLimits,
     SearchOptions,
-    SearchResult,
 )
 from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem
 
@@ -102,7 +95,7 @@ REPEATABLE_OPTIONS = {
     "--also": f"Include an unbounded action: {', '.join(UNBOUNDED_ACTIONS)} (repeatable)",
 }
 PROGRESS_INTERVAL = 30.0
-"""Seconds between progress lines when standard error is not a terminal."""
+"""Seconds until the first progress line when standard error is not a terminal."""
 
 
 def register_command(commands: Any) -> None:
@@ -218,8 +211,9 @@ def run(options: argparse.Namespace) -> int:
     budget = budget_from_options(options, None)
     folder = trace_folder_of(options)
     means = SearchOptions(options.depth_first, options.jobs, options.spill, options.checkpoint)
+    name, kinds = question.model.name, len(question.rules)
     try:
-        with _progress_reporter(question) as on_progress:
+        with logged_status_line(f"{name}: exploring", PROGRESS_INTERVAL) as show:
             explored = explore(
                 question,
                 defect=defect,
@@ -229,7 +223,7 @@ def run(options: argparse.Namespace) -> int:
                 confluence=options.confluence,
                 liveness=bool(question.of_kind(Kind.EVENTUALLY)),
                 means=means,
-                on_progress=on_progress,
+                on_progress=lambda now: show(f"{name}: {format_search_stats(now, kinds)}"),
             )
     except OSError as error:
         where = error.filename or means.spill or means.checkpoint or "memory (see --spill)"
@@ -303,23 +297,6 @@ def _read_trace_prefix(text: str) -> Trace:
             f"--after {text}: the trace has only {format_count(len(trace.actions), 'step')}"
         )
     return evolve(trace, actions=trace.actions[: int(count)])
-
-
-@contextmanager
-def _progress_reporter(question: SearchProblem) -> Iterator[ProgressCallback]:
-    name, kinds, last_printed = question.model.name, len(question.rules), monotonic()
-    is_logged = not sys.stderr.isatty() and not is_quiet()
-    with status_line(f"{name}: exploring") as show:
-
-        def on_progress(now: SearchResult) -> None:
-            nonlocal last_printed
-            line = f"{name}: {format_search_stats(now, kinds)}"
-            show(line)
-            if monotonic() - last_printed > PROGRESS_INTERVAL and is_logged:
-                last_printed = monotonic()
-                print(line, file=sys.stderr, flush=True)
-
-        yield on_progress
 
 
 def _exit_code(explored: ExplorationResult) -> int:
