@@ -7,7 +7,7 @@ import json
 import re
 import shlex
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import groupby
 from pathlib import Path
@@ -104,13 +104,29 @@ def _hunt(runner: Any, options: argparse.Namespace) -> int:
             budget,
             lambda: show(f"{options.operator}: {hunt.runs:,} runs, {hunt.steps:,} steps"),
         )
+    print_details = partial(_print_details, options, result)
+    return report_operator_hunt(options, report, result, folder, options.operator, print_details)
+
+
+def report_operator_hunt(
+    options: argparse.Namespace,
+    report: FindingReport,
+    result: Any,
+    folder: Path | None,
+    label: str,
+    print_details: Callable[[SaveResult], None],
+    extend_json: Callable[[dict[str, Any]], dict[str, Any]] = lambda data: data,
+) -> int:
+    """Save the counterexamples of either kind of hunt, print its result and return its code."""
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
     if options.format == "json":
-        data = result_to_json(result, kept, options.show_fault_free)
-        print(json.dumps(data | report.to_json(result), indent=2))
+        data = result_to_json(result, kept, options.show_fault_free) | report.to_json(result)
+        print(json.dumps(extend_json(data), indent=2))
     else:
         print_fault_free_run(result, options)
-        _print_result(options.operator, result, kept, options.old_operator, report)
+        print_details(kept)
+        report.print_summary(result)
+        report.print_verdict(result, label)
     warn_if_unsaved(kept)
     return report.exit_code(result)
 
@@ -148,9 +164,7 @@ def selected_invariants(text: str | None) -> tuple[str, ...] | None:
     return tuple(names)
 
 
-def _print_result(
-    operator: str, result: Any, kept: SaveResult, old: str | None, report: FindingReport
-) -> None:
+def _print_details(options: argparse.Namespace, result: Any, kept: SaveResult) -> None:
     from wavetank.programs.operators.request_text import (
         describe_remedies,
         format_names,
@@ -160,11 +174,7 @@ def _print_result(
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
         _print_operator_output(found.outcome.output)
         print_finding(found)
-        if path is not None:
-            print_saved(found.trace, path)
-            command = replay_command(found.trace, path)
-            retest = with_old_operator_argument(with_mock_arguments(command), found.plan, old)
-            print_line(f"  retest after a fix: {retest} --operator {operator}")
+        print_retest(found, path, options.old_operator, options.operator)
     if result.fault_free is not None:
         print_line(f"entry point: {result.fault_free.entry_point}")
     if result.refused:
@@ -185,8 +195,6 @@ def _print_result(
             f"the operator is not deterministic; a second run differs: {result.differs}",
             style="bold",
         )
-    report.print_summary(result)
-    report.print_verdict(result, operator)
 
 
 def print_finding(found: Any) -> None:
@@ -195,6 +203,15 @@ def print_finding(found: Any) -> None:
     print_violation(found.trace.invariant, found.trace.evidence)
     print_advice(found)
     print_ids(found.ids)
+
+
+def print_retest(found: Any, path: Path | None, old: str | None, operator: str) -> None:
+    """Print how to replay a saved counterexample, and how to run ``operator`` against it."""
+    if path is not None:
+        print_saved(found.trace, path)
+        command = with_mock_arguments(replay_command(found.trace, path))
+        retest = with_old_operator_argument(command, found.plan, old)
+        print_line(f"  retest after a fix: {retest} --operator {operator}")
 
 
 def explain_missing_responses(attempts: Sequence[str]) -> str:

@@ -3,30 +3,26 @@
 from __future__ import annotations
 
 import argparse
-import json
 import shlex
 import shutil
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.add_on_options import DEFAULT_PROCESS_BUDGET
-from wavetank.cli.counterexamples import print_saved
 from wavetank.cli.operator import (
     excluded_faults,
     explain_missing_responses,
     import_runner,
     load_retest_plan,
     print_coverage_gaps,
-    print_fault_free_run,
     print_finding,
+    print_retest,
     print_timeline,
     print_violation,
-    result_to_json,
+    report_operator_hunt,
     selected_invariants,
     warn_of_secret_placeholders,
-    with_mock_arguments,
-    with_old_operator_argument,
 )
 from wavetank.cli.operator_findings import FindingReport
 from wavetank.cli.operator_manifests import (
@@ -38,14 +34,12 @@ from wavetank.cli.options import (
     budget_from_options,
     trace_folder_of,
     warn,
-    warn_if_unsaved,
 )
 from wavetank.cli.terminal import logged_status_line, print_line, print_lines, print_result
-from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.saving import SaveResult, save_traces
+from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.traces.saving import SaveResult
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
-from wavetank.report.terminal import replay_command
 
 if TYPE_CHECKING:
     from wavetank.programs.operators.hunt import OperatorHuntResult
@@ -101,28 +95,25 @@ def _hunt(options: argparse.Namespace, *, may_fork: bool) -> int:
         hunt.on_run = lambda phase: show(f"{label}: {phase}, {format_count(hunt.runs, 'run')}")
         result = report.run(hunt, budget)
     report.is_open = bool(hunt.unrepeated or hunt.premature)
-    kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
-    if options.format == "json":
-        data = result_to_json(result, kept, options.show_fault_free) | report.to_json(result)
+
+    def extend_json(data: dict[str, Any]) -> dict[str, Any]:
         for entry, found in zip(data["counterexamples"], result.counterexamples, strict=True):
             count = hunt.repetitions_of(found)
             entry |= {"repeated": count.violated, "repetitions": count.runs}
-        data |= {"real_time": hunt.why_real_time, "premature": [*hunt.premature.values()]}
-        print(json.dumps(data | {"seed": options.seed, "unrepeated": hunt.unrepeated}, indent=2))
-    else:
-        print_fault_free_run(result, options)
-        _print_details(hunt, result, kept, options.after_dashes)
-        report.print_summary(result)
-        report.print_verdict(result, label)
-    warn_if_unsaved(kept)
-    return report.exit_code(result)
+        return data | {
+            "real_time": hunt.why_real_time,
+            "premature": [*hunt.premature.values()],
+            "seed": options.seed,
+            "unrepeated": hunt.unrepeated,
+        }
+
+    print_details = partial(_print_details, hunt, result)
+    return report_operator_hunt(options, report, result, folder, label, print_details, extend_json)
 
 
 def _parse_old_operator_command(options: argparse.Namespace) -> list[str]:
-    try:
+    with errors_at("--from", ValueError, advice="expected a command"):
         words = shlex.split(options.old_operator or "")
-    except ValueError as error:
-        raise BadInput(f"--from: {str(error).lower()}; expected a command") from None
     if words and shutil.which(words[0]) is None:
         raise BadInput(f"--from: cannot execute {words[0]!r}; expected a command, such as bin/old")
     return words
@@ -137,22 +128,14 @@ def _check_network_isolation() -> bool:
     return not why
 
 
-def _print_details(
-    hunt: ProcessHunt, result: OperatorHuntResult, kept: SaveResult, command: list[str]
-) -> None:
+def _print_details(hunt: ProcessHunt, result: OperatorHuntResult, kept: SaveResult) -> None:
+    old, command = shlex.join(hunt.process.old_command), shlex.join(hunt.process.command)
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
         print_finding(found)
         for reason in found.outcome.ended[-1:]:
             print_lines(reason.splitlines(), prefix="  ")
         print_line(f"  repeated in {hunt.repetitions_of(found)} runs")
-        if path is not None:
-            print_saved(found.trace, path)
-            replay = replay_command(found.trace, path)
-            replay = with_old_operator_argument(
-                replay, found.plan, shlex.join(hunt.process.old_command)
-            )
-            retest = f"{with_mock_arguments(replay)} --operator -- {shlex.join(command)}"
-            print_line(f"  retest after a fix: {retest}")
+        print_retest(found, path, old, f"-- {command}")
     print_coverage_gaps(result)
     _print_clock_mode(hunt)
     print_lines(
