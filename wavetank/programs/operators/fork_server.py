@@ -131,9 +131,9 @@ class ForkServer:
                 self._blocked += _SAMPLE_INTERVAL_S
             if self._blocked >= MAX_BLOCKED_S or waited >= UNRESPONSIVE_AFTER_S:
                 raise BadInput(
-                    f"{self.program.name}: the operator is blocked{self._place(sleepers)} in a call that "
-                    "is not simulated, such as an event loop or a lock of a C extension; use "
-                    "asyncio or threading there, or test it as a command: --operator -- COMMAND"
+                    f"{self.program.name}: the operator is blocked{self._place(sleepers)} in a "
+                    "call that is not simulated, such as an event loop or a lock of a C extension; "
+                    "use asyncio or threading there, or test it as a command: --operator -- COMMAND"
                 )
         try:
             return self.channel.receive()

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 
 
-class BufferedConnection:
+class BufferedConnection(ABC):
     """A connection to the simulated API server. A subclass decides how its bytes travel.
 
     ``received`` holds unread bytes, and ``on_change`` is called when it or ``has_ended`` changes.
@@ -16,13 +17,13 @@ class BufferedConnection:
         self.has_ended = False
         self.on_change: Callable[[], object] = lambda: None
 
+    @abstractmethod
     def send(self, data: bytes) -> None:
         """Send bytes to the API server."""
-        raise NotImplementedError
 
+    @abstractmethod
     def close(self) -> None:
         """Close the connection."""
-        raise NotImplementedError
 
     def deliver(self, data: bytes | None = None) -> None:
         """Take bytes from the API server, or None if it has closed the connection."""

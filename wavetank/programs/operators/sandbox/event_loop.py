@@ -9,7 +9,7 @@ import asyncio
 import socket
 import sys
 import warnings
-from asyncio import AbstractEventLoop, BaseTransport, Future
+from asyncio import BaseTransport, Future
 from collections.abc import Callable
 from errno import ECONNREFUSED
 from importlib.util import find_spec, module_from_spec
@@ -22,19 +22,8 @@ from wavetank.programs.operators.sandbox.scheduler import Scheduler
 from wavetank.programs.operators.sandbox.transport import MemoryTransport
 
 
-class NumberedFuture(asyncio.Future[Any]):
-    """A future hashed by creation order, so set order does not depend on memory addresses."""
-
-    def __init__(self, number: int, loop: AbstractEventLoop) -> None:
-        super().__init__(loop=loop)
-        self._number = number
-
-    def __hash__(self) -> int:
-        return self._number
-
-
-class NumberedTask(asyncio.Task[Any]):
-    """A task hashed by creation order, like :class:`NumberedFuture`."""
+class _Numbered:
+    """An object hashed by creation order, so set order does not depend on memory addresses."""
 
     def __init__(self, number: int, *args: Any, **more: Any) -> None:
         self._number = number
@@ -42,6 +31,14 @@ class NumberedTask(asyncio.Task[Any]):
 
     def __hash__(self) -> int:
         return self._number
+
+
+class NumberedFuture(_Numbered, asyncio.Future[Any]):
+    """A future hashed by creation order."""
+
+
+class NumberedTask(_Numbered, asyncio.Task[Any]):
+    """A task hashed by creation order."""
 
 
 class _SimulatedSelector(SelectSelector):
@@ -68,7 +65,7 @@ class DeterministicEventLoop(asyncio.SelectorEventLoop):
 
     def create_future(self) -> Future[Any]:
         """Return a future whose position in a set is the same in every run."""
-        return NumberedFuture(next(self._numbers), self)
+        return NumberedFuture(next(self._numbers), loop=self)
 
     def add_signal_handler(  # type: ignore[override]
         self, sig: int, callback: Any, *args: Any
