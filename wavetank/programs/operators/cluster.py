@@ -343,10 +343,16 @@ class OperatorCluster(RunRecords):
             for each in self.failures.rejected_for_ever(is_disturbed=self._is_disturbed)
             if each.is_due(exists=each.target.rpartition(" of ")[2] in stored)
         )
-        seconds = int(self.quiet_period)
-        end = LeaveAlone(seconds, self.recent_writes, undisturbed, self.fresh, rejected)
-        end = evolve(end, election_errors=tuple(self.election_errors))
-        run.step(evolve(end, expired=self._expired_certificates()))
+        end = LeaveAlone(
+            int(self.quiet_period),
+            self.recent_writes,
+            undisturbed,
+            self.fresh,
+            rejected,
+            expired=self._expired_certificates(),
+            election_errors=tuple(self.election_errors),
+        )
+        run.step(end)
         unmet = tuple(
             Finding(each.invariant, each.missing)
             for each in run.checker.reached(run.state, run.readings)

@@ -69,15 +69,13 @@ def load_operator_cluster(
     render = partial(render_with_placeholders, values=values, supplied=supplied)
     secrets: dict[str, Secret] = {}
     certificates: dict[str, Secret] = {}
-    own_nodes: list[Any] = []
-    own_storage: list[Any] = []
+    given_kinds: set[str] = set()
 
     def read(paths: Sequence[str]) -> Manifests:
         manifests = without_finished_and_hooks(
             read_with_samples(paths, tell, skipped, render=render)
         )
-        own_nodes.extend(manifests.of_kind("Node"))
-        own_storage.extend(each for each in manifests.objects if each.kind in _STORAGE_KINDS)
+        given_kinds.update(each.kind for each in manifests.objects)
         for note in (*_describe_samples_without_crd(manifests), *_describe_statuses(manifests)):
             tell(note)
         if deployment is not None:
@@ -96,9 +94,9 @@ def load_operator_cluster(
         return manifests
 
     config = load_cluster_config(paths, feature_gates, read)
-    if paths and not own_nodes:
+    if paths and "Node" not in given_kinds:
         config = with_nodes_for_samples(with_node_names_of_samples(config))
-        if not own_storage:
+        if given_kinds.isdisjoint(_STORAGE_KINDS):
             config = with_storage_classes_of_samples(config)
     secrets = certificates | secrets
     objects = [

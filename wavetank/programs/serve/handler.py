@@ -22,7 +22,6 @@ from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.kind_table import Kind
-from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.rbac import User
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.apiserver.authorization import check_authorization, request_attributes
@@ -191,14 +190,11 @@ def handle_request(
         request = evolve(request, user=user)
         if not _is_handled_by_model(path):
             access = request_attributes(request.method, path, query)
-            if forbidden := check_authorization(stored_rbac_policy(session.plane), user, access):
-                return _from_model_response(forbidden)
-            creating = access._replace(verb="create")  # also for the GET that opens a WebSocket
+            # A stream needs create too, also for the GET that opens a WebSocket.
             is_stream = access.resource in ("pods/exec", "pods/attach", "pods/portforward")
-            if is_stream and (
-                forbidden := check_authorization(stored_rbac_policy(session.plane), user, creating)
-            ):
-                return _from_model_response(forbidden)
+            for each in (access, access._replace(verb="create")) if is_stream else (access,):
+                if forbidden := check_authorization(stored_rbac_policy(session.plane), user, each):
+                    return _from_model_response(forbidden)
     accept = request.headers.get("accept", "")
     form = negotiate_format(accept)
     if path == "/openapi/v2" and openapi.PROTOBUF_V2_MEDIA_TYPE in accept.replace("@", "."):
@@ -493,14 +489,11 @@ def convert_response(
 def _table_columns(session: Backend, data: Mapping[str, Any]) -> Iterable[Column]:
     kind = data["kind"].removesuffix("List")
     group, _, version = data["apiVersion"].rpartition("/")
-    if "." not in group:
-        return columns_of(kind)
-    for definition in session.definitions():
-        spec = encode_object(definition)["spec"]
-        if (spec["group"], spec["names"]["kind"]) == (group, kind):
-            for each in spec["versions"]:
-                if each["name"] == version:
-                    return columns_of(kind, each.get("additionalPrinterColumns") or ())
+    for spec in (each.spec for each in session.definitions()):
+        if (spec.group, spec.names.kind) == (group, kind):
+            for each in spec.versions:
+                if each.name == version:
+                    return columns_of(kind, each.rest.get("additionalPrinterColumns") or ())
     return columns_of(kind)
 
 
