@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from wavetank.cli.command_parser import add_command, leaf_parsers, subcommands_of
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import require_known
 
 SHELLS = ("bash", "zsh", "fish", "tcsh")
 
@@ -47,12 +47,7 @@ def show_help(options: argparse.Namespace) -> int:
     parser = build_parser(*options.topic[:1])
     for name in options.topic:
         known = subcommands_of(parser)
-        if name not in known:
-            hint = f"; choose from: {', '.join(known)}" if known else ""
-            raise BadInput(
-                f"{parser.prog} has no subcommand {truncate_name(name)!r}"
-                f"{did_you_mean(name, known)}{hint}"
-            )
+        require_known("subcommand", name, known, parser.prog)
         parser = known[name]
     parser.print_help()
     return 0

@@ -198,16 +198,15 @@ def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespac
         print_result(f"{path}: {name} is violated in {count} runs")
         return 1
     if hunt.skipped_fault:
-        print_result(f"{path}: undecided: there was no failover, because {hunt.skipped_fault}")
-        return 3
-    if hunt.undecided:
+        why = f"there was no failover, because {hunt.skipped_fault}"
+    elif hunt.undecided:
         why = (
             explain_missing_responses([*hunt.refused]) or "the operator did not become idle in time"
         )
-        print_result(f"{path}: undecided: {why}")
-        return 3
-    if hunt.other_violations:
-        print_result(f"{path}: undecided: {name} was violated, but not when the run was repeated")
-        return 3
-    print_result(f"{path}: {trace.invariant} holds now, in {count.runs} runs")
-    return 0
+    elif hunt.other_violations:
+        why = f"{name} was violated, but not when the run was repeated"
+    else:
+        print_result(f"{path}: {trace.invariant} holds now, in {count.runs} runs")
+        return 0
+    print_result(f"{path}: undecided: {why}")
+    return 3

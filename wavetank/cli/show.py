@@ -23,7 +23,7 @@ from wavetank.cli.options import (
 from wavetank.cli.terminal import is_verbose, print_line, print_result
 from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput, require_known
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.replay import replay
@@ -108,11 +108,7 @@ def register_command(commands: Any) -> None:
 def _parse_resources(text: str) -> tuple[str, ...]:
     names = [each.strip().lower() for each in text.split(",")]
     for name in names:
-        if name not in _RESOURCE_BY_NAME:
-            hint = did_you_mean(name, ("pods", "events"))
-            raise argparse.ArgumentTypeError(
-                f"unknown resource {name!r}{hint}; expected pods, events or pods,events"
-            )
+        require_known("resource", name, _RESOURCE_BY_NAME, "--get")
     return tuple(dict.fromkeys(_RESOURCE_BY_NAME[name] for name in names))
 
 

@@ -28,7 +28,7 @@ from wavetank.cli.terminal import (
     print_result,
 )
 from wavetank.core.defects.confirmations import title_with_confirmation
-from wavetank.core.defects.defect import Anomaly
+from wavetank.core.defects.defect import Anomaly, Defect
 from wavetank.core.models import huntable_model_names, model_entry_named
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.traces.saving import save_traces
@@ -159,9 +159,8 @@ def _show_outage() -> bool:
     return False
 
 
-def _describe_found(stops: Sequence[TourHunt]) -> str:
+def _describe_found(found: Sequence[Defect]) -> str:
     """Name the bugs that were found, and say which of them were injected."""
-    found = [stop.order.defect for stop in stops if stop.order.defect and stop.result.traces]
     present = ", ".join(each.id for each in found if isinstance(each, Anomaly))
     injected = ", ".join(each.id for each in found if not isinstance(each, Anomaly))
     parts = (present and f"{present} (not injected)", injected and f"{injected} (injected)")
@@ -179,15 +178,14 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFEC
     )
     for stop in tour.stops:
         print_detail(stop.line())
-    injected = [stop.result for stop in tour.stops if stop.order.defect is not None]
     unmodified = [stop.result for stop in tour.stops if stop.order.defect is None]
-    found = [str(result.defect) for result in injected if result.traces]
+    found = [stop.order.defect for stop in tour.stops if stop.order.defect and stop.result.traces]
     passed = [
         ", ".join(result.manifests) or result.model
         for result in unmodified
         if not result.traces and not result.interrupted
     ]
-    print_line(f"Real bugs found: {_describe_found(tour.stops)}")
+    print_line(f"Real bugs found: {_describe_found(found)}")
     if passed:
         print_line(f"No violation without an injected bug: {', '.join(passed)}")
     for path in [path for stop in tour.stops for path in stop.saved][:1]:
