@@ -92,8 +92,8 @@ def add_timeout_option(
     help: str,
     *,
     default: float | None = None,
-    most: float = inf,
     old: Sequence[str] = (),
+    most: float = inf,
 ) -> None:
     """Add ``--timeout`` as ``options.timeout``, in seconds. ``help`` should state the default."""
     add_renamed_option(

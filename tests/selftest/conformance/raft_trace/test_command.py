@@ -81,13 +81,14 @@ def test_undecided_trace_is_reported(good: str, capsys: pytest.CaptureFixture[st
     assert "undecided: " in capsys.readouterr().out
 
 
-def test_bad_input(tmp_path: Path) -> None:
+def test_bad_input(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "t.ndjson"
     path.write_text('{"event": {"name": "Ready"}}\n')
     with pytest.raises(BadInput, match=r"t\.ndjson:1: event has no field 'state'"):
         run(str(path))
-    with pytest.raises(BadInput, match="--max-inflight: expected a whole number of at least 1"):
+    with pytest.raises(SystemExit, match="2"):
         run(str(path), "--max-inflight", "0")
+    assert "--max-inflight: expected a whole number of at least 1" in capsys.readouterr().err
 
 
 def test_unknown_events_are_rejected_or_counted(
