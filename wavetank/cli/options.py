@@ -10,6 +10,7 @@ import argparse
 import sys
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -59,12 +60,16 @@ def add_model_option(
     add_renamed_option(parser, "--model", old=old, metavar="MODEL", help=help, **details)
 
 
-def parse_timeout_seconds(text: str) -> float:
+def parse_timeout_seconds(text: str, most: float = inf) -> float:
     """Parse the value of ``--timeout``: ``30``, ``30s``, ``2m`` or ``1h``."""
     value = parse_seconds(text)
     if value is None:
         raise argparse.ArgumentTypeError(
             f"expected a duration above 0, such as 30, 30s or 2m; found {truncate_name(text)!r}"
+        )
+    if value > most:
+        raise argparse.ArgumentTypeError(
+            f"expected at most {most:g} seconds; found {truncate_name(text)!r}"
         )
     return value
 
@@ -88,13 +93,14 @@ def add_timeout_option(
     *,
     default: float | None = None,
     old: Sequence[str] = (),
+    most: float = inf,
 ) -> None:
     """Add ``--timeout`` as ``options.timeout``, in seconds. ``help`` should state the default."""
     add_renamed_option(
         parser,
         "--timeout",
         old=old,
-        type=parse_timeout_seconds,
+        type=partial(parse_timeout_seconds, most=most),
         default=default,
         metavar="TIME",
         help=help,
@@ -266,17 +272,27 @@ def parse_driver_name(text: str) -> str:
     return DRIVER_ALIASES.get(text.replace("_", " ").replace("-", " "), text)
 
 
-def reject_unsupported_options(
-    options: argparse.Namespace, mode: str, names: Iterable[str]
-) -> None:
-    """Raise ``BadInput`` if the user gave one of the options ``names``, which ``mode`` ignores."""
-    values = {name: getattr(options, name) for name in names}
-    given = [
+def _given_flags(options: argparse.Namespace, names: Iterable[str]) -> list[str]:
+    """Return the flags of those options that the command has, and that the user gave."""
+    values = {name: getattr(options, name, None) for name in names}
+    return [
         f"--{name.replace('_', '-')}"
         for name, value in values.items()
         if value is not None and value is not False and value != []
     ]
-    if given:
+
+
+def reject_dependent_options(options: argparse.Namespace, absent: str, *names: str) -> None:
+    """Raise ``BadInput`` if the user gave one of the options ``names``, which need ``absent``."""
+    for flag in _given_flags(options, names):
+        raise BadInput(f"{flag} needs {absent}")
+
+
+def reject_unsupported_options(
+    options: argparse.Namespace, mode: str, names: Iterable[str]
+) -> None:
+    """Raise ``BadInput`` if the user gave one of the options ``names``, which ``mode`` ignores."""
+    if given := _given_flags(options, names):
         raise BadInput(f"{mode} cannot be combined with {', '.join(given)}; leave out one of them")
 
 
