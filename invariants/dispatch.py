@@ -35,6 +35,7 @@ from wavetank.invariants.topics import (
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Observation
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.values import frozen
 
 _CACHE_SIZE = 4096
@@ -105,13 +106,10 @@ class _ObservationTopic:
 
     def __init__(self, predicates: tuple[_Predicate, ...]) -> None:
         self.predicates = predicates
-        self.outcomes: list[_ObservationTopic | None] = [None, None]
+        self.outcomes: Mapping[bool, _ObservationTopic] = MemoTable(
+            lambda _: _ObservationTopic(predicates[1:])
+        )
         self.receivers: _ObservationReceivers | None = None
-
-    def narrowed(self, outcome: int) -> _ObservationTopic:
-        """Add and return the topic for a result of the first predicate."""
-        topic = self.outcomes[outcome] = _ObservationTopic(self.predicates[1:])
-        return topic
 
 
 @lru_cache(_CACHE_SIZE)
@@ -223,7 +221,9 @@ class Dispatcher:
         self._group = lru_cache(_CACHE_SIZE)(InvariantGroup.of)
         self._stepwise_ghosts = [g for g in self.ghosts if not g.sees]
         self._delivery = lru_cache(_CACHE_SIZE)(self._make_delivery)
-        self._topic_getters: dict[type, Callable[[Any], Hashable]] = {}
+        self._topic_getters = MemoTable[type, Callable[[Any], Hashable]](
+            lambda kind: topic_getter(kind, self._readers_with_filters(kind))
+        )
         self._topics: dict[Hashable, _ObservationTopic] = {}
         self._subscriber_cache: dict[tuple[Any, ...], Subscribers] = {}
         self.asked = self._make_selector(
@@ -355,15 +355,13 @@ class Dispatcher:
         """Return the subscribers to these observations, cached by their topics."""
         topics: tuple[Any, ...] = (unmet,)
         for observation in observed:
-            topic_of = self._topic_getters.get(type(observation)) or self._add_topic_getter(
-                type(observation)
-            )
+            topic_of = self._topic_getters[type(observation)]
             topic = self._topics.get(topic_of(observation)) or self._add_topic(
                 observation, topic_of(observation)
             )
             while topic.predicates:
-                outcome = 1 if topic.predicates[0](observation) else 0
-                topic = topic.outcomes[outcome] or topic.narrowed(outcome)
+                outcome = bool(topic.predicates[0](observation))
+                topic = topic.outcomes[outcome]
             topics += (topic,)
         found = self._subscriber_cache.get(topics)
         if found is None:
@@ -378,12 +376,6 @@ class Dispatcher:
     def _readers_with_filters(self, observation_type: type) -> list[HasFilters]:
         ghosts, invariants = self._readers_by_type(observation_type)
         return [*ghosts, *(inv for _, inv in invariants)]
-
-    def _add_topic_getter(self, observation_type: type) -> Callable[[Any], Hashable]:
-        getter = self._topic_getters[observation_type] = topic_getter(
-            observation_type, self._readers_with_filters(observation_type)
-        )
-        return getter
 
     def _add_topic(self, observation: Observation, key: Hashable) -> _ObservationTopic:
         topic = self._topics[key] = _ObservationTopic(

@@ -14,6 +14,7 @@ from operator import attrgetter, is_
 from typing import Any, TypeVar
 
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.memo_table import MemoTable
 
 Projection = Callable[[Any], Any]
 """A function that selects an invariant's input from a component. A tuple result counts as unchanged
@@ -83,7 +84,7 @@ class ComponentViews:
     - ``views``: (index, projection) for each view of the component.
     - ``compare``: returns the mask of the fields, among those that the views are known to read,
       that differ between two values of the component. It is None if those fields are few.
-    - ``affected``: the results of :meth:`affected_by` so far.
+    - ``affected``: the results of :meth:`affected_by`, by its argument.
 
     ``unread`` holds the indexes of the views whose value is not needed.
     """
@@ -98,7 +99,7 @@ class ComponentViews:
         names = self._names = tuple(sorted({n for _, view in views for n in fields_read(view)}))
         are_names = all(name.isidentifier() and not iskeyword(name) for name in names)
         self.compare = _build_field_comparator(names) if len(names) > 2 and are_names else None
-        self.affected: dict[int, tuple[int, _IndexedViews]] = {}
+        self.affected = MemoTable(self.affected_by)
 
     def affected_by(self, fields: int) -> tuple[int, _IndexedViews]:
         """Return the mask of the unread views that differ, and the other views that may differ.
@@ -115,8 +116,7 @@ class ComponentViews:
                 mask |= 1 << index
             else:
                 views.append((index, view))
-        found = self.affected[fields] = mask, tuple(views)
-        return found
+        return mask, tuple(views)
 
 
 MapChanges = tuple[tuple[Any, Any, Any], ...]
@@ -153,7 +153,7 @@ class StepDiff:
             views, compare = branch.views, branch.compare
             if compare is not None and previous is not None:
                 fields = compare(previous, component)
-                unread_mask, views = branch.affected.get(fields) or branch.affected_by(fields)
+                unread_mask, views = branch.affected[fields]
                 changed |= unread_mask
             for index, view in views:
                 old, new = was[index], view(component)

@@ -16,12 +16,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import cache
+from functools import cache, partial
 from itertools import chain, cycle, repeat
 from operator import attrgetter
 from typing import Any
 
 from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.type_structure import (
     DependentType,
     Leaf,
@@ -175,20 +176,13 @@ class _FlattenBuffer:
 
 
 _Flattener = Callable[[Any, _FlattenBuffer], None]
+_FlattenersByClass = MemoTable[type, _Flattener | _TypedLeaf | None]
+"""By class, how to flatten a value. None is for a plain leaf."""
 
 
-class _FlattenersByClass(dict[type, _Flattener | _TypedLeaf | None]):
-    """By class, how to flatten a value with the annotation ``hint``. None is for a plain leaf."""
-
-    def __init__(self, hint: TypeHint) -> None:
-        self.hint = hint
-
-    def __missing__(self, kind: type) -> _Flattener | _TypedLeaf | None:
-        step = self[kind] = _compile_flattener(kind, self.hint)
-        return step
-
-
-_flatteners_for: Callable[[TypeHint], _FlattenersByClass] = cache(_FlattenersByClass)
+@cache
+def _flatteners_for(hint: TypeHint) -> _FlattenersByClass:
+    return MemoTable(partial(_compile_flattener, hint=hint))
 
 
 def _flatten(value: object) -> _FlattenBuffer:

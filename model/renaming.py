@@ -9,11 +9,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from operator import is_
 from typing import Any, TypeVar, get_args
 
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.type_structure import (
     DependentType,
     Leaf,
@@ -32,8 +34,8 @@ RenameFunction = Callable[[Any], Any]
 Renaming = Mapping[TypeHint, RenameFunction]
 """A function per sort that replaces its values, or per attrs class that runs after renaming."""
 
-_MAX_CACHED = 20_000
-"""Maximum number of memoized renaming results per class."""
+_memoize_by_identity = memoize_recent_calls(20_000)
+"""Memoizes the renaming of the values of one class."""
 
 
 @frozen
@@ -98,24 +100,21 @@ class Renamer:
 
     def __init__(self, renaming: Renaming) -> None:
         self._renaming = renaming
-        self._walks: dict[TypeHint, RenameFunction] = {}
+        self._walk = cache(self._build_walk)
 
     def __call__(self, value: T, hint: TypeHint = Any) -> T:
         """Return ``value`` renamed; ``hint`` is its annotation."""
         result: T = self._walk(hint)(value)
         return result
 
-    def _walk(self, hint: TypeHint) -> RenameFunction:
-        by_class: dict[type, RenameFunction | None] = {}
+    def _build_walk(self, hint: TypeHint) -> RenameFunction:
+        by_class = MemoTable(partial(self._renamer_for_class, hint=hint))
 
         def walk(value: Any) -> Any:
-            cls = type(value)
-            if cls not in by_class:
-                by_class[cls] = self._renamer_for_class(cls, hint)
-            change = by_class[cls]
+            change = by_class[type(value)]
             return value if change is None else change(value)
 
-        return self._walks.setdefault(hint, walk)
+        return walk
 
     def _renamer_for_class(self, kind: Any, hint: TypeHint) -> RenameFunction | None:
         """Return the renaming function for a class and annotation, or None if none applies."""
@@ -168,17 +167,3 @@ class Renamer:
 
 def _rebuild_if_changed(value: Any, items: list[Any]) -> Any:
     return value if all(map(is_, items, value)) else type(value)(items)
-
-
-def _memoize_by_identity(change: RenameFunction) -> RenameFunction:
-    memo: dict[int, tuple[Any, Any]] = {}
-
-    def memoized(value: Any) -> Any:
-        cached = memo.get(id(value))
-        if cached is None:
-            if len(memo) > _MAX_CACHED:
-                memo.clear()
-            cached = memo[id(value)] = value, change(value)
-        return cached[1]
-
-    return memoized

@@ -1,4 +1,4 @@
-"""Stable 64-bit fingerprints of values, value interning and memo tables.
+"""Stable 64-bit fingerprints of values, and value interning.
 
 A fingerprint is the same in every process and run. ``hash()`` is unsuitable: it differs between
 runs, and -1 and -2 collide. Trace digests are unsuitable too: they omit defaults in order to
@@ -23,7 +23,6 @@ from wavetank.model.frozen_list import FrozenList
 from wavetank.search.explore.space import ReductionFailed
 
 K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
 
 FINGERPRINT_MASK = (1 << 64) - 1
 _PRIMITIVE_TYPES = frozenset((int, str, bool, float, bytes, NoneType))
@@ -122,16 +121,3 @@ class Interner(Generic[K]):
                 self.values.append(value)
                 self._id_by_identity[id(value)] = number
         return number
-
-
-class MemoTable(dict[K, V]):
-    """A dict that computes and stores the value of a missing key on first lookup."""
-
-    __slots__ = ("_make",)
-
-    def __init__(self, make: Callable[[K], V]) -> None:
-        self._make = make
-
-    def __missing__(self, key: K) -> V:
-        value = self[key] = self._make(key)
-        return value

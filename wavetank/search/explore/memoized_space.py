@@ -14,8 +14,10 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Rule
-from wavetank.search.explore.fingerprints import Fingerprinter, Interner, MemoTable
+from wavetank.model.memo_table import MemoTable
+from wavetank.search.explore.fingerprints import Fingerprinter, Interner
 from wavetank.search.explore.placeholders import PlaceholderAccessed, placeholder_for
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
 from wavetank.search.explore.state_parts import PartPath, StateSplitter
@@ -77,7 +79,9 @@ class MemoizedSpace(StateSpace):
             lambda frame: self._join_parts(frame, placeholder_for)
         )
         self._tables = MemoTable[Hashable, MemoTreeNode](lambda asked: MemoTreeNode(0, {}))
-        self._last: tuple[Any, Any] = (None, None)
+        self._whole: Callable[[Sequence[int]], SearchState] = memoize_last_call(
+            lambda fields: self._join_parts(fields[0], partial(self._value, fields))
+        )
 
     def _weight(self, part: tuple[int, int]) -> int:
         """Return a part's contribution to an encoded state, given its field and value id."""
@@ -107,12 +111,6 @@ class MemoizedSpace(StateSpace):
     def _value(self, fields: Sequence[int], path: PartPath) -> Any:
         field = self.field(path)
         return self.numbers[field].values[fields[field]]
-
-    def _whole(self, fields: Sequence[int]) -> SearchState:
-        if self._last[0] is not fields:
-            self._last = fields, self._join_parts(fields[0], partial(self._value, fields))
-        decoded: SearchState = self._last[1]
-        return decoded
 
     def first(self) -> int:
         """Return the initial state."""

@@ -15,12 +15,13 @@ from wavetank.invariants.evaluation import NamedValues
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.network.messages import Network
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.symmetry import normalize_id_dependent_state
 from wavetank.model.semantic_types import MemberId
-from wavetank.search.explore.fingerprints import Fingerprinter, Interner, MemoTable
+from wavetank.search.explore.fingerprints import Fingerprinter, Interner
 from wavetank.search.explore.raft.recording_network import Queue
 from wavetank.search.explore.symmetry import PermutationHashLayout, SymmetryPermutations
 

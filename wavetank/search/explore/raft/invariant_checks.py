@@ -16,12 +16,13 @@ from typing import Any, TypeVar
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.raft.quorums import members_of
 from wavetank.model.evolve import evolve
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.raft.group.disk import Disk
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member, VolatileState
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, PersistentState, Unstable
-from wavetank.search.explore.fingerprints import Interner, MemoTable
+from wavetank.search.explore.fingerprints import Interner
 from wavetank.search.explore.placeholders import PlaceholderAccessed, placeholder_for
 from wavetank.search.explore.projections import MissingFieldRead, Projections
 from wavetank.search.explore.raft.encoding import (

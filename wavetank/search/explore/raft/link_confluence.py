@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from functools import partial
 
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.raft.group.links import Deliver
-from wavetank.search.explore.fingerprints import MemoTable
 from wavetank.search.explore.raft.encoding import FIELD_MASK, SHARED_OFFSET, bit_mask_of_fields
 from wavetank.search.explore.raft.member_transitions import (
     LinkView,

@@ -16,10 +16,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.raft.group.observed import Applied, Crashed, Restored
 from wavetank.model.raft.group.storage_actions import ApplyEntry, HearDisk
 from wavetank.model.semantic_types import MemberId
-from wavetank.search.explore.fingerprints import MemoTable
 from wavetank.search.explore.raft.encoding import MemberStateSet, PendingObservations
 from wavetank.search.explore.raft.member_transitions import (
     DeferredCheck,

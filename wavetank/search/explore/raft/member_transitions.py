@@ -14,11 +14,12 @@ from wavetank.core.runs.step_failures import STEP_ERRORS, begin_step, end_step
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Observation, Rule, Transition
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.raft.group.actions import OfMember
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.links import Deliver, Drop, Duplicate, Reorder
 from wavetank.model.semantic_types import MemberId
-from wavetank.search.explore.fingerprints import Interner, MemoTable
+from wavetank.search.explore.fingerprints import Interner
 from wavetank.search.explore.placeholders import (
     PlaceholderAccessed,
     is_placeholder,

@@ -14,7 +14,8 @@ from typing import Any
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.invariant import Kind
 from wavetank.model.interface import Transition
-from wavetank.search.explore.fingerprints import Interner, MemoTable
+from wavetank.model.memo_table import MemoTable
+from wavetank.search.explore.fingerprints import Interner
 from wavetank.search.explore.raft.encoding import GroupEncoding, PendingObservations
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, ViolationFound
 

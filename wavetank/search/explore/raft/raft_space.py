@@ -17,10 +17,10 @@ from typing import Any
 from wavetank.invariants.invariant import Kind
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.transport import ReportSnapshot
 from wavetank.model.semantic_types import MemberId
-from wavetank.search.explore.fingerprints import MemoTable
 from wavetank.search.explore.raft.encoding import (
     EMPTY_MAP,
     FIELD_MASK,
