@@ -7,13 +7,13 @@ a value that a step does not change remains the same object.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from functools import cache
 from keyword import iskeyword
 from operator import attrgetter, is_
 from typing import Any, TypeVar
 
-from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.frozen_map import FrozenMap, diff_entries
 from wavetank.model.memo_table import MemoTable
 
 Projection = Callable[[Any], Any]
@@ -123,14 +123,6 @@ MapChanges = tuple[tuple[Any, Any, Any], ...]
 """The changed entries of a map as (key, before, after). An absent value is None."""
 
 
-def _diff_maps(before: Mapping[Any, Any] | None, after: Mapping[Any, Any]) -> MapChanges:
-    before = before or {}
-    changed = (
-        (key, before.get(key), new) for key, new in after.items() if before.get(key) is not new
-    )
-    return (*changed, *((key, old, None) for key, old in before.items() if key not in after))
-
-
 class StepDiff:
     """The views of the states ``before`` and ``after`` a step.
 
@@ -175,6 +167,6 @@ class StepDiff:
             was, now = self.was[place], self.now[place]
             are_frozen_maps = isinstance(now, FrozenMap) and isinstance(was, FrozenMap)
             changes = self._moved[place] = (
-                now.changes_from(was) if are_frozen_maps else _diff_maps(was, now)
+                now.changes_from(was) if are_frozen_maps else tuple(diff_entries(was or {}, now))
             )
         return changes

@@ -337,25 +337,15 @@ def _memoized_diff(
     if keys is not None:
         changes = [(key, before.get(key), after.get(key)) for key in sorted(keys)]  # type: ignore[type-var]
         return tuple([row for row in changes if row[1] is not row[2]])
-    found: Iterator[EntryChange[K, V]]
     if isinstance(before, _ChunkedFrozenMap) and isinstance(after, _ChunkedFrozenMap):
         old, new = before.chunks, after.chunks
-        if old.firsts == new.firsts:
-            pairs = zip(old.chunks, new.chunks, strict=True)
-            changed_chunks = (
-                (left.entries, right.entries) for left, right in pairs if left is not right
-            )
-            found = (
-                change for left, right in changed_chunks for change in _diff_entries(left, right)
-            )
-        else:
-            found = _diff_entries(old.without_those_of(new), new.without_those_of(old))
+        found = diff_entries(old.without_those_of(new), new.without_those_of(old))
     else:
-        found = _diff_entries(before, after)
+        found = diff_entries(before, after)
     return tuple(sorted(found, key=itemgetter(0)))
 
 
-def _diff_entries(before: Mapping[K, V], after: Mapping[K, V]) -> Iterator[EntryChange[K, V]]:
+def diff_entries(before: Mapping[K, V], after: Mapping[K, V]) -> Iterator[EntryChange[K, V]]:
     """Yield (key, old value, new value) for values that are not identical; None means absent."""
     for key, value in after.items():
         old = before.get(key)
