@@ -62,30 +62,23 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
             last_args = one, two
         return last_result
 
-    def call_3(one: Any, two: Any, three: Any) -> Any:
-        nonlocal last_args, last_result
-        if last_args[0] is not one or last_args[1] is not two or last_args[2] is not three:
-            last_result = function(one, two, three)  # type: ignore[call-arg]
-            last_args = one, two, three
-        return last_result
-
     def call_n(*args: P.args, **named: P.kwargs) -> T:
         nonlocal last_args, last_result
-        if len(last_args) == len(args):
+        if len(last_args) == len(args) and not named:
             for one, other in zip(last_args, args):  # noqa: B905  (lengths checked above)
                 if one is not other:
                     break
             else:
                 return last_result  # type: ignore[no-any-return]
         last_result = function(*args, **named)
-        last_args = args
+        last_args = no_args if named else args  # keywords are not compared
         return last_result  # type: ignore[no-any-return]
 
     def cache_clear() -> None:
         nonlocal last_args, last_result
         last_args, last_result = no_args, None
 
-    wrapper_by_count: dict[int, Any] = {1: call_1, 2: call_2, 3: call_3}  # faster than ``*args``
+    wrapper_by_count: dict[int, Any] = {1: call_1, 2: call_2}  # faster than ``*args``
     memoized: Any = wraps(function)(wrapper_by_count.get(count, call_n))
     if count in wrapper_by_count:  # so that arguments can be passed by name
         names = function.__code__.co_varnames[:count]
