@@ -88,12 +88,9 @@ def _hash_value(value: Any, encodings: _EncodingCache) -> str:
 @cache
 def _encoder_for(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
     """Return the function that encodes instances of a class."""
-    for base, encode in _SCALAR_ENCODERS.items():
+    for base, encode in _ENCODERS.items():
         if issubclass(kind, base):
             return encode
-    for base, encode in _CONTAINER_ENCODERS.items():
-        if issubclass(kind, base):
-            return _caching_encoder(encode)
     if hasattr(kind, "__attrs_attrs__"):
         return _caching_encoder(_attrs_encoder(kind))
     return _reject_unencodable
@@ -142,17 +139,20 @@ def _encode_class(value: Any, encodings: _EncodingCache) -> bytes:
     return b"K%b;" % stored_qualified_name(value).encode()
 
 
+@_caching_encoder
 def _encode_sequence(value: Any, encodings: _EncodingCache) -> bytes:
     return b"(%d:" % len(value) + b"".join(
         [_encoder_for(item.__class__)(item, encodings) for item in value]
     )
 
 
+@_caching_encoder
 def _encode_set(value: Any, encodings: _EncodingCache) -> bytes:
     digests = sorted([_hash_value(item, encodings) for item in value])
     return b"{%d:%b" % (len(value), "".join(digests).encode())
 
 
+@_caching_encoder
 def _encode_mapping(value: Any, encodings: _EncodingCache) -> bytes:
     parts = [
         _encoder_for(part.__class__)(part, encodings) for item in value.items() for part in item
@@ -160,7 +160,7 @@ def _encode_mapping(value: Any, encodings: _EncodingCache) -> bytes:
     return b"M%d:" % len(value) + b"".join(parts)
 
 
-_SCALAR_ENCODERS = {
+_ENCODERS: dict[type, Callable[[Any, _EncodingCache], bytes]] = {
     type(None): _encode_none_or_bool,
     bool: _encode_none_or_bool,
     Enum: _encode_enum,
@@ -168,8 +168,6 @@ _SCALAR_ENCODERS = {
     str: _encode_str,
     bytes: _encode_bytes,
     type: _encode_class,
-}
-_CONTAINER_ENCODERS = {
     tuple: _encode_sequence,
     FrozenList: _encode_sequence,
     frozenset: _encode_set,

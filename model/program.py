@@ -167,8 +167,6 @@ def resume_program(
             "check for an infinite loop"
         )
     generator = _generator_cache.take(waiting)
-    if generator is None:
-        generator = _replay_program(waiting)
     answers = waiting.answers + (answer,)  # noqa: RUF005  (unpacking builds a list first)
     return _advance_generator(waiting.program, waiting.arguments, answers, generator, answer)
 
@@ -176,8 +174,6 @@ def resume_program(
 def suspension_location(waiting: SuspendedProgram[Any, Any, Any]) -> str:
     """Return ``file:line`` of the innermost ``yield`` at which the program is suspended."""
     generator = _generator_cache.take(waiting)
-    if generator is None:
-        generator = _replay_program(waiting)
     _generator_cache.keep(waiting, generator)
     inner: Any = generator
     while isinstance(inner.gi_yieldfrom, GeneratorType):
@@ -211,10 +207,10 @@ class _GeneratorCache:
         # The callback must run no Python code, because an interrupt raised there would be lost.
         entries[key] = (ref(waiting, partial(entries.pop, key)), running)
 
-    def take(self, waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
-        """Remove and return the generator of this exact value, or None."""
+    def take(self, waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any]:
+        """Remove and return the generator of this exact value, or else re-run its program."""
         found = self._kept.pop(id(waiting), None)
-        return None if found is None else found[1]
+        return _replay_program(waiting) if found is None else found[1]
 
     def cache_clear(self) -> None:
         """Drop all generators. Each program is re-run when it is next resumed."""
