@@ -35,9 +35,6 @@ MaskingChecks: TypeAlias = tuple[ast.expr, ...]
 _LOAD, _OR, _NOT = ast.Load(), ast.Or(), ast.Not()
 _ORDERING_OPERATORS: dict[type, str] = {ast.Lt: "lt", ast.LtE: "le", ast.Gt: "gt", ast.GtE: "ge"}
 _LEAF_NODE_TYPES = {ast.Name, ast.Constant, ast.Assert, ast.arg, ast.Import, ast.ImportFrom}
-_VISITOR_METHOD_NAMES = [
-    (x, f"_visit_{n.lower()}") for n, x in vars(ast).items() if isinstance(x, type)
-]
 _SKIPPED_FIELDS = {"ctx", "op", "ops", "annotation", "returns", "pattern"}
 
 
@@ -86,11 +83,6 @@ class _ProbeInserter:
         self._goal_count = 0
         self._scope = ""
         self._in_function = self._in_f_string = self._returns_bool = False
-        self._visitors = {
-            kind: getattr(self, method)
-            for kind, method in _VISITOR_METHOD_NAMES
-            if hasattr(self, method)
-        }
 
     def visit(self, node: Any) -> Any:
         """Return the replacement of a node whose value is used."""
@@ -98,9 +90,8 @@ class _ProbeInserter:
         if kind in _LEAF_NODE_TYPES or not isinstance(node, ast.AST):
             return node
         if self._in_function or kind in (ast.FunctionDef, ast.Lambda, ast.ClassDef):
-            visitor = self._visitors.get(kind)
-            if visitor is not None:
-                return visitor(node)
+            visitor = getattr(self, f"_visit_{kind.__name__.lower()}", self.children)
+            return visitor(node)
         return self.children(node)
 
     def children(self, node: AstNodeT, skip: str = "") -> AstNodeT:
@@ -132,8 +123,12 @@ class _ProbeInserter:
     # Scopes
 
     def _transform_definition(
-        self, node: Any, name: str, in_function: bool, returns_bool: bool = False
-    ) -> None:
+        self,
+        node: ast.FunctionDef | ast.Lambda | ast.ClassDef,
+        name: str,
+        in_function: bool,
+        returns_bool: bool = False,
+    ) -> ast.AST:
         """Transform a definition, and add an entry probe to a function that has goals."""
         self.children(node, skip="body")
         outer = self._scope, self._in_function, self._returns_bool
@@ -151,18 +146,18 @@ class _ProbeInserter:
             )
             node.body.insert(start, _copy_location(ast.Expr(probe), first))
         self._scope, self._in_function, self._returns_bool = outer
+        return node
 
     def _visit_functiondef(self, node: ast.FunctionDef) -> ast.AST:
-        self._transform_definition(node, node.name, True, getattr(node.returns, "id", "") == "bool")
-        return node
+        return self._transform_definition(
+            node, node.name, True, getattr(node.returns, "id", "") == "bool"
+        )
 
     def _visit_lambda(self, node: ast.Lambda) -> ast.AST:
-        self._transform_definition(node, "<lambda>", True)
-        return node
+        return self._transform_definition(node, "<lambda>", True)
 
     def _visit_classdef(self, node: ast.ClassDef) -> ast.AST:
-        self._transform_definition(node, node.name, False)
-        return node
+        return self._transform_definition(node, node.name, False)
 
     def _visit_joinedstr(self, node: ast.JoinedStr) -> ast.AST:
         outer, self._in_f_string = self._in_f_string, True

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Callable
 from types import FunctionType
 from typing import Any
+
+_BELOW, _AT, _ABOVE = range(3)
+"""The offsets of the goals of a comparison, by where its left side is relative to its right."""
 
 
 class GoalHitLog:
@@ -61,34 +65,17 @@ def probe_globals(log: GoalHitLog, offset: int, count: int) -> dict[str, Any]:
             decide(goal, *checks) if checks else hit(goal)
         return operand
 
-    def lt(goal: int, left: Any, right: Any) -> Any:
-        result = left < right
-        # In all four comparisons, the offsets 0, 1 and 2 mean below, at and above.
-        goal += 0 if result else 1 if left == right else 2
-        if not seen[goal]:
-            hit(goal)
-        return result
+    def ordering(
+        compare: Callable[[Any, Any], Any], if_true: int, if_false: int
+    ) -> Callable[..., Any]:
+        def probe(goal: int, left: Any, right: Any) -> Any:
+            result = compare(left, right)
+            goal += _AT if left == right else if_true if result else if_false
+            if not seen[goal]:
+                hit(goal)
+            return result
 
-    def le(goal: int, left: Any, right: Any) -> Any:
-        result = left <= right
-        goal += 2 if not result else 1 if left == right else 0
-        if not seen[goal]:
-            hit(goal)
-        return result
-
-    def gt(goal: int, left: Any, right: Any) -> Any:
-        result = left > right
-        goal += 2 if result else 1 if left == right else 0
-        if not seen[goal]:
-            hit(goal)
-        return result
-
-    def ge(goal: int, left: Any, right: Any) -> Any:
-        result = left >= right
-        goal += 0 if not result else 1 if left == right else 2
-        if not seen[goal]:
-            hit(goal)
-        return result
+        return probe
 
     def winner(goal: int, choose: Callable[[Any, Any], Any], first: Any, second: Any) -> Any:
         result = choose(first, second)
@@ -109,8 +96,18 @@ def probe_globals(log: GoalHitLog, offset: int, count: int) -> dict[str, Any]:
             hit(goal)
         return members
 
-    functions: tuple[Any, ...] = (hit, decide, value, lt, le, gt, ge, winner, size)
-    return {"_probe_seen": seen} | {f"_probe_{each.__name__}": each for each in functions}
+    return {
+        "_probe_seen": seen,
+        "_probe_hit": hit,
+        "_probe_decide": decide,
+        "_probe_value": value,
+        "_probe_lt": ordering(operator.lt, _BELOW, _ABOVE),
+        "_probe_le": ordering(operator.le, _BELOW, _ABOVE),
+        "_probe_gt": ordering(operator.gt, _ABOVE, _BELOW),
+        "_probe_ge": ordering(operator.ge, _ABOVE, _BELOW),
+        "_probe_winner": winner,
+        "_probe_size": size,
+    }
 
 
 def _is_condition_unmasked(check: FunctionType) -> bool:
