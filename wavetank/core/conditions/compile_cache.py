@@ -23,6 +23,7 @@ from typing import NamedTuple
 from wavetank.core.conditions.goals import ProbeSite
 from wavetank.core.conditions.instrument import PROBE_LAMBDA_MARKER, instrument
 from wavetank.core.support.relations import group_by
+from wavetank.core.support.temporary_files import replace_atomically
 
 _HASH_SIZE = sha256().digest_size
 
@@ -59,7 +60,9 @@ def load_instrumented_module(filename: str, thorough: bool) -> CompiledModule:
     payload = marshal.dumps(tuple(compiled))
     contents = sha256(inputs + payload).digest() + payload
     for path in _cache_paths(filename, thorough):
-        if _write_atomically(path, contents):
+        with suppress(OSError):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            replace_atomically(path, contents)
             break
     return compiled
 
@@ -106,17 +109,3 @@ def _cache_paths(filename: str, thorough: bool) -> Iterator[Path]:
         home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
         path_hash = sha256(os.fsencode(filename)).hexdigest()[:16]
         yield home / "wavetank" / "conditions" / f"{name}.{path_hash}.probes"
-
-
-def _write_atomically(path: Path, contents: bytes) -> bool:
-    """Replace a file atomically, and return whether that succeeded."""
-    temporary = path.with_name(f"{path.name}.{os.getpid()}")
-    try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        temporary.write_bytes(contents)
-        temporary.replace(path)
-    except OSError:
-        with suppress(OSError):
-            temporary.unlink()
-        return False
-    return True

@@ -10,12 +10,13 @@ from pathlib import Path
 from wavetank.core.support.errors import BadInput, errors_at
 
 
-def write_temporary(text: str, folder: Path, mode: int = 0o644) -> Path:
+def write_temporary(text: str | bytes, folder: Path, mode: int = 0o644) -> Path:
     """Write ``text`` to a new temporary file in ``folder`` and return its path."""
     handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
     path = Path(name)
     try:
-        with os.fdopen(handle, "w", encoding="utf-8") as file:
+        open_mode, encoding = ("w", "utf-8") if isinstance(text, str) else ("wb", None)
+        with os.fdopen(handle, open_mode, encoding=encoding) as file:
             file.write(text)
         path.chmod(mode)
     except BaseException:
@@ -24,7 +25,7 @@ def write_temporary(text: str, folder: Path, mode: int = 0o644) -> Path:
     return path
 
 
-def replace_atomically(path: Path, text: str, mode: int = 0o644) -> None:
+def replace_atomically(path: Path, text: str | bytes, mode: int = 0o644) -> None:
     """Write ``text`` to a temporary file, and move that to ``path``."""
     temporary = write_temporary(text, path.parent, mode)
     try:
