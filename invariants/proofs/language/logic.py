@@ -87,8 +87,8 @@ class _OrderedTerm(z3.ExprRef):  # type: ignore[misc]
         return z3.Not(self <= other)
 
 
-def _fresh_variables(sorts: Any) -> list[Expr]:
-    """Return a new variable of each sort, for a quantifier."""
+def _quantify(quantifier: Callable[..., Expr], sorts: Any, body: Callable[..., Expr]) -> Expr:
+    """Apply ``body`` to a new variable of each sort, and bind these with a z3 quantifier."""
     if isinstance(sorts, Sort):
         raise InvalidProofError(
             f"forall and exists take a list of sorts, as in forall([{sorts.name}], lambda x: ...)"
@@ -100,21 +100,19 @@ def _fresh_variables(sorts: Any) -> list[Expr]:
             raise InvalidProofError(
                 f'forall and exists take a list of sorts such as [Sort("Node")], not {found}'
             )
-    return [sort.fresh() for sort in sort_list]
+    bound = [sort.fresh() for sort in sort_list]
+    formula = BOOL.wrap(body(*bound))
+    return quantifier(bound, formula) if bound else formula
 
 
 def forall(sorts: Sequence[Sort], body: Callable[..., Expr]) -> Expr:
     """Return the formula that ``body`` holds for all elements of these sorts."""
-    bound = _fresh_variables(sorts)
-    formula = BOOL.wrap(body(*bound))
-    return z3.ForAll(bound, formula) if bound else formula
+    return _quantify(z3.ForAll, sorts, body)
 
 
 def exists(sorts: Sequence[Sort], body: Callable[..., Expr]) -> Expr:
     """Return the formula that ``body`` holds for some elements of these sorts."""
-    bound = _fresh_variables(sorts)
-    formula = BOOL.wrap(body(*bound))
-    return z3.Exists(bound, formula) if bound else formula
+    return _quantify(z3.Exists, sorts, body)
 
 
 def implies(premise: Expr, conclusion: Expr) -> Expr:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
 import z3
@@ -44,11 +44,8 @@ _GUARDED_METHODS = {
 @contextmanager
 def forbid_truth_values() -> Iterator[None]:
     """Raise ``InvalidProofError`` if code outside z3 takes a term's truth value or hash."""
-    originals = {name: getattr(z3.ExprRef, name) for name in _GUARDED_METHODS}
-    for name, method in _GUARDED_METHODS.items():
-        setattr(z3.ExprRef, name, method)
-    try:
-        yield
-    finally:
-        for name, method in originals.items():
+    with ExitStack() as stack:
+        for name, method in _GUARDED_METHODS.items():
+            stack.callback(setattr, z3.ExprRef, name, getattr(z3.ExprRef, name))
             setattr(z3.ExprRef, name, method)
+        yield
