@@ -27,9 +27,7 @@ def _parse_int(text: str) -> int | None:
 
 def _compare_to_bound(value: str | None, bound: str, above: bool) -> bool:
     """Evaluate the Gt operator if ``above``, else Lt. It is false unless both are integers."""
-    if value is None:
-        return False
-    number, limit = _parse_int(value), _parse_int(bound)
+    number, limit = _parse_int(value or ""), _parse_int(bound)
     return (
         number is not None and limit is not None and (number > limit if above else number < limit)
     )

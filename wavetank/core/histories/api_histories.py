@@ -24,7 +24,7 @@ from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action, Model
+from wavetank.model.interface import Action, Model, NotEnabled
 
 VersionsByKey = FrozenMap[str, int]
 
@@ -54,12 +54,8 @@ def history_of_run(
     start = FrozenMap({key: kv.mod_revision for key, kv in plane_of(state).store.keys.items()})
     operations: list[Operation] = []
     for number, action in enumerate(actions, 1):
-        reason = model.why_not(state, action)
-        if reason is not None:
-            raise BadInput(
-                f"step {number} is not enabled: {reason}; try `wavetank replay --rebase`"
-            )
-        transition = model.step(state, action)
+        with errors_at(f"step {number}", NotEnabled, advice="try `wavetank replay --rebase`"):
+            transition = model.step(state, action)
         state = transition.state
         operations.extend(
             each
