@@ -47,11 +47,8 @@ class FrozenList(Sequence[T], Generic[T]):
     _hash: int | None
 
     def __init__(self, items: Iterable[T] = ()) -> None:
-        if isinstance(items, FrozenList):
-            self._chunks, self._dropped, self._size = items._chunks, items._dropped, items._size
-        else:
-            given = tuple(items)
-            self._chunks, self._dropped, self._size = _split_into_chunks(given), 0, len(given)
+        given = tuple(items)
+        self._chunks, self._dropped, self._size = _split_into_chunks(given), 0, len(given)
         self._hash = None
 
     @classmethod
