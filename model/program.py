@@ -190,8 +190,7 @@ def definition_location(name: str) -> str:
 class _GeneratorCache:
     """A cache of suspended generators, keyed by the identity of their value, oldest first."""
 
-    def __init__(self, most: int) -> None:
-        self._most = most
+    def __init__(self) -> None:
         self._kept: dict[int, tuple[object, Generator[Any, Any, Any]]] = {}
 
     def keep(
@@ -199,7 +198,7 @@ class _GeneratorCache:
     ) -> None:
         """Cache a generator until its value is garbage-collected or the entry is evicted."""
         entries, key = self._kept, id(waiting)
-        if len(entries) >= self._most:
+        if len(entries) >= _MAX_CACHED_GENERATORS:
             del entries[next(iter(entries))]
         if type(waiting.asked) in IMMEDIATE_REQUEST_TYPES:
             entries[key] = (waiting, running)
@@ -217,7 +216,7 @@ class _GeneratorCache:
         self._kept.clear()
 
 
-_generator_cache = _GeneratorCache(_MAX_CACHED_GENERATORS)
+_generator_cache = _GeneratorCache()
 
 
 def _resolve_function(name: str) -> Any:

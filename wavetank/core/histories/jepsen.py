@@ -130,9 +130,11 @@ def _split_key(line: _HistoryEvent, where: str) -> _HistoryEvent:
     if line.type in ("info", "fail"):
         return line
     if not _is_tuple_of_length(line.value, 2):
-        raise BadInput(
-            f"{where}: line {line.number}: {line.f} {truncate_name(format_edn(line.value))}: "
-            "expected [key value], as in other lines"
+        raise _error_at_line(
+            where,
+            line,
+            f"{line.f} {truncate_name(format_edn(line.value))}: "
+            "expected [key value], as in other lines",
         )
     return line._replace(key=format_edn(line.value[0]), value=line.value[1])
 
@@ -318,14 +320,14 @@ def _parse_register_operation(line: _HistoryEvent, where: str) -> tuple[Any, Any
     if line.f == "cas":
         arguments = line.value if isinstance(line.value, tuple) else ()
         if line.type == "invoke" and len(arguments) != 2:
-            raise BadInput(
-                f"{where}: line {line.number}: cas {truncate_name(format_edn(line.value))}: "
-                "expected two values, [old new]"
+            raise _error_at_line(
+                where,
+                line,
+                f"cas {truncate_name(format_edn(line.value))}: expected two values, [old new]",
             )
         return ("cas", *arguments), True
-    raise BadInput(
-        f"{where}: line {line.number}: unknown register operation :{line.f}; choose from: read, "
-        "write, cas"
+    raise _error_at_line(
+        where, line, f"unknown register operation :{line.f}; choose from: read, write, cas"
     )
 
 
@@ -338,9 +340,11 @@ def _parse_transaction(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
         if _is_tuple_of_length(row, 3)
     ]
     if len(parts) < len(rows) or any(kind not in ("r", "w", "append") for kind, _, _ in parts):
-        raise BadInput(
-            f"{where}: line {line.number}: {line.f} {truncate_name(format_edn(line.value))}: "
-            "expected txn [[:r key nil] [:w key value] [:append key value]]"
+        raise _error_at_line(
+            where,
+            line,
+            f"{line.f} {truncate_name(format_edn(line.value))}: "
+            "expected txn [[:r key nil] [:w key value] [:append key value]]",
         )
     values_read = tuple(value or None for kind, _, value in parts if kind == "r")
     return ("txn", *(part[:2] if part[0] == "r" else part for part in parts)), values_read or True
@@ -348,14 +352,15 @@ def _parse_transaction(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
 
 def _parse_string_operation(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
     """Return the request and result of a string operation (get, put or append)."""
-    location = f"{where}: line {line.number}"
     if line.f not in ("get", "put", "append"):
-        raise BadInput(
-            f"{location}: unknown string operation :{line.f}; choose from: get, put, append"
+        raise _error_at_line(
+            where, line, f"unknown string operation :{line.f}; choose from: get, put, append"
         )
     text = '""' if line.value is None else format_edn(line.value)
     if not text.startswith('"'):
-        raise BadInput(f"{location}: {line.f} {truncate_name(text)}: expected a quoted string")
+        raise _error_at_line(
+            where, line, f"{line.f} {truncate_name(text)}: expected a quoted string"
+        )
     value = text[1:-1]
     return (("get",), value) if line.f == "get" else ((line.f, value), True)
 
