@@ -14,7 +14,6 @@ from operator import is_
 from typing import Any, TypeVar, get_args
 
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.memo_table import MemoTable
 from wavetank.model.type_structure import (
     DependentType,
@@ -34,8 +33,8 @@ RenameFunction = Callable[[Any], Any]
 Renaming = Mapping[TypeHint, RenameFunction]
 """A function per sort that replaces its values, or per attrs class that runs after renaming."""
 
-_memoize_by_identity = memoize_recent_calls(20_000)
-"""Memoizes the renaming of the values of one class."""
+_MAX_CACHED = 20_000
+"""Maximum number of memoized renaming results per class."""
 
 
 @frozen
@@ -167,3 +166,17 @@ class Renamer:
 
 def _rebuild_if_changed(value: Any, items: list[Any]) -> Any:
     return value if all(map(is_, items, value)) else type(value)(items)
+
+
+def _memoize_by_identity(change: RenameFunction) -> RenameFunction:
+    memo: dict[int, tuple[Any, Any]] = {}
+
+    def memoized(value: Any) -> Any:
+        cached = memo.get(id(value))
+        if cached is None:
+            if len(memo) > _MAX_CACHED:
+                memo.clear()
+            cached = memo[id(value)] = value, change(value)
+        return cached[1]
+
+    return memoized
