@@ -136,7 +136,7 @@ class _ProbeInserter:
             self._scope = f"{self._scope}.{name}".lstrip(".")
         self._in_function, self._returns_bool = in_function, returns_bool
         before = self._goal_count
-        body = node.body
+        body: Any = node.body
         node.body = list(map(self.visit, body)) if isinstance(body, list) else self.visit(body)
         if isinstance(node, ast.FunctionDef) and self._goal_count > before:
             start = 0 if ast.get_docstring(node, clean=False) is None else 1
