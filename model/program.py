@@ -167,8 +167,6 @@ def resume_program(
             "check for an infinite loop"
         )
     generator = _generator_cache.take(waiting)
-    if generator is None:
-        generator = _replay_program(waiting)
     answers = waiting.answers + (answer,)  # noqa: RUF005  (unpacking builds a list first)
     return _advance_generator(waiting.program, waiting.arguments, answers, generator, answer)
 
@@ -176,8 +174,6 @@ def resume_program(
 def suspension_location(waiting: SuspendedProgram[Any, Any, Any]) -> str:
     """Return ``file:line`` of the innermost ``yield`` at which the program is suspended."""
     generator = _generator_cache.take(waiting)
-    if generator is None:
-        generator = _replay_program(waiting)
     _generator_cache.keep(waiting, generator)
     inner: Any = generator
     while isinstance(inner.gi_yieldfrom, GeneratorType):
@@ -194,8 +190,7 @@ def definition_location(name: str) -> str:
 class _GeneratorCache:
     """A cache of suspended generators, keyed by the identity of their value, oldest first."""
 
-    def __init__(self, most: int) -> None:
-        self._most = most
+    def __init__(self) -> None:
         self._kept: dict[int, tuple[object, Generator[Any, Any, Any]]] = {}
 
     def keep(
@@ -203,7 +198,7 @@ class _GeneratorCache:
     ) -> None:
         """Cache a generator until its value is garbage-collected or the entry is evicted."""
         entries, key = self._kept, id(waiting)
-        if len(entries) >= self._most:
+        if len(entries) >= _MAX_CACHED_GENERATORS:
             del entries[next(iter(entries))]
         if type(waiting.asked) in IMMEDIATE_REQUEST_TYPES:
             entries[key] = (waiting, running)
@@ -211,28 +206,22 @@ class _GeneratorCache:
         # The callback must run no Python code, because an interrupt raised there would be lost.
         entries[key] = (ref(waiting, partial(entries.pop, key)), running)
 
-    def take(self, waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
-        """Remove and return the generator of this exact value, or None."""
+    def take(self, waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any]:
+        """Remove and return the generator of this exact value, or else re-run its program."""
         found = self._kept.pop(id(waiting), None)
-        return None if found is None else found[1]
+        return _replay_program(waiting) if found is None else found[1]
 
     def cache_clear(self) -> None:
         """Drop all generators. Each program is re-run when it is next resumed."""
         self._kept.clear()
 
 
-_generator_cache = _GeneratorCache(_MAX_CACHED_GENERATORS)
-
-
-@cache
-def _split_program_name(name: str) -> tuple[str, ...]:
-    """Split a program's name. Interned strings are faster to look up."""
-    return tuple(map(sys.intern, name.partition(":")))
+_generator_cache = _GeneratorCache()
 
 
 def _resolve_function(name: str) -> Any:
     """Return the function that currently has this ``module:function`` name."""
-    module_name, _, function_name = _split_program_name(name)
+    module_name, _, function_name = name.partition(":")
     module = sys.modules.get(module_name)
     if module is None:
         module = import_module(module_name)

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from operator import is_
 from typing import Any, TypeVar, get_args
 
 from wavetank.model.evolve import evolve
+from wavetank.model.memo_table import MemoTable
 from wavetank.model.type_structure import (
     DependentType,
     Leaf,
@@ -98,24 +99,21 @@ class Renamer:
 
     def __init__(self, renaming: Renaming) -> None:
         self._renaming = renaming
-        self._walks: dict[TypeHint, RenameFunction] = {}
+        self._walk = cache(self._build_walk)
 
     def __call__(self, value: T, hint: TypeHint = Any) -> T:
         """Return ``value`` renamed; ``hint`` is its annotation."""
         result: T = self._walk(hint)(value)
         return result
 
-    def _walk(self, hint: TypeHint) -> RenameFunction:
-        by_class: dict[type, RenameFunction | None] = {}
+    def _build_walk(self, hint: TypeHint) -> RenameFunction:
+        by_class = MemoTable(partial(self._renamer_for_class, hint=hint))
 
         def walk(value: Any) -> Any:
-            cls = type(value)
-            if cls not in by_class:
-                by_class[cls] = self._renamer_for_class(cls, hint)
-            change = by_class[cls]
+            change = by_class[type(value)]
             return value if change is None else change(value)
 
-        return self._walks.setdefault(hint, walk)
+        return walk
 
     def _renamer_for_class(self, kind: Any, hint: TypeHint) -> RenameFunction | None:
         """Return the renaming function for a class and annotation, or None if none applies."""
