@@ -38,9 +38,8 @@ def switch_to_configuration(node: Node, roster: ConfigAndProgress) -> Node:
     A leader sends to new members immediately, and may step down if it is no longer a voter.
     """
     node = evolve(node, configuration=roster.configuration, progress=roster.progress)
-    if node.config.logs:
-        template = "%x switched to configuration %s"
-        node = log_line(node, INFO, template, node.id, roster.configuration.sentence())
+    template = "%x switched to configuration %s"
+    node = log_line(node, INFO, template, node.id, roster.configuration.sentence())
     if node.role is not Role.LEADER:
         return node
     if node.id not in node.progress or node.is_learner:
@@ -77,8 +76,6 @@ def leave_joint_if_due(node: Node) -> Node:
     if not should_auto_leave_joint(node):
         return node
     node, accepted = propose_conf_change(node, ConfChange())
-    if not node.config.logs:
-        return node
     configuration_text = node.configuration.sentence()
     if not accepted:
         template = (

@@ -116,8 +116,6 @@ def describe_conf_change(change: ConfChange) -> str:
 
 def log_ignored_conf_change(node: Node, change: ConfChange, why: str) -> Node:
     """Log that a configuration change is replaced by an empty entry."""
-    if not node.config.logs:
-        return node
     template = "%x ignoring conf change %s at config %s: %s"
     configuration_text = node.configuration.sentence()
     return log_line(

@@ -27,22 +27,20 @@ def send_snapshot(node: Node, peer: MemberId, progress: Progress) -> tuple[Node,
         template = "%x failed to send snapshot to %x because snapshot is temporarily unavailable"
         return log_line(node, DEBUG, template, node.id, peer), False
     limits = node.config.inflight_limits
-    if node.config.logs:
-        node = log_line(
-            node,
-            DEBUG,
-            "%x [firstindex: %d, commit: %d] sent snapshot[index: %d, term: %d] to %x [%s]",
-            *(node.id, node.log.first_index, node.commit, snapshot.index, snapshot.term, peer),
-            progress.sentence(*limits),
-        )
+    node = log_line(
+        node,
+        DEBUG,
+        "%x [firstindex: %d, commit: %d] sent snapshot[index: %d, term: %d] to %x [%s]",
+        *(node.id, node.log.first_index, node.commit, snapshot.index, snapshot.term, peer),
+        progress.sentence(*limits),
+    )
     progress = become_snapshot(progress, snapshot.index)
-    if node.config.logs:
-        node = log_line(
-            node,
-            DEBUG,
-            "%x paused sending replication messages to %x [%s]",
-            *(node.id, peer, progress.sentence(*limits)),
-        )
+    node = log_line(
+        node,
+        DEBUG,
+        "%x paused sending replication messages to %x [%s]",
+        *(node.id, peer, progress.sentence(*limits)),
+    )
     message = Message(MessageType.SNAP, node.id, peer, node.term, snapshot=snapshot)
     progresses = node.progress.set(peer, progress)
     return evolve(node, progress=progresses, outbox=(*node.outbox, message)), True
@@ -111,10 +109,9 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
         configuration=configuration,
         progress=restored.progress,
     )
-    if node.config.logs:
-        node = log_line(
-            node, INFO, "%x switched to configuration %s", node.id, configuration.sentence()
-        )
+    node = log_line(
+        node, INFO, "%x switched to configuration %s", node.id, configuration.sentence()
+    )
     return _log_snapshot_event(node, "restored snapshot", snapshot)
 
 
@@ -135,17 +132,15 @@ def receive_snapshot_status(node: Node, message: Message) -> Node:
         return node
     if message.reject:
         # The snapshot was lost: probe from the match index, not from the snapshot's index.
-        progress = become_probe(evolve(progress, pending_snapshot=0))
-    else:
-        progress = become_probe(progress)
-    if node.config.logs:
-        node = log_line(
-            node,
-            DEBUG,
-            f"%x snapshot {'failed' if message.reject else 'succeeded'}, "
-            "resumed sending replication messages to %x [%s]",
-            *(node.id, message.source, progress.sentence(*node.config.inflight_limits)),
-        )
+        progress = evolve(progress, pending_snapshot=0)
+    progress = become_probe(progress)
+    node = log_line(
+        node,
+        DEBUG,
+        f"%x snapshot {'failed' if message.reject else 'succeeded'}, "
+        "resumed sending replication messages to %x [%s]",
+        *(node.id, message.source, progress.sentence(*node.config.inflight_limits)),
+    )
     # The follower's next MsgAppResp or MsgHeartbeatResp resumes replication.
     progress = evolve(progress, paused=True)
     return evolve(node, progress=node.progress.set(message.source, progress))

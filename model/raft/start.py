@@ -45,8 +45,6 @@ def start_node(
         node, restore_configuration(snapshot.configuration, log.last_index)
     )
     node = become_follower(node, node.term, NO_MEMBER)
-    if not config.logs:
-        return node
     peers = ",".join(f"{peer:x}" for peer in node.configuration.all_voters())
     return log_line(
         node,
