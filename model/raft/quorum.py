@@ -44,26 +44,16 @@ def joint_has_quorum(configuration: Configuration, agree: Collection[MemberId]) 
 
 def vote_result(voters: Collection[MemberId], votes: Mapping[MemberId, bool]) -> VoteResult:
     """Return won if a majority voted yes, lost if that is no longer possible, else pending."""
-    if not voters:
+    granted = [voter for voter, vote in votes.items() if vote]
+    if has_quorum(voters, granted):
         return VoteResult.WON
-    granted = refused = 0
-    for voter in voters:
-        if voter in votes:
-            if votes[voter]:
-                granted += 1
-            else:
-                refused += 1
-    needed = quorum_size(len(voters))
-    if granted >= needed:
-        return VoteResult.WON
-    return VoteResult.PENDING if len(voters) - refused >= needed else VoteResult.LOST
+    undecided = [voter for voter in voters if voter not in votes]
+    return VoteResult.PENDING if has_quorum(voters, granted + undecided) else VoteResult.LOST
 
 
 def joint_vote_result(configuration: Configuration, votes: Mapping[MemberId, bool]) -> VoteResult:
     """Return won if both halves are won, lost if either is lost, else pending."""
     incoming = vote_result(configuration.voters, votes)
-    if not configuration.outgoing:
-        return incoming
     outgoing = vote_result(configuration.outgoing, votes)
     if VoteResult.LOST in (incoming, outgoing):
         return VoteResult.LOST
