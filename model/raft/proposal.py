@@ -60,18 +60,16 @@ def _append_proposal(node: Node, entries: tuple[Entry, ...]) -> ProposalResult:
     if is_transferring(node):
         template = "%x [term %d] transfer leadership to %x is in progress; dropping proposal"
         return log_line(node, DEBUG, template, node.id, node.term, node.transferee), False
-    checked = []
+    checked = list(entries)
     for position, entry in enumerate(entries):
         if entry.change is None:
-            checked.append(entry)
             continue
         reason = conf_change_rejection_reason(node, entry.change)
         if reason and not node.config.disable_conf_change_validation:
             node = log_ignored_conf_change(node, entry.change, reason)
-            checked.append(new_proposal_entry(ExplicitEmptyData()))
-            continue
-        node = evolve(node, pending_conf_index=node.log.last_index + position + 1)
-        checked.append(entry)
+            checked[position] = new_proposal_entry(ExplicitEmptyData())
+        else:
+            node = evolve(node, pending_conf_index=node.log.last_index + position + 1)
     appended = append_entries(node, tuple(checked))
     if appended is None:
         return log_uncommitted_limit_drop(node), False

@@ -229,7 +229,7 @@ LEADER_HANDLERS: Mapping[MessageType, Handler] = {
     ),
     MessageType.SNAP_STATUS: ignore_non_members(lambda node, m: receive_snapshot_status(node, m)),
     MessageType.UNREACHABLE: ignore_non_members(lambda node, m: receive_unreachable(node, m)),
-    MessageType.TRANSFER_LEADER: lambda node, m: receive_transfer(node, m),
+    MessageType.TRANSFER_LEADER: ignore_non_members(lambda node, m: receive_transfer(node, m)),
 }
 
 CANDIDATE_HANDLERS: Mapping[MessageType, Handler] = {

@@ -33,11 +33,9 @@ def abort_transfer(node: Node) -> Node:
 
 
 def receive_transfer(node: Node, message: Message) -> Node:
-    """Handle a MsgTransferLeader: start transferring leadership to the sender."""
+    """Handle a MsgTransferLeader: start transferring leadership to the sender, a member."""
     peer = message.source
-    progress: Progress | None = node.progress.get(peer)
-    if progress is None:
-        return log_line(node, DEBUG, "%x no progress available for %x", node.id, peer)
+    progress: Progress = node.progress[peer]
     if progress.learner:
         return log_line(node, DEBUG, "%x is learner. Ignored transferring leadership", node.id)
     previous_transferee = node.transferee

@@ -28,7 +28,7 @@ def _nonempty_link_candidates(action: type[OnLink]) -> Callable[[RaftGroup], tup
     return lambda group: tuple(action(*link) for link in group.network.queues)
 
 
-def why_not_deliver_at(group: RaftGroup, action: OnLink, position: int) -> str | None:
+def why_not_deliver_at(group: RaftGroup, action: OnLink, position: int = 0) -> str | None:
     """Return why the link's message at ``position`` cannot be delivered, or None if it can."""
     waiting = group.network.waiting(action.source, action.target)
     if position < 0 or not waiting[position : position + 1]:  # the search exposes only the oldest
@@ -43,7 +43,8 @@ def why_not_deliver_at(group: RaftGroup, action: OnLink, position: int) -> str |
     return None
 
 
-def _deliver_at(group: RaftGroup, action: OnLink, position: int) -> GroupTransition:
+def deliver_message(group: RaftGroup, action: OnLink, position: int = 0) -> GroupTransition:
+    """Deliver the link's message at ``position``, by default the oldest."""
     message, network = group.network.take(action.source, action.target, position)
     return deliver_member_input(evolve(group, network=network), action.target, message)
 
@@ -62,19 +63,11 @@ class Deliver(OnLink):
         return f"member {self.target} receives the next message from member {self.source}"
 
 
-def _why_not_deliver(group: RaftGroup, action: Deliver) -> str | None:
-    return why_not_deliver_at(group, action, 0)
-
-
-def deliver_message(group: RaftGroup, action: Deliver) -> GroupTransition:
-    return _deliver_at(group, action, 0)
-
-
 DELIVER_RULE: Rule[RaftGroup] = Rule(
     Deliver,
     deliver_message,
     link_domains,
-    _why_not_deliver,
+    why_not_deliver_at,
     weight=40,
     candidates=_nonempty_link_candidates(Deliver),
 )
@@ -180,7 +173,7 @@ def _why_not_reorder(group: RaftGroup, action: Reorder) -> str | None:
 
 
 def reorder_message(group: RaftGroup, action: Reorder) -> GroupTransition:
-    return _deliver_at(group, action, action.position)
+    return deliver_message(group, action, action.position)
 
 
 REORDER_RULE: Rule[RaftGroup] = fault_rule(
