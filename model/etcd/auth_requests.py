@@ -5,6 +5,8 @@ Simplifications: a token is its user's name, and passwords are stored in plain t
 
 from __future__ import annotations
 
+from attrs import astuple
+
 from wavetank.model.etcd.replies import ReplyHeader
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
@@ -22,15 +24,20 @@ class Permission:
     range_end: str = ""
 
 
+@frozen
+class _DescribedByFields:
+    """A request that its type and the values of its fields describe."""
+
+    def sentence(self) -> str:
+        """Describe the request, for example ``UserGrantRole alice reader``."""
+        return " ".join((stored_name(type(self)), *astuple(self)))
+
+
 @frozen(cache_hash=True)
-class AuthUserRequest:
+class AuthUserRequest(_DescribedByFields):
     """A request about the user ``name``."""
 
     name: str
-
-    def sentence(self) -> str:
-        """Describe the request, for example ``UserAdd alice``."""
-        return f"{stored_name(type(self))} {self.name}"
 
 
 @frozen(cache_hash=True)
@@ -65,14 +72,10 @@ class UserGet(AuthUserRequest):
 
 
 @frozen(cache_hash=True)
-class AuthRoleRequest:
+class AuthRoleRequest(_DescribedByFields):
     """A request about the role ``name``."""
 
     name: str
-
-    def sentence(self) -> str:
-        """Describe the request, for example ``RoleAdd reader``."""
-        return f"{stored_name(type(self))} {self.name}"
 
 
 class RoleAdd(AuthRoleRequest):
@@ -88,15 +91,11 @@ class RoleGet(AuthRoleRequest):
 
 
 @frozen(cache_hash=True)
-class AuthUserRoleRequest:
+class AuthUserRoleRequest(_DescribedByFields):
     """A request about the ``role`` of the user ``name``."""
 
     name: str
     role: str
-
-    def sentence(self) -> str:
-        """Describe the request, for example ``UserGrantRole alice reader``."""
-        return f"{stored_name(type(self))} {self.name} {self.role}"
 
 
 class UserGrantRole(AuthUserRoleRequest):
@@ -162,12 +161,8 @@ class RoleList:
 
 
 @frozen(cache_hash=True)
-class AuthGlobalRequest:
+class AuthGlobalRequest(_DescribedByFields):
     """A request about authentication as a whole."""
-
-    def sentence(self) -> str:
-        """Describe the request, for example ``AuthEnable``."""
-        return stored_name(type(self))
 
 
 class AuthEnable(AuthGlobalRequest):

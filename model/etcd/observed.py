@@ -93,17 +93,23 @@ class Executed(Observation):
 
 
 @frozen
-class WatchOpened(Observation):
+class AboutClient(Observation):
+    """An observation about the client with the name ``client``."""
+
+    client: str
+
+
+@frozen
+class WatchOpened(AboutClient):
     """A client opened a watch on a server.
 
-    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``watch``: the client's id for the watch.
     - ``server``: the server's member id.
     - ``prefix``: the watched key prefix; "" for all keys.
     - ``after``: the watch starts with the first change after this revision.
     - ``filters``: the event types to omit.
     """
 
-    client: str
     server: MemberId
     prefix: str
     after: Revision
@@ -116,14 +122,13 @@ class WatchOpened(Observation):
 
 
 @frozen
-class WatchCancelled(Observation):
+class WatchCancelled(AboutClient):
     """A client was notified that its watch is cancelled because its next events are compacted.
 
-    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``watch``: the client's id for the watch.
     - ``compact_revision``: the revision up to which the history is compacted.
     """
 
-    client: str
     compact_revision: Revision
     watch: str = "w1"
 
@@ -135,15 +140,14 @@ class WatchCancelled(Observation):
 
 
 @frozen
-class Watched(Observation):
+class Watched(AboutClient):
     """A client received the watch events of one revision.
 
-    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``watch``: the client's id for the watch.
     - ``prefix``: the watched key prefix.
     - ``events``: one or more events, in order.
     """
 
-    client: str
     prefix: str
     events: tuple[Event, ...]
     watch: str = "w1"
@@ -154,13 +158,12 @@ class Watched(Observation):
 
 
 @frozen
-class ProgressSeen(Observation):
+class ProgressSeen(AboutClient):
     """A client received a progress notification: it has seen all changes up to ``revision``.
 
-    ``client``, ``watch``: the client's name and its id for the watch.
+    ``watch``: the client's id for the watch.
     """
 
-    client: str
     revision: Revision
     watch: str = "w1"
 

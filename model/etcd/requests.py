@@ -73,13 +73,23 @@ class KeyValue:
 # -- requests ---------------------------------------------------------------------------------
 
 
-@frozen(cache_hash=True)
-class Range:
-    """Request to read keys.
+@frozen
+class OfKeyRange:
+    """A request about one key or a range of keys.
 
-    - ``key``: the key to read, or the first key of a range.
+    - ``key``: the key, or the first key of the range.
     - ``range_end``: the exclusive end of the range; "" for a single key, ``FROM_KEY_RANGE_END`` for
       all following keys.
+    """
+
+    key: str
+    range_end: str = ""
+
+
+@frozen(cache_hash=True)
+class Range(OfKeyRange):
+    """Request to read keys.
+
     - ``serializable``: the read may be served from the local store, even if that is stale.
     - ``revision``: the revision to read at; 0 for the current one.
     - ``limit``: the maximum number of keys to return; 0 for no limit.
@@ -90,8 +100,6 @@ class Range:
       return only keys last written, or created, within these bounds; 0 for no bound.
     """
 
-    key: str
-    range_end: str = ""
     serializable: bool = False
     revision: Revision = 0
     limit: int = 0
@@ -162,14 +170,12 @@ class Put:
 
 
 @frozen(cache_hash=True)
-class DeleteRange:
-    """Request to delete ``key``, or the keys from there to ``range_end`` (as in :class:`Range`).
+class DeleteRange(OfKeyRange):
+    """Request to delete ``key``, or the keys from there to ``range_end``.
 
     ``prev_kv``: include the deleted keys in the response.
     """
 
-    key: str
-    range_end: str = ""
     prev_kv: bool = False
 
     def sentence(self) -> str:
@@ -245,7 +251,7 @@ Request = Operation | Compact | LeaseRequest | AuthRequest | Alarm | MemberChang
 """Any request that a client can send to a server."""
 
 
-def describe_key_range(request: Range | DeleteRange | Compare) -> str:
+def describe_key_range(request: OfKeyRange | Compare) -> str:
     """Describe a key range: ``a``, ``all keys``, ``a...`` for a prefix, or ``a to c``."""
     if not request.range_end:
         return request.key

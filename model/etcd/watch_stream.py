@@ -15,7 +15,7 @@ from wavetank.model.etcd.errors import (
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.permissions import permission_error
 from wavetank.model.etcd.records import encode_key_value
-from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, KeyValue, Range
+from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, KeyValue, OfKeyRange, Range
 from wavetank.model.etcd.watch import (
     CancelNotification,
     ProgressNotification,
@@ -37,7 +37,7 @@ INVALID_WATCH_ID = -1
 
 
 @frozen
-class WatchCreate:
+class WatchCreate(OfKeyRange):
     """Request to create a watch.
 
     - ``key``, ``range_end``: the keys to watch, as in a range. An empty key means the smallest key.
@@ -49,8 +49,6 @@ class WatchCreate:
     - ``fragment``: split a response that is too large into several.
     """
 
-    key: str
-    range_end: str = ""
     start_revision: Revision = 0
     prev_kv: bool = False
     filters: tuple[str, ...] = ()

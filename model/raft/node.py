@@ -93,19 +93,27 @@ class NodeConfig:
 
 
 @frozen
-class PersistentState:
-    """Persistent state: current term, vote and log (figure 2), plus commit index and snapshot.
+class HardState:
+    """State that must be persisted in addition to the log.
 
     - ``term``: the latest term seen; it never decreases.
     - ``vote``: the candidate voted for in that term, or 0.
     - ``commit``: at most the log's last index; it may lag behind the in-memory commit index.
-    - ``log``: the log, without gaps.
-    - ``snapshot``: the application's latest saved snapshot. The log may overlap it.
     """
 
     term: Term = Term(0)
     vote: MemberId = NO_MEMBER
     commit: Index = Index(0)
+
+
+@frozen
+class PersistentState(HardState):
+    """Persistent state: current term, vote and log (figure 2), plus commit index and snapshot.
+
+    - ``log``: the log, without gaps.
+    - ``snapshot``: the application's latest saved snapshot. The log may overlap it.
+    """
+
     log: Log = Log()
     snapshot: Snapshot = Snapshot()
 

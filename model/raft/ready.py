@@ -16,7 +16,15 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.apply import accept_applying, next_committed_entries
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.message import APPEND_THREAD, APPLY_THREAD, Message, MessageType
-from wavetank.model.raft.node import NO_MEMBER, Node, NodeConfig, ReadState, Role, Unstable
+from wavetank.model.raft.node import (
+    NO_MEMBER,
+    HardState,
+    Node,
+    NodeConfig,
+    ReadState,
+    Role,
+    Unstable,
+)
 from wavetank.model.raft.step import step
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.model.values import frozen
@@ -31,18 +39,6 @@ class SoftState:
 
     leader: MemberId = NO_MEMBER
     role: Role = Role.FOLLOWER
-
-
-@frozen
-class HardState:
-    """State that must be persisted in addition to the log.
-
-    ``term``, ``vote``, ``commit``: as in :class:`model.raft.node.PersistentState`.
-    """
-
-    term: Term = Term(0)
-    vote: MemberId = NO_MEMBER
-    commit: Index = Index(0)
 
 
 @frozen
