@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from wavetank.model.etcd.client_actions import OfClient
 from wavetank.model.etcd.cluster import EtcdState, EtcdTransition
-from wavetank.model.etcd.watch import ProgressNotification, fill_stream, notify_progress
+from wavetank.model.etcd.server import Server
+from wavetank.model.etcd.watch import ProgressNotification, Watch, fill_stream, notify_progress
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Rule, Transition
 from wavetank.model.semantic_types import MemberId
@@ -98,12 +99,21 @@ def open_watch(state: EtcdState, action: OpenWatch) -> EtcdTransition:
     )
 
 
-def why_not_fill_stream(state: EtcdState, action: FillStream) -> str | None:
+def _open_watch_guard(
+    guard: Callable[[EtcdState, Server, Watch], str | None],
+) -> Callable[[EtcdState, OfWatch], str | None]:
+    """Return a guard that requires the action's watch to be open, and passes it on."""
+
+    def why_not(state: EtcdState, action: OfWatch) -> str | None:
+        found = state.watch_of(action.client, action.watch)
+        return f"{action.client} has no watch" if found is None else guard(state, *found)
+
+    return why_not
+
+
+@_open_watch_guard
+def why_not_fill_stream(state: EtcdState, server: Server, watch: Watch) -> str | None:
     """Return why nothing can be put on a watch's stream, or None if something can."""
-    found = state.watch_of(action.client, action.watch)
-    if found is None:
-        return f"{action.client} has no watch"
-    server, watch = found
     if watch.is_cancelled:
         return "the watch is cancelled"
     if len(watch.stream) >= state.config.stream_capacity:
@@ -118,11 +128,8 @@ def fill_watch_stream(state: EtcdState, action: FillStream) -> EtcdTransition:
     return Transition(state.with_watch(server, action.client, action.watch, filled))
 
 
-def _why_not_request_progress(state: EtcdState, action: AskProgress) -> str | None:
-    found = state.watch_of(action.client, action.watch)
-    if found is None:
-        return f"{action.client} has no watch"
-    server, watch = found
+@_open_watch_guard
+def _why_not_request_progress(state: EtcdState, server: Server, watch: Watch) -> str | None:
     if server.store.revision == 1:
         return "nothing has been written yet"
     if watch.is_cancelled:
@@ -142,11 +149,9 @@ def request_watch_progress(state: EtcdState, action: AskProgress) -> EtcdTransit
     return Transition(state.with_watch(server, action.client, action.watch, watch))
 
 
-def _why_not_receive(state: EtcdState, action: ReceiveWatch) -> str | None:
-    if not state.is_open(action.client, action.watch):
-        return f"{action.client} has no watch"
-    has_response = state.next_response(action.client, action.watch) is not None
-    return None if has_response else "the watch stream is empty"
+@_open_watch_guard
+def _why_not_receive(state: EtcdState, server: Server, watch: Watch) -> str | None:
+    return None if watch.stream else "the watch stream is empty"
 
 
 def receive_watch_response(state: EtcdState, action: ReceiveWatch) -> EtcdTransition:
