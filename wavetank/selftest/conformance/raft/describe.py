@@ -5,8 +5,8 @@ from __future__ import annotations
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Entry, Snapshot, new_proposal_entry
 from wavetank.model.raft.message import APPEND_THREAD, APPLY_THREAD, Message, MessageType
-from wavetank.model.raft.node import NO_MEMBER
-from wavetank.model.raft.ready import HardState, Ready, SoftState
+from wavetank.model.raft.node import NO_MEMBER, HardState
+from wavetank.model.raft.ready import Ready, SoftState
 from wavetank.model.raft.transfer import role_display_name
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.go_text import quote

@@ -13,8 +13,8 @@ from attrs import evolve
 
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType, is_local_target
-from wavetank.model.raft.node import Role
-from wavetank.model.raft.ready import HardState, has_ready
+from wavetank.model.raft.node import HardState, Role
+from wavetank.model.raft.ready import has_ready
 from wavetank.model.raft.transfer import role_display_name
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.describe import (

@@ -15,10 +15,9 @@ from wavetank.model.raft.group.disk import save_ready
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.logger import LogRecord
 from wavetank.model.raft.message import Message, MessageType, is_local_target
-from wavetank.model.raft.node import Node, NodeConfig, PersistentState
+from wavetank.model.raft.node import HardState, Node, NodeConfig, PersistentState
 from wavetank.model.raft.proposal import propose_entries
 from wavetank.model.raft.ready import (
-    HardState,
     RawNode,
     Ready,
     advance,

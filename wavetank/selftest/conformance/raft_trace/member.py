@@ -18,8 +18,15 @@ from wavetank.model.raft.configure import apply_conf_change
 from wavetank.model.raft.group.disk import save_ready, snapshot_and_compact
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import NO_MEMBER, Node, NodeConfig, PersistentState, Unstable
-from wavetank.model.raft.ready import HardState, RawNode, hard_state, take_ready
+from wavetank.model.raft.node import (
+    NO_MEMBER,
+    HardState,
+    Node,
+    NodeConfig,
+    PersistentState,
+    Unstable,
+)
+from wavetank.model.raft.ready import RawNode, hard_state, take_ready
 from wavetank.model.raft.roles import become_follower
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
