@@ -64,13 +64,14 @@ class ResponseDifference:
     """The request at which the two sides differ, with each side's response.
 
     ``words`` describes a difference that is not in a response, such as watch output or a server
-    that has crashed.
+    that has crashed. ``is_server_down`` says that it is the latter.
     """
 
     request: Step
     real: EtcdResponse | None = None
     model: EtcdResponse | None = None
     words: str = ""
+    is_server_down: bool = False
 
 
 class SequenceComparison:

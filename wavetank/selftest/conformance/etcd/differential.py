@@ -10,7 +10,8 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -69,70 +70,60 @@ SequenceCallback = Callable[[SequenceComparison], None]
 """A callback that receives each sequence that ran to its end."""
 
 
-class _ResponseMismatch(Exception):
-    """Raised when the real etcd and the model respond differently."""
+def _test_sequence(
+    steps: tuple[Step, ...],
+    connect: Callable[[], AbstractContextManager[tuple[RealEtcd, EtcdClient]]],
+    keep: SequenceCallback,
+    *,
+    quota: int = 0,
+    is_server_reused: bool = False,
+) -> DifferentialTestResult:
+    """Repeat a sequence until both sides agree, and count the requests of the last attempt.
 
-
-class _DifferentialTest:
-    """The state of one differential test, while it compares and shrinks sequences.
-
-    ``asked``, ``refusals``, ``once`` and ``found`` are as in :class:`DifferentialTestResult`.
-    ``keep`` receives each comparison in which both sides agreed.
+    ``connect`` provides the server for one attempt. A reused server that is down gets no other.
     """
-
-    def __init__(
-        self,
-        server: RealEtcd,
-        client: EtcdClient,
-        tell: Callable[[int], None],
-        keep: SequenceCallback,
-    ) -> None:
-        self.server, self.client = server, client
-        self.refusals: Counter[str] = Counter()
-        self.on_progress, self.keep = tell, keep
-        self.asked: Counter[str] = Counter()
-        self.once: tuple[DifferingSequence, ...] = ()
-        self.is_server_down = False
-        self.found: DifferingSequence | None = None
-
-    def look(self, steps: Sequence[Step]) -> None:
-        """Run the sequence on both sides. Raises :class:`_ResponseMismatch` if they differ."""
-        if self.is_server_down:
-            return
-        difference: ResponseDifference | None = None
-        for attempt in range(CONFIRMATION_ATTEMPTS):
-            comparison, earlier = (
-                SequenceComparison(self.server, self.client, BACKEND_QUOTA_BYTES),
-                difference,
-            )
+    differing = None
+    for _ in range(CONFIRMATION_ATTEMPTS):
+        with connect() as (server, client):
+            comparison = SequenceComparison(server, client, quota)
             try:
                 difference = comparison.run(steps)
             except ServerUnavailable as error:
-                self.is_server_down = True
-                difference = ResponseDifference(
-                    comparison.asked, words=f"the etcd server is unavailable: {error}"
-                )
-                break
-            if self.found is None and not attempt:
-                self.asked += comparison.compared
-                self.refusals += comparison.refusals
-                self.on_progress(self.asked.total())
-            if difference is None:
-                self.keep(comparison)
-                if earlier is not None and self.found is None:
-                    self.once += (DifferingSequence(tuple(steps), earlier),)
-                return
-        assert difference is not None
-        self.found = DifferingSequence(tuple(steps), difference)
-        raise _ResponseMismatch
+                words = f"the etcd server is unavailable: {error}"
+                difference = ResponseDifference(comparison.asked, words=words, is_server_down=True)
+        counts = DifferentialTestResult(0, comparison.compared, refusals=comparison.refusals)
+        if difference is None:
+            keep(comparison)
+            return evolve(counts, once=(differing,) if differing else ())
+        differing = DifferingSequence(steps, difference)
+        if is_server_reused and difference.is_server_down:
+            break
+    return evolve(counts, found=differing)
 
-    def shrink(self) -> None:
-        """Shrink the differing sequence until nothing more can be removed."""
-        while self.found is not None and not self.is_server_down:
-            with suppress(_ResponseMismatch):
-                for steps in shrink_candidates(self.found.steps):
-                    self.look(steps)
-                return
+
+def _add_result(
+    total: DifferentialTestResult, latest: DifferentialTestResult
+) -> DifferentialTestResult:
+    return evolve(
+        total,
+        asked=total.asked + latest.asked,
+        once=total.once + latest.once,
+        found=latest.found,
+        refusals=total.refusals + latest.refusals,
+    )
+
+
+def _shrink(
+    found: DifferingSequence, test: Callable[[tuple[Step, ...]], DifferentialTestResult]
+) -> DifferingSequence:
+    """Shrink a differing sequence until nothing more can be removed, or the server is down."""
+    while not found.difference.is_server_down:
+        results = map(test, shrink_candidates(found.steps))
+        smaller = next((each.found for each in results if each.found), None)
+        if smaller is None:
+            break
+        found = smaller
+    return found
 
 
 @contextmanager
@@ -156,29 +147,10 @@ def run_scripted_sequences(
     """
     for name, steps in SCRIPTED_SEQUENCES.items():
         tell(name)
-        earlier: tuple[DifferingSequence, ...] = ()
-        for _ in range(CONFIRMATION_ATTEMPTS):
-            with start_etcd_with_client(binary, *SERVER_FLAGS) as (server, client):
-                comparison = SequenceComparison(server, client)
-                try:
-                    difference = comparison.run(steps)
-                except ServerUnavailable as error:
-                    difference = ResponseDifference(
-                        comparison.asked, words=f"the etcd server is unavailable: {error}"
-                    )
-            if difference is None:
-                keep(comparison)
-                break
-            earlier = (DifferingSequence(steps, difference),)
-        if difference is not None:
-            return evolve(outcome, found=DifferingSequence(steps, difference))
-        outcome = evolve(
-            outcome,
-            asked=outcome.asked + comparison.compared,
-            refusals=outcome.refusals + comparison.refusals,
-            once=outcome.once + earlier,
-            tours=(*outcome.tours, name),
-        )
+        result = _test_sequence(steps, lambda: start_etcd_with_client(binary, *SERVER_FLAGS), keep)
+        if result.found is not None:
+            return evolve(outcome, found=result.found)
+        outcome = evolve(_add_result(outcome, result), tours=(*outcome.tours, name))
     return outcome
 
 
@@ -195,18 +167,26 @@ def run_random_sequences(
     The server must have been started with :data:`QUOTA_FLAG`. ``tell`` receives the number of
     requests so far.
     """
-    began = time.monotonic()
-    campaign = _DifferentialTest(server, client, tell, keep)
+    began, outcome = time.monotonic(), DifferentialTestResult(0)
+    test = partial(
+        _test_sequence,
+        connect=lambda: nullcontext((server, client)),
+        keep=keep,
+        quota=BACKEND_QUOTA_BYTES,
+        is_server_reused=True,
+    )
+
+    def test_and_count(steps: Sequence[Step]) -> None:
+        nonlocal outcome
+        outcome = _add_result(outcome, test(tuple(steps)))
+        tell(outcome.asked.total())
+
     fuzz_target: Any = settings(database=None, deadline=None)(
-        given(request_sequences())(campaign.look)
+        given(request_sequences())(test_and_count)
     )
     random = Random(first_seed)
     # Use plain random bytes, because Hypothesis's own examples repeat.
-    with suppress(_ResponseMismatch):
-        while campaign.asked.total() < requests:
-            fuzz_target.hypothesis.fuzz_one_input(random.randbytes(RANDOM_BYTES_PER_SEQUENCE))
-    campaign.shrink()
-    seconds = time.monotonic() - began
-    return DifferentialTestResult(
-        seconds, campaign.asked, campaign.once, campaign.found, campaign.refusals
-    )
+    while outcome.found is None and outcome.asked.total() < requests:
+        fuzz_target.hypothesis.fuzz_one_input(random.randbytes(RANDOM_BYTES_PER_SEQUENCE))
+    found = outcome.found and _shrink(outcome.found, test)
+    return evolve(outcome, found=found, seconds=time.monotonic() - began)
