@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections import defaultdict
 from collections.abc import Iterable
+from itertools import zip_longest
 from typing import TYPE_CHECKING
 
 from attrs import evolve
@@ -145,12 +146,7 @@ class WatchComparison:
             return ""
         if before_compaction:
             self._await_catch_up()
-        while self._is_behind():
-            response = self._real.hear(RESPONSE_TIMEOUT)
-            if response is None:
-                break
-            self._record(response)
-        while (response := self._real.hear(0)) is not None:
+        while response := self._real.hear(RESPONSE_TIMEOUT if self._is_behind() else 0):
             self._record(response)
         for watch_id in sorted({*self.heard, *self.expected.received}):
             real_output, expected = self.heard[watch_id], self.expected.received[watch_id]
@@ -165,8 +161,7 @@ class WatchComparison:
 
 
 def _split_response(response: WatchResponse) -> Iterable[WatchOutput]:
-    if response.events:
-        yield from response.events
+    yield from response.events
     rest = evolve(response, events=())
     if not response.events or rest != WatchResponse(response.watch_id):
         yield rest
@@ -175,15 +170,7 @@ def _split_response(response: WatchResponse) -> Iterable[WatchOutput]:
 def _format_difference(
     watch_id: int, real_output: list[WatchOutput], expected: list[WatchOutput]
 ) -> str:
-    index = next(
-        (
-            n
-            for n, pair in enumerate(zip(real_output, expected, strict=False))
-            if pair[0] != pair[1]
-        ),
-        min(len(real_output), len(expected)),
-    )
-    real = real_output[index] if index < len(real_output) else "no further response"
-    modelled = expected[index] if index < len(expected) else "no further response"
+    pairs = enumerate(zip_longest(real_output, expected, fillvalue="no further response"))
+    index, (real, modelled) = next((n, pair) for n, pair in pairs if pair[0] != pair[1])
     where = f"watch {watch_id}, response {index + 1}"
     return f"{where}: {real!s:.400}; the model: {modelled!s:.400}"
