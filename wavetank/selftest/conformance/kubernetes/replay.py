@@ -151,31 +151,37 @@ def _replay_steps(
         mapping.left_out = ("selfLink",)
     for address in () if sequence.release else _preallocated_cluster_ips(sequence):
         _allocate_cluster_ip(server, address)
-    outcomes, watches, held, client = [], [], [], None
+    compared, watches, held, client = [], [], [], None
     for number, step in enumerate(sequence.steps):
         if number == foreign_write_at:
             server.answer(_OTHER_CLIENT_WRITE)
         if step.method == OTHER_WRITERS_STEP:
             _advance_to_revision(server, _other_writers_revision(step, mapping))
-            continue
-        if step.method == COMPACT:
+        elif step.method == COMPACT:
             server.forget()
-            continue
-        if step.method == NEXT_SECOND_STEP:
+        elif step.method == NEXT_SECOND_STEP:
             _require_in_process(server).now += 1
-            continue
-        if step.method == HOLD:
+        elif step.method == HOLD:
             later = pairwise(sequence.steps[number:])
             for each in [after for before, after in later if before.method == RELEASE][:1]:
                 held.append(
                     _require_in_process(server).hold(_build_http_request(each, mapping), step.path)
                 )
-        if step.method in (LAG, FOLLOW):
+        elif step.method in (LAG, FOLLOW):
             _require_in_process(server).lags = step.method == LAG
             _require_in_process(server).follow()
-        if step.method == TYPED and isinstance(server, StandaloneApiServer):
+        elif step.method == TYPED and isinstance(server, StandaloneApiServer):
             client = TypedClient(server)
-        if step.method in (HOLD, RELEASE, LAG, FOLLOW, TYPED):
+        if step.method in (
+            OTHER_WRITERS_STEP,
+            COMPACT,
+            NEXT_SECOND_STEP,
+            HOLD,
+            RELEASE,
+            LAG,
+            FOLLOW,
+            TYPED,
+        ):
             continue
         request = _build_http_request(step, mapping)
         if step.method == OPEN_WATCH_STEP:
@@ -223,21 +229,16 @@ def _replay_steps(
                 expected["body"]["metadata"] = expected["body"]["metadata"] | version
         if is_managed:
             expected, actual = _sort_managed_fields(expected), _sort_managed_fields(actual)
-        verb, kind = verb_and_kind(step.method, step.path)
-        if not step.differs:
-            outcomes.append(RequestResult(sequence.name, number + 1, verb, kind, expected, actual))
+        compared.append((number + 1, step, expected, actual))
     for number, step, events_or_error in watches:
-        if not step.differs:
-            verb_kind = verb_and_kind("WATCH", step.path)
-            outcomes.append(
-                RequestResult(
-                    sequence.name,
-                    number,
-                    *verb_kind,
-                    *_recorded_and_model_events(step, events_or_error, mapping),
-                )
-            )
-    return tuple(outcomes)
+        compared.append((number, step, *_recorded_and_model_events(step, events_or_error, mapping)))
+    return tuple(
+        RequestResult(
+            sequence.name, number, *verb_and_kind(step.method, step.path), expected, actual
+        )
+        for number, step, expected, actual in compared
+        if not step.differs
+    )
 
 
 def _other_writers_revision(step: RecordedRequest, mapping: ServerValueMapping) -> int:

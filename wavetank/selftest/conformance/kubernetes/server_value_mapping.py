@@ -8,6 +8,7 @@ learned from both sides' responses to the same request, and applied to later req
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
@@ -89,19 +90,13 @@ class ServerValueMapping:
 
     def to_ours(self, value: Any) -> Any:
         """Convert recorded data to the model's values, for a request."""
-        return self._renamed(value, is_sent=True)
+        return convert_scalars(value, self._renamed, self.left_out, is_sent=True)
 
     def to_recorded(self, value: Any) -> Any:
         """Convert the model's data to the recording's values."""
-        return self._renamed(value, is_sent=False)
+        return convert_scalars(value, self._renamed, self.left_out, is_sent=False)
 
-    def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
-        if isinstance(value, dict):
-            kept = (name for name in value if is_sent or name not in self.left_out)
-            renamed = {name: self._renamed(value[name], is_sent, name) for name in kept}
-            return renamed if is_sent else renamed | relative_deletion_time(value)
-        if isinstance(value, list):
-            return [self._renamed(item, is_sent, key) for item in value]
+    def _renamed(self, key: str, value: Any, is_sent: bool) -> Any:
         names = self.ours if is_sent else self.recorded
         if is_sent and key in _SERVER_ASSIGNED_FIELDS and value not in names:
             self._sent.add(value)
@@ -112,6 +107,26 @@ class ServerValueMapping:
         if is_sent:
             return self.now if value == TIME_PLACEHOLDER else names.get(value, value)
         return TIME_PLACEHOLDER if TIMESTAMP_PATTERN.match(value) else names.get(value, value)
+
+
+def convert_scalars(
+    data: Any,
+    convert: Callable[[str, Any, bool], Any],
+    left_out: tuple[str, ...],
+    is_sent: bool,
+    key: str = "",
+) -> Any:
+    """Replace each scalar of a request or a response by ``convert(key, value, is_sent)``.
+
+    A response also loses the fields ``left_out``, and gets relative deletion times.
+    """
+    if isinstance(data, dict):
+        kept = (name for name in data if is_sent or name not in left_out)
+        new = {name: convert_scalars(data[name], convert, left_out, is_sent, name) for name in kept}
+        return new if is_sent else new | relative_deletion_time(data)
+    if isinstance(data, list):
+        return [convert_scalars(item, convert, left_out, is_sent, key) for item in data]
+    return convert(key, data, is_sent)
 
 
 def _allocation_band(port_or_address: Any) -> str:

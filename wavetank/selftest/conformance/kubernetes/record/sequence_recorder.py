@@ -26,8 +26,8 @@ from wavetank.selftest.conformance.kubernetes.server_value_mapping import (
     TIME_PLACEHOLDER,
     TIMESTAMP_PATTERN,
     as_recorded_event,
+    convert_scalars,
     is_numeric_version,
-    relative_deletion_time,
 )
 
 JSON_CONTENT_TYPE = "application/json"
@@ -166,7 +166,12 @@ class SequenceRecorder:
                 and not _is_periodic_bookmark(each)
             ]
         steps = [
-            {side: self._normalise(step[side], side == "request") for side in step}
+            {
+                side: convert_scalars(
+                    step[side], self._normalise, self._omitted_fields, side == "request"
+                )
+                for side in step
+            }
             for step in self._steps
         ]
         data = {"id": self.namespace, "release": self.server.release, "steps": steps}
@@ -176,13 +181,7 @@ class SequenceRecorder:
     def _numbered_uid(self, found: re.Match[str]) -> str:
         return self._uids.setdefault(found[0], f"uid-{len(self._uids) + 1}")
 
-    def _normalise(self, value: Any, is_sent: bool, key: str = "") -> Any:
-        if isinstance(value, dict):
-            kept = (name for name in value if is_sent or name not in self._omitted_fields)
-            renamed = {name: self._normalise(value[name], is_sent, name) for name in kept}
-            return renamed if is_sent else renamed | relative_deletion_time(value)
-        if isinstance(value, list):
-            return [self._normalise(item, is_sent) for item in value]
+    def _normalise(self, key: str, value: Any, is_sent: bool) -> Any:
         if not isinstance(value, str) or (is_sent and value.startswith(_CLIENT_TIME_PREFIX)):
             return value
         if key == "resourceVersion" and is_numeric_version(value) and value != "0":
