@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import Any
 
 from attrs import frozen
@@ -97,11 +98,9 @@ def _encode_preemption(preemption: PreemptionEvaluator) -> dict[str, Any]:
 
 def _validate_decision(expected: Any) -> Any:
     """Return the recorded decision. Raises :class:`BadInput` if it is malformed."""
-    try:
+    with suppress(LookupError, TypeError, AttributeError):
         if _plugin_results(expected):
             return expected
-    except (LookupError, TypeError, AttributeError):
-        pass
     raise BadInput(
         'expected: not a scheduling decision; use the form {"nodes": {"n1": {"fits": '
         'true}}, "scores": {"n1": {"ImageLocality": 0}}, "total": {"n1": 0}}'

@@ -8,13 +8,12 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
 from wavetank.selftest.conformance.controllers.decision import (
     DecisionCase,
     DecisionKind,
     DecisionResult,
 )
-from wavetank.selftest.conformance.controllers.decision_files import parse_case
+from wavetank.selftest.conformance.controllers.decision_files import parse_case, run_decision
 from wavetank.selftest.conformance.controllers.suite import AgreementRow, ControllersSuite
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.scheduler.decisions import SCHEDULER_DECISION, count_by_plugin
@@ -23,7 +22,14 @@ from wavetank.selftest.conformance.scheduler.placement_log import (
     differences_by_decision,
 )
 
-_PLACEMENT_LOG_DECISION = DecisionKind("scheduler log", RECORDING_FIELDS, differences_by_decision)
+_PLACEMENT_LOG_DECISION = DecisionKind(
+    "scheduler log",
+    RECORDING_FIELDS,
+    lambda log: [
+        (real["pod"]["metadata"]["name"], real, found)
+        for real, found in differences_by_decision(log)
+    ],
+)
 
 
 def rows_by_plugin(outcomes: Sequence[DecisionResult]) -> Mapping[str, AgreementRow]:
@@ -53,16 +59,10 @@ class SchedulerSuite(ControllersSuite):
     def run(self, case: DecisionCase) -> list[DecisionResult]:
         if case.recording != _PLACEMENT_LOG_DECISION:
             return super().run(case)
-        try:
-            return [
-                DecisionResult(
-                    evolve(case, name=real["pod"]["metadata"]["name"], given=real), [], found
-                )
-                for real, found in differences_by_decision(case.given)
-            ]
-        except (LookupError, TypeError, ValueError, AttributeError) as error:
-            cause = f"{type(error).__name__}: {error}"
-            raise BadInput(f"{case.at}: not a valid scheduler log ({cause})") from error
+        return [
+            DecisionResult(evolve(case, name=name, given=real), [], found)
+            for name, real, found in run_decision(case).decided
+        ]
 
     def count(self, results: Sequence[DecisionResult]) -> Mapping[str, AgreementRow]:
         return rows_by_plugin(
