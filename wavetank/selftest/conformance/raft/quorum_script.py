@@ -16,7 +16,6 @@ from wavetank.model.raft.quorum import (
     committed_index,
     joint_committed_index,
     joint_vote_result,
-    vote_result,
 )
 from wavetank.model.semantic_types import Index, MemberId
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_uint
@@ -111,9 +110,7 @@ def run_quorum_command(block: ScriptBlock) -> str:
 
 
 def _run_vote(case: QuorumCase, votes: Mapping[MemberId, bool]) -> Iterator[str]:
-    if not case.joint:
-        yield f"{vote_result(_sorted_unique_ids(case.voters), votes).value}\n"
-        return
+    # Without a second majority, both computations give the result of the first.
     result = joint_vote_result(case.configuration(), votes)
     swapped = joint_vote_result(case.swapped(), votes)
     if swapped is not result:

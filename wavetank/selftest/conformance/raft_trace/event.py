@@ -188,22 +188,17 @@ def events_match(logged: TracingEvent, possible: TracingEvent) -> bool:
 
 def describe_event_differences(logged: TracingEvent, possible: TracingEvent) -> Iterator[str]:
     """Yield a line such as ``commit 5 logged; possible: 4`` for each field that differs."""
-    for name in EVENT_FIELDS:
+    names = EVENT_FIELDS if logged.applied is None else (*EVENT_FIELDS, "applied")
+    for name in names:
         yield from _describe_field_difference(name, getattr(logged, name), getattr(possible, name))
-    if logged.applied is not None:
-        yield from _describe_field_difference("applied", logged.applied, possible.applied)
-    logged_message, possible_message = logged.message, possible.message
-    if logged_message is None or possible_message is None:
-        if logged_message is not possible_message:
-            yield from _describe_field_difference(
-                "msg",
-                logged_message and logged_message.sentence(),
-                possible_message and possible_message.sentence(),
-            )
-        return
-    for name in MESSAGE_FIELDS:
+    messages = logged.message, possible.message
+    if all(messages):
+        for name in MESSAGE_FIELDS:
+            values = (getattr(each, name) for each in messages)
+            yield from _describe_field_difference(f"msg {name}", *values)
+    else:
         yield from _describe_field_difference(
-            f"msg {name}", getattr(logged_message, name), getattr(possible_message, name)
+            "msg", *(each and each.sentence() for each in messages)
         )
 
 

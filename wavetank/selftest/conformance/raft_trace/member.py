@@ -8,6 +8,7 @@ writes.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import itemgetter
 
 from attrs import evolve as attrs_evolve
 from attrs import frozen
@@ -206,12 +207,9 @@ def _add_configuration(
 
 def configuration_at(member: Member, index: Index) -> Configuration:
     """Return the configuration as of ``index``, as far as the application has applied changes."""
-    found = member.node.configuration
-    best = -1
-    for since, configuration in member.history:
-        if best <= since <= index:
-            best, found = since, configuration
-    return found
+    # Of two configurations at one index, the later one counts.
+    applied = [each for each in reversed(member.history) if each[0] <= index]
+    return max(applied, key=itemgetter(0))[1] if applied else member.node.configuration
 
 
 def snapshot_at(member: Member, index: Index) -> Snapshot | None:

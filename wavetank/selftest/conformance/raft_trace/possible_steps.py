@@ -417,9 +417,7 @@ def first_start_steps(here: StepContext) -> PossibleSteps:
     one.
     """
     event = here.event
-    following = next((e for e in here.coming[1:] if e.name == "BecomeFollower"), None)
-    if following is None:
-        following = event
+    following = next((e for e in here.coming[1:] if e.name == "BecomeFollower"), event)
     newconf = here.coming[1].newconf if len(here.coming) > 1 else ()
     voters = newconf if here.dialect.conf_at_start else following.conf[0]
     base, last = event.commit, event.log

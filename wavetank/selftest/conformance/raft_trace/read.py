@@ -69,12 +69,10 @@ def parse_trace(
 
 def _extract_event_json(line: str) -> Any:
     """Return the event in a line as JSON data, or None if the line has none."""
-    try:
+    with errors_at(
+        "invalid JSON", ValueError, RecursionError, advice="expected one object per line"
+    ):
         value = json.loads(line)
-    except ValueError as error:
-        raise BadInput(f"invalid JSON ({error}); expected one object per line") from None
-    except RecursionError:
-        raise BadInput("nested too deeply; expected an event") from None
     if not isinstance(value, dict):
         raise BadInput(f"expected an object, found {describe_json_value(value)}")
     if "event" in value:

@@ -27,8 +27,6 @@ class TraceStatus(Enum):
     NOT_EXPLAINED = "not explained"
     UNDECIDED = "undecided"
 
-    __hash__ = object.__hash__
-
 
 @frozen
 class PossibleState:
