@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from random import Random
 from threading import Event as Flag
 
@@ -33,12 +34,7 @@ def _kill_all_members(target: FaultTarget) -> UndoFault:
     members = (target.member, *target.others)
     for each in members:
         each.kill()
-
-    def start_all() -> None:
-        for each in members:
-            each.start()
-
-    return start_all
+    return partial(clear_faults, members, target.links)
 
 
 def _pause_member(target: FaultTarget) -> UndoFault:

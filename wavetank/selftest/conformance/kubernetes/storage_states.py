@@ -63,8 +63,9 @@ class StorageState:
         return f"{self.verb}, {self.aspect}: {self.name}"
 
 
-def _metadata_of(data: Any) -> Mapping[str, Any]:
-    found = data.get("metadata") if isinstance(data, dict) else None
+def _object_in(data: Any, key: str) -> Mapping[str, Any]:
+    """Return a field of a body if both are objects, and otherwise an empty object."""
+    found = data.get(key) if isinstance(data, dict) else None
     return found if isinstance(found, dict) else {}
 
 
@@ -98,7 +99,7 @@ def _classify_version_match(exchange: Exchange) -> Iterator[str]:
 def _classify_pagination(exchange: Exchange) -> Iterator[str]:
     token, has_more = (
         exchange.query.get("continue"),
-        bool(_metadata_of(exchange.answer).get("continue")),
+        bool(_object_in(exchange.answer, "metadata").get("continue")),
     )
     if token and exchange.code != 200:
         yield "token compacted" if exchange.code == 410 else "token refused"
@@ -156,12 +157,13 @@ def _classify_write_outcome(exchange: Exchange) -> Iterator[str]:
     elif code != 200:
         yield _OUTCOME_BY_STATUS_CODE.get(code, "failed")
     elif exchange.verb == "delete":
-        yield "marked" if _metadata_of(answer).get("deletionTimestamp") else "removed"
+        yield "marked" if _object_in(answer, "metadata").get("deletionTimestamp") else "removed"
     else:
-        sent_version = _metadata_of(exchange.body).get("resourceVersion")
+        sent_version = _object_in(exchange.body, "metadata").get("resourceVersion")
         yield (
             "unchanged"
-            if sent_version and sent_version == _metadata_of(answer).get("resourceVersion")
+            if sent_version
+            and sent_version == _object_in(answer, "metadata").get("resourceVersion")
             else "changed"
         )
 
@@ -169,12 +171,11 @@ def _classify_write_outcome(exchange: Exchange) -> Iterator[str]:
 def _preconditions_of(exchange: Exchange) -> Mapping[str, Any]:
     """Return the preconditions of a write."""
     if exchange.verb == "update":
-        return _metadata_of(exchange.body)
+        return _object_in(exchange.body, "metadata")
     if exchange.verb == "patch":  # a UID in a patch is an invalid change, not a precondition
-        version = _metadata_of(exchange.body).get("resourceVersion")
+        version = _object_in(exchange.body, "metadata").get("resourceVersion")
         return {"resourceVersion": version}
-    found = exchange.body.get("preconditions") if isinstance(exchange.body, dict) else None
-    return found if isinstance(found, dict) else {}
+    return _object_in(exchange.body, "preconditions")
 
 
 def _classify_preconditions(exchange: Exchange) -> Iterator[str]:
@@ -192,7 +193,7 @@ def _classify_preconditions(exchange: Exchange) -> Iterator[str]:
 
 def _classify_name_generation(exchange: Exchange) -> Iterator[str]:
     if exchange.code == 201:
-        yield "given" if _metadata_of(exchange.body).get("name") else "generated"
+        yield "given" if _object_in(exchange.body, "metadata").get("name") else "generated"
 
 
 def _classify_patch_type(exchange: Exchange) -> Iterator[str]:
