@@ -21,13 +21,19 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Invoked(Observation):
-    """A client sent a request to a server.
-
-    ``request``: the call. ``server``: the server's member id.
-    """
+class AboutCall(Observation):
+    """An observation about a client's call, which is ``request``."""
 
     request: InFlightCall
+
+
+@frozen
+class Invoked(AboutCall):
+    """A client sent a request to a server.
+
+    ``server``: the server's member id.
+    """
+
     server: MemberId
 
     def sentence(self) -> str:
@@ -37,15 +43,13 @@ class Invoked(Observation):
 
 
 @frozen
-class Returned(Observation):
+class Returned(AboutCall):
     """A client received a response.
 
-    - ``request``: the call.
     - ``server``: the id of the responding server.
     - ``result``: the response.
     """
 
-    request: InFlightCall
     server: MemberId
     result: Reply
 
@@ -57,13 +61,8 @@ class Returned(Observation):
 
 
 @frozen
-class GaveUp(Observation):
-    """A client stopped waiting. Its request may take effect, now or later, or never.
-
-    ``request``: the call.
-    """
-
-    request: InFlightCall
+class GaveUp(AboutCall):
+    """A client stopped waiting. Its request may take effect, now or later, or never."""
 
     def sentence(self) -> str:
         return f"request {self.request.id} of {self.request.client} times out: outcome unknown"

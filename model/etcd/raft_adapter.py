@@ -47,8 +47,7 @@ def running_servers(members: FrozenMap[MemberId, Member]) -> Iterator[tuple[Memb
 def with_server_state(group: RaftGroup, server: Server) -> RaftGroup:
     """Return the group with one running server's state replaced."""
     member: Member = group.members[server.id]
-    assert member.memory is not None
-    memory = evolve(member.memory, state=server)
+    memory = evolve(member.running_memory(), state=server)
     return group.with_member(
         server.id, Member(member.disk, memory, member.saved, member.application)
     )

@@ -122,5 +122,4 @@ def respond_to_read_index(node: Node, origin: MemberId, context: str, index: Ind
 
 def receive_read_index_response(node: Node, message: Message) -> Node:
     """Handle the leader's MsgReadIndexResp for a read that this node forwarded."""
-    state = ReadState(message.context, message.index)
-    return evolve(node, ready_reads=(*node.ready_reads, state))
+    return respond_to_read_index(node, node.id, message.context, message.index)

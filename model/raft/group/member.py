@@ -115,6 +115,11 @@ class Member:
     saved: Hashable = None
     application: Application = VALUE_LIST_APPLICATION
 
+    def running_memory(self) -> VolatileState:
+        """Return the volatile state of a member that is known to be up."""
+        assert self.memory is not None
+        return self.memory
+
 
 class LocalInput(FastEnum):
     """A member input that is not a message."""
@@ -167,9 +172,8 @@ def _boot_application(
 
 def step_member(member: Member, given: MemberInput) -> MemberStepResult:
     """Process one input. The member must be up."""
-    memory = member.memory
-    assert memory is not None
     draft = _MemberDraft(member)
+    memory = draft.memory
     match given:
         case LocalInput.TICK:
             draft.update_node(draft.record_handled(memory.node, _TICK, tick(memory.node)))
@@ -225,9 +229,7 @@ def crash_with_torn_write(member: Member, member_id: MemberId) -> MemberStepResu
 
 def take_member_snapshot(member: Member) -> Snapshot:
     """Return a snapshot of the application state and configuration at the applied index."""
-    memory = member.memory
-    assert memory is not None
-    return _build_snapshot(memory, member.application)
+    return _build_snapshot(member.running_memory(), member.application)
 
 
 def _build_snapshot(memory: VolatileState, application: Application) -> Snapshot:
@@ -256,10 +258,9 @@ class _MemberDraft:
 
     def outcome(self) -> MemberStepResult:
         """Return the result of the step."""
-        before = self.member
-        if self.memory is before.memory and self.disk is before.disk:
-            return MemberStepResult(before, tuple(self.sent), tuple(self.seen))
-        member = Member(self.disk, self.memory, before.saved, before.application)
+        member = self.member
+        if self.memory is not member.memory or self.disk is not member.disk:
+            member = Member(self.disk, self.memory, member.saved, member.application)
         return MemberStepResult(member, tuple(self.sent), tuple(self.seen))
 
     def record_handled(self, before: Node, given: Message, after: Node) -> Node:

@@ -85,8 +85,7 @@ def retry_context(read: str, context: str, number: int) -> str:
 
 
 def retry_read(group: RaftGroup, action: RetryRead) -> GroupTransition:
-    memory = group.members[action.member].memory
-    assert memory is not None
+    memory = group.members[action.member].running_memory()
     read, context = next(iter(memory.asked.items()))
     new_context = retry_context(read, context, group.used.get("reads", 0) + 1)
     return _submit_read(group, action.member, read, new_context)

@@ -146,8 +146,7 @@ def _why_not_compact(group: RaftGroup, action: Compact, memory: VolatileState) -
 def compact_log(group: RaftGroup, action: Compact) -> GroupTransition:
     """Save a snapshot and compact the log in one step, since the snapshot is synced first."""
     member = group.members[action.member]
-    memory = member.memory
-    assert memory is not None
+    memory = member.running_memory()
     snapshot = take_member_snapshot(member)
     node = compact(memory.node, snapshot, snapshot.index - group.config.snapshot_catch_up_entries)
     disk = Disk(

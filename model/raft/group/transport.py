@@ -18,13 +18,6 @@ from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 
-def _has_leader(group: RaftGroup) -> bool:
-    return any(
-        member.memory is not None and member.memory.node.role is Role.LEADER
-        for member in group.members.values()
-    )
-
-
 def _target_progress(
     group: RaftGroup, action: ReportUnreachable | ReportSnapshot
 ) -> Progress | None:
@@ -70,7 +63,7 @@ REPORT_UNREACHABLE_RULE: Rule[RaftGroup] = Rule(
     link_domains,
     _why_not_report_unreachable,
     weight=1,
-    candidates=lambda group: None if _has_leader(group) else (),
+    candidates=lambda group: None if group.leaders() else (),
 )
 
 
@@ -117,6 +110,6 @@ REPORT_SNAPSHOT_RULE: Rule[RaftGroup] = Rule(
     lambda group: (*link_domains(group), (False, True)),
     _why_not_report_snapshot,
     weight=2,
-    candidates=lambda group: None if _has_leader(group) else (),
+    candidates=lambda group: None if group.leaders() else (),
     allowed=nonzero_limit_predicate("snapshots"),
 )
