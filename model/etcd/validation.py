@@ -82,8 +82,6 @@ def _collect_write_set(operations: tuple[Operation, ...]) -> _WriteSet | None:
     A nested transaction's deletes conflict with later nested transactions, but not with earlier
     ones.
     """
-    if len(operations) == 1 and isinstance(operations[0], Put):
-        return frozenset((operations[0].key,)), ()
     deleted = [(each.key, each.range_end) for each in operations if isinstance(each, DeleteRange)]
     put_keys: set[str] = set()
     for nested in operations:

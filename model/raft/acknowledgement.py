@@ -45,8 +45,6 @@ def log_progress(node: Node, words: str, peer: MemberId, progress: Progress) -> 
 
     ``words`` is a format string for the node's id, the peer's id and the progress.
     """
-    if not node.config.logs:
-        return node
     return log_line(
         node, DEBUG, words, node.id, peer, progress.sentence(*node.config.inflight_limits)
     )

@@ -71,6 +71,4 @@ def committed_index(voters: Collection[MemberId], match: Mapping[MemberId, Index
 def joint_committed_index(configuration: Configuration, match: Mapping[MemberId, Index]) -> Index:
     """Return the highest index acknowledged by both majorities."""
     incoming = committed_index(configuration.voters, match)
-    if not configuration.outgoing:
-        return incoming
     return min(incoming, committed_index(configuration.outgoing, match))

@@ -95,8 +95,7 @@ class ScriptedNode:
     def take_notes(self) -> tuple[LogRecord, ...]:
         """Return and clear the node's log lines."""
         notes = self.node.notes
-        if notes:
-            self.node = evolve_node(self.node, notes=())
+        self.node = evolve_node(self.node, notes=())
         return notes
 
     # -- inputs -------------------------------------------------------------------------------

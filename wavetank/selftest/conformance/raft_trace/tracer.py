@@ -220,8 +220,6 @@ def sent_events(before: Node, now: Node, after: Node) -> Events:
     """Return the events for the messages that were queued for sending, in call order."""
     immediate = after.outbox[len(before.outbox) :]
     deferred = after.after_append[len(before.after_append) :]
-    if not immediate and not deferred:
-        return ()
     messages = (*deferred, *immediate)
     if immediate and immediate[0].type is MessageType.VOTE:
         # A candidate requests votes in voter order, and votes for itself when its own turn comes.
