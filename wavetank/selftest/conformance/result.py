@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from abc import ABC, abstractmethod
+from collections.abc import Iterable
 from difflib import unified_diff
 from typing import Any
 
@@ -88,3 +89,12 @@ def diff_json(recorded: Any, model: Any, label: str = "") -> str:
     before, after = (text.splitlines(keepends=True) for text in sides)
     old, new = (f"{label} ({side})" if label else side for side in ("recorded", "model"))
     return "".join(unified_diff(before, after, old, new))
+
+
+def multiset_difference(items: Iterable[Any], others: Iterable[Any]) -> list[Any]:
+    """Return the items in order, without one occurrence of each of the others."""
+    remaining = list(items)
+    for each in others:
+        if each in remaining:
+            remaining.remove(each)
+    return remaining

@@ -44,6 +44,7 @@ from wavetank.selftest.conformance.checked_cluster import CheckedCluster
 from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
 from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS
 from wavetank.selftest.conformance.cluster.themes import ScenarioSpec
+from wavetank.selftest.conformance.result import multiset_difference
 
 CONTROLLER_MANAGER_FLAGS = FrozenMap(
     {
@@ -254,17 +255,9 @@ def _replay_scenario(scenario: Any, cluster: _ModelCluster) -> dict[str, Any]:
         actual = cluster.stage.look()
         if actual != recorded:
             only = {
-                "recorded": _multiset_difference(recorded, actual),
-                "model": _multiset_difference(actual, recorded),
+                "recorded": multiset_difference(recorded, actual),
+                "model": multiset_difference(actual, recorded),
             }
             return {"round": number, "moves": each["moves"], **only}
         cluster.wait(1)
     return {}
-
-
-def _multiset_difference(objects: list[Any], others: list[Any]) -> list[Any]:
-    remaining = list(objects)
-    for each in others:
-        if each in remaining:
-            remaining.remove(each)
-    return remaining

@@ -42,9 +42,9 @@ from wavetank.selftest.conformance.etcd.recording import (
     encode_watch_output,
 )
 from wavetank.selftest.conformance.etcd.releases import (
-    error_in_release,
     is_skipped_for_release,
     parse_version,
+    reply_in_release,
 )
 from wavetank.selftest.conformance.etcd.sequences import shift_revisions
 from wavetank.selftest.conformance.etcd.steps import FREE_URL, OWN_URL, Step, SwitchToMember, Wait
@@ -189,11 +189,9 @@ class SequenceComparison:
             return ResponseDifference(
                 request, words=f"{describe_reply(real.reply)}; the model does not respond"
             )
-        model = EtcdResponse(reply, "OK")
+        model = EtcdResponse(*reply_in_release(self._version, request, reply))
         if isinstance(reply, Refused):
             self.refusals[reply.error] += 1
-            error, code = error_in_release(self._version, request, reply.error)
-            model = EtcdResponse(Refused(0, error), code)
         self._track_token(request, reply)
         self.listening.expected.moved_on(self.model.store)
         real = evolve(real, reply=self._mask_unpredictable(real.reply, reply))

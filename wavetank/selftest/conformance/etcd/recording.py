@@ -15,14 +15,14 @@ from attrs import frozen
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.etcd import auth_requests
-from wavetank.model.etcd.requests import Refused, Reply
+from wavetank.model.etcd.requests import Reply
 from wavetank.model.etcd.watch_stream import WatchRequest
 from wavetank.model.stored_names import stored_name
 from wavetank.selftest.conformance.etcd.model_cluster import InitialState, ModelCluster
 from wavetank.selftest.conformance.etcd.releases import (
     emulate_release,
-    error_in_release,
     parse_version,
+    reply_in_release,
 )
 from wavetank.selftest.conformance.etcd.steps import Step, SwitchToMember, Wait
 from wavetank.selftest.conformance.etcd.watch_comparison import ModelWatches, WatchOutput
@@ -128,8 +128,5 @@ def _run_step(
         watches.ask(step, model.store, user)
     elif (reply := model.ask(step, user)) is not None:
         watches.moved_on(model.store)
-        if not isinstance(reply, Refused):
-            return _encode_reply(reply, "OK")
-        error, code = error_in_release(parse_version(version), step, reply.error)
-        return _encode_reply(Refused(0, error), code)
+        return _encode_reply(*reply_in_release(parse_version(version), step, reply))
     return None

@@ -49,7 +49,16 @@ from wavetank.model.etcd.membership import with_peer_urls
 from wavetank.model.etcd.mvcc import Store, select_txn_error
 from wavetank.model.etcd.permissions import txn_operations_to_check
 from wavetank.model.etcd.records import is_too_old_to_hash
-from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, Operation, Put, Range, Request, Txn
+from wavetank.model.etcd.requests import (
+    FROM_KEY_RANGE_END,
+    Operation,
+    Put,
+    Range,
+    Refused,
+    Reply,
+    Request,
+    Txn,
+)
 from wavetank.model.etcd.watch_stream import (
     denied_cancel_reason,
     denied_watch_id,
@@ -248,6 +257,14 @@ def error_in_release(version: Version, request: Request, error: str) -> tuple[st
     ):
         return _UNTRANSLATED_ERROR_MESSAGES[error], "UNKNOWN"
     return error, GRPC_CODES[error]
+
+
+def reply_in_release(version: Version, request: Request, reply: Reply) -> tuple[Reply, str]:
+    """Return the model's reply as a client of this release receives it, with its gRPC code."""
+    if not isinstance(reply, Refused):
+        return reply, "OK"
+    error, code = error_in_release(version, request, reply.error)
+    return Refused(0, error), code
 
 
 def is_skipped_for_release(version: Version, step: Step, store: Store, user: str) -> bool:

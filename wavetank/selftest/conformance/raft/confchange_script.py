@@ -40,8 +40,6 @@ class ConfChangeInterpreter:
             return f"{error}\n"
         finally:
             self.last_index += 1
-        if changed is None:
-            return "unknown command\n"
         if isinstance(changed, ConfChangeRejected):
             return f"{changed.why}\n"
         self.roster = changed
@@ -52,8 +50,8 @@ class ConfChangeInterpreter:
 
     def _apply_command(
         self, block: ScriptBlock, changes: tuple[ConfChangeSingle, ...]
-    ) -> ConfigAndProgress | ConfChangeRejected | None:
-        """Return the new configuration, or the rejection, or None for an unknown command."""
+    ) -> ConfigAndProgress | ConfChangeRejected:
+        """Return the new configuration, or the rejection."""
         if block.command == "simple":
             return apply_simple_change(self.roster, changes, Index(self.last_index))
         if block.command == "enter-joint":
@@ -64,7 +62,7 @@ class ConfChangeInterpreter:
             if changes:
                 return ConfChangeRejected("this command takes no input")
             return leave_joint(self.roster)
-        return None
+        return ConfChangeRejected("unknown command")
 
 
 def _parse_auto_leave(block: ScriptBlock) -> bool:

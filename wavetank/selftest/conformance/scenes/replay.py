@@ -33,6 +33,7 @@ from wavetank.model.scheduler.profile import run_pre_filter_plugins
 from wavetank.model.scheduler.queue import pod_queue_state, profile_for_pod
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.stored_names import stored_name
+from wavetank.selftest.conformance.result import multiset_difference
 from wavetank.selftest.conformance.scenes.effects import (
     ALWAYS_RUN_PLUGINS,
     CYCLE,
@@ -232,12 +233,8 @@ def differences(scene: Any) -> Iterator[str]:
         if replay.scores and "asked" in line:
             actual, expected = actual + replay.asked, expected + line["asked"]
         replay.store.done, replay.scores = [], {}
-        omitted = Counter(
-            each for each in expected if each.endswith((NO_OP_WRITE, READ))
-        ) - Counter(actual)
-        expected = list(expected)
-        for each in omitted.elements():
-            expected.remove(each)
+        optional = (each for each in expected if each.endswith((NO_OP_WRITE, READ)))
+        expected = multiset_difference(expected, multiset_difference(optional, actual))
         if "queues" in line:
             actual, expected = (
                 [*actual, f"queues {replay.queues()}"],
