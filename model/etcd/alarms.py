@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from wavetank.model.ascending import with_item, without_item
 from wavetank.model.etcd.errors import CORRUPT_CLUSTER, NO_SPACE
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke
 from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE, Alarm, AlarmReply, Alarms
@@ -23,8 +22,8 @@ def apply_alarm_request(raised: Alarms, request: Alarm) -> tuple[Alarms, Alarms]
         return raised, tuple([each for each in raised if request.kind in ("", each[1])])
     alarm = (request.member, request.kind)
     if request.action == "activate":
-        return (with_item(raised, alarm), (alarm,)) if request.kind else (raised, ())
-    return without_item(raised, alarm), (alarm,) if alarm in raised else ()
+        return (tuple(sorted({*raised, alarm})), (alarm,)) if request.kind else (raised, ())
+    return tuple([each for each in raised if each != alarm]), (alarm,) if alarm in raised else ()
 
 
 def alarm_reply(revision: Revision, alarms: Alarms) -> AlarmReply:

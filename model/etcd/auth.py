@@ -10,7 +10,6 @@ from collections.abc import Iterable
 from functools import reduce
 from operator import attrgetter
 
-from wavetank.model.ascending import with_item, without_item
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
     AuthEnable,
@@ -129,7 +128,7 @@ class AuthStore:
         if isinstance(request, AuthEnable):
             return evolve(self, enabled=True)
         if isinstance(request, Authenticate):
-            return evolve(self, sessions=with_item(self.sessions, request.name))
+            return evolve(self, sessions=tuple(sorted({*self.sessions, request.name})))
         changed = self._apply_change(request)
         return self if changed is self else evolve(changed, revision=self.revision + 1)
 
@@ -147,24 +146,24 @@ class AuthStore:
                 return evolve(
                     self,
                     passwords=passwords.set(name, password),
-                    sessions=without_item(self.sessions, name),
+                    sessions=_without_name(self.sessions, name),
                 )
             case UserDelete(name):
                 return evolve(
                     self,
                     users=users.discard(name),
                     passwords=passwords.discard(name),
-                    sessions=without_item(self.sessions, name),
+                    sessions=_without_name(self.sessions, name),
                 )
             case UserGrantRole(name, role) if role not in users[name]:
-                return evolve(self, users=users.set(name, with_item(users[name], role)))
+                return evolve(self, users=users.set(name, tuple(sorted({*users[name], role}))))
             case UserRevokeRole(name, role):
-                return evolve(self, users=users.set(name, without_item(users[name], role)))
+                return evolve(self, users=users.set(name, _without_name(users[name], role)))
             case RoleAdd(name):
                 return evolve(self, roles=roles.set(name, ()))
             case RoleDelete(name):
                 updated_users = {
-                    user: without_item(user_roles, name) for user, user_roles in users.items()
+                    user: _without_name(user_roles, name) for user, user_roles in users.items()
                 }
                 return evolve(self, users=FrozenMap(updated_users), roles=roles.discard(name))
             case RoleGrantPermission(name, permission):
@@ -220,6 +219,10 @@ def _grant_permission(granted: tuple[Permission, ...], new: Permission) -> tuple
     if first < len(granted) and _has_same_key_range(granted[first], new):
         return (*granted[:first], new, *granted[first + 1 :])
     return tuple(sorted((*granted, new), key=attrgetter("key")))
+
+
+def _without_name(names: tuple[str, ...], name: str) -> tuple[str, ...]:
+    return tuple([each for each in names if each != name])
 
 
 def _has_same_key_range(permission: Permission, range_: Permission | RoleRevokePermission) -> bool:

@@ -6,9 +6,7 @@ index and term of its last entry; index 0 has term 0.
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Hashable
-from itertools import accumulate
 from typing import Protocol, cast
 
 from wavetank.model.raft.conf_change import ConfChange, Configuration
@@ -139,10 +137,14 @@ def limit_size(entries: tuple[Entry, ...], limit: int | None) -> tuple[Entry, ..
     """Return the longest prefix that fits in ``limit`` bytes, at least one entry
     (``limitSize``).
     """
-    if limit is None:
+    if limit is None or not entries:
         return entries
-    prefix_sizes = list(accumulate(map(entry_size, entries)))
-    return entries[: max(1, bisect_right(prefix_sizes, limit))]
+    size = entry_size(entries[0])
+    for position in range(1, len(entries)):
+        size += entry_size(entries[position])
+        if size > limit:
+            return entries[:position]
+    return entries
 
 
 @frozen(cache_hash=True)

@@ -10,7 +10,6 @@ configuration; any other change uses one.
 
 from __future__ import annotations
 
-from wavetank.model.ascending import with_item, without_item
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
@@ -134,12 +133,29 @@ def _apply_changes(
     return roster if roster.configuration.voters else ConfChangeRejected("removed all voters")
 
 
+def _with_member_id(ids: tuple[MemberId, ...], node: MemberId) -> tuple[MemberId, ...]:
+    return ids if node in ids else tuple(sorted((*ids, node)))
+
+
+def _without_member_id(ids: tuple[MemberId, ...], node: MemberId) -> tuple[MemberId, ...]:
+    return tuple(each for each in ids if each != node)
+
+
 def _make_voter(current: ConfigAndProgress, node: MemberId, last_index: Index) -> ConfigAndProgress:
-    progress = current.progress.get(node) or new_progress(last_index, learner=False)
-    now = _remove_member(current, node).configuration
+    now, existing = current.configuration, current.progress.get(node)
+    progress = (
+        new_progress(last_index, learner=False)
+        if existing is None
+        else evolve(existing, learner=False)
+    )
     return ConfigAndProgress(
-        evolve(now, voters=with_item(now.voters, node)),
-        current.progress.set(node, evolve(progress, learner=False)),
+        evolve(
+            now,
+            voters=_with_member_id(now.voters, node),
+            learners=_without_member_id(now.learners, node),
+            learners_next=_without_member_id(now.learners_next, node),
+        ),
+        current.progress.set(node, progress),
     )
 
 
@@ -153,10 +169,10 @@ def _make_learner(
     now = _remove_member(current, node).configuration
     if node in now.outgoing:
         return ConfigAndProgress(
-            evolve(now, learners_next=with_item(now.learners_next, node)), current.progress
+            evolve(now, learners_next=_with_member_id(now.learners_next, node)), current.progress
         )
     return ConfigAndProgress(
-        evolve(now, learners=with_item(now.learners, node)),
+        evolve(now, learners=_with_member_id(now.learners, node)),
         current.progress.set(node, evolve(progress, learner=True)),
     )
 
@@ -168,9 +184,9 @@ def _remove_member(current: ConfigAndProgress, node: MemberId) -> ConfigAndProgr
     now = current.configuration
     removed = evolve(
         now,
-        voters=without_item(now.voters, node),
-        learners=without_item(now.learners, node),
-        learners_next=without_item(now.learners_next, node),
+        voters=_without_member_id(now.voters, node),
+        learners=_without_member_id(now.learners, node),
+        learners_next=_without_member_id(now.learners_next, node),
     )
     stays = node in now.outgoing
     return ConfigAndProgress(removed, current.progress if stays else current.progress.discard(node))

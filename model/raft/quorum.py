@@ -6,6 +6,7 @@ agrees to everything.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Mapping
 
 from wavetank.model.raft.conf_change import Configuration
@@ -44,11 +45,14 @@ def joint_has_quorum(configuration: Configuration, agree: Collection[MemberId]) 
 
 def vote_result(voters: Collection[MemberId], votes: Mapping[MemberId, bool]) -> VoteResult:
     """Return won if a majority voted yes, lost if that is no longer possible, else pending."""
-    granted = [voter for voter, vote in votes.items() if vote]
-    if has_quorum(voters, granted):
+    if not voters:
         return VoteResult.WON
-    undecided = [voter for voter in voters if voter not in votes]
-    return VoteResult.PENDING if has_quorum(voters, granted + undecided) else VoteResult.LOST
+    tally = Counter(map(votes.get, voters))
+    granted, refused = tally[True], tally[False]
+    needed = quorum_size(len(voters))
+    if granted >= needed:
+        return VoteResult.WON
+    return VoteResult.PENDING if len(voters) - refused >= needed else VoteResult.LOST
 
 
 def joint_vote_result(configuration: Configuration, votes: Mapping[MemberId, bool]) -> VoteResult:
@@ -71,4 +75,6 @@ def committed_index(voters: Collection[MemberId], match: Mapping[MemberId, Index
 def joint_committed_index(configuration: Configuration, match: Mapping[MemberId, Index]) -> Index:
     """Return the highest index acknowledged by both majorities."""
     incoming = committed_index(configuration.voters, match)
+    if not configuration.outgoing:
+        return incoming
     return min(incoming, committed_index(configuration.outgoing, match))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from wavetank.model.ascending import with_item
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.logger import INFO
@@ -98,7 +97,7 @@ def receive_read_confirmation(node: Node, message: Message) -> Node:
         return node
     heard = int(message.context) - node.confirmed_reads
     pending = tuple(
-        evolve(read, acks=with_item(read.acks, message.source)) if position < heard else read
+        _with_ack(read, message.source) if position < heard else read
         for position, read in enumerate(node.pending_reads)
     )
     done = 0
@@ -108,6 +107,12 @@ def receive_read_confirmation(node: Node, message: Message) -> Node:
     for read in pending[:done]:
         node = respond_to_read_index(node, read.origin, read.context, read.index)
     return node
+
+
+def _with_ack(read: PendingRead, member: MemberId) -> PendingRead:
+    if member in read.acks:
+        return read
+    return evolve(read, acks=tuple(sorted((*read.acks, member))))
 
 
 def respond_to_read_index(node: Node, origin: MemberId, context: str, index: Index) -> Node:
