@@ -146,8 +146,6 @@ def _validate_with_config(
     search = TraceSearch(config, detect_tracer_dialect(events))
     nodes = len({event.node for event in events})
     peak_states = 0
-    event_counts: Counter[MemberId] = Counter()
-    with_unknown_logs = nodes_with_unknown_logs(events)
 
     def result(outcome: TraceStatus, explained: int, **failure: Any) -> TraceResult:
         seconds = perf_counter() - started
@@ -157,11 +155,13 @@ def _validate_with_config(
 
     for number, coming in enumerate(with_lookahead(events)):
         event = coming[0]
-        event_counts[event.node] += 1
         if not search.step(coming):
             why, possible = _explain_failure(search, coming)
             outcome = TraceStatus.NOT_EXPLAINED
-            if event.node in with_unknown_logs and event_counts[event.node] > len(START_EVENTS):
+            has_started = sum(each.node == event.node for each in events[:number]) >= len(
+                START_EVENTS
+            )
+            if has_started and event.node in nodes_with_unknown_logs(events):
                 outcome = TraceStatus.UNDECIDED
                 why += (
                     f"; however, node {event.node} starts with a non-empty log whose terms were "
