@@ -21,13 +21,19 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Invoked(Observation):
-    """A client sent a request to a server.
-
-    ``request``: the call. ``server``: the server's member id.
-    """
+class AboutCall(Observation):
+    """An observation about a client's call, which is ``request``."""
 
     request: InFlightCall
+
+
+@frozen
+class Invoked(AboutCall):
+    """A client sent a request to a server.
+
+    ``server``: the server's member id.
+    """
+
     server: MemberId
 
     def sentence(self) -> str:
@@ -37,15 +43,13 @@ class Invoked(Observation):
 
 
 @frozen
-class Returned(Observation):
+class Returned(AboutCall):
     """A client received a response.
 
-    - ``request``: the call.
     - ``server``: the id of the responding server.
     - ``result``: the response.
     """
 
-    request: InFlightCall
     server: MemberId
     result: Reply
 
@@ -57,13 +61,8 @@ class Returned(Observation):
 
 
 @frozen
-class GaveUp(Observation):
-    """A client stopped waiting. Its request may take effect, now or later, or never.
-
-    ``request``: the call.
-    """
-
-    request: InFlightCall
+class GaveUp(AboutCall):
+    """A client stopped waiting. Its request may take effect, now or later, or never."""
 
     def sentence(self) -> str:
         return f"request {self.request.id} of {self.request.client} times out: outcome unknown"
@@ -93,17 +92,23 @@ class Executed(Observation):
 
 
 @frozen
-class WatchOpened(Observation):
+class AboutClient(Observation):
+    """An observation about the client with the name ``client``."""
+
+    client: str
+
+
+@frozen
+class WatchOpened(AboutClient):
     """A client opened a watch on a server.
 
-    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``watch``: the client's id for the watch.
     - ``server``: the server's member id.
     - ``prefix``: the watched key prefix; "" for all keys.
     - ``after``: the watch starts with the first change after this revision.
     - ``filters``: the event types to omit.
     """
 
-    client: str
     server: MemberId
     prefix: str
     after: Revision
@@ -116,14 +121,13 @@ class WatchOpened(Observation):
 
 
 @frozen
-class WatchCancelled(Observation):
+class WatchCancelled(AboutClient):
     """A client was notified that its watch is cancelled because its next events are compacted.
 
-    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``watch``: the client's id for the watch.
     - ``compact_revision``: the revision up to which the history is compacted.
     """
 
-    client: str
     compact_revision: Revision
     watch: str = "w1"
 
@@ -135,15 +139,14 @@ class WatchCancelled(Observation):
 
 
 @frozen
-class Watched(Observation):
+class Watched(AboutClient):
     """A client received the watch events of one revision.
 
-    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``watch``: the client's id for the watch.
     - ``prefix``: the watched key prefix.
     - ``events``: one or more events, in order.
     """
 
-    client: str
     prefix: str
     events: tuple[Event, ...]
     watch: str = "w1"
@@ -154,13 +157,12 @@ class Watched(Observation):
 
 
 @frozen
-class ProgressSeen(Observation):
+class ProgressSeen(AboutClient):
     """A client received a progress notification: it has seen all changes up to ``revision``.
 
-    ``client``, ``watch``: the client's name and its id for the watch.
+    ``watch``: the client's id for the watch.
     """
 
-    client: str
     revision: Revision
     watch: str = "w1"
 

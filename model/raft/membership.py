@@ -163,24 +163,17 @@ def _make_learner(
     current: ConfigAndProgress, node: MemberId, last_index: Index
 ) -> ConfigAndProgress:
     """Make ``node`` a learner. An outgoing voter keeps its vote until the joint config is left."""
-    existing: Progress | None = current.progress.get(node)
-    if existing is None:
-        now = current.configuration
-        return ConfigAndProgress(
-            evolve(now, learners=_with_member_id(now.learners, node)),
-            current.progress.set(node, new_progress(last_index, learner=True)),
-        )
-    if existing.learner:
+    progress = current.progress.get(node) or new_progress(last_index, learner=False)
+    if progress.learner:
         return current
     now = _remove_member(current, node).configuration
     if node in now.outgoing:
         return ConfigAndProgress(
-            evolve(now, learners_next=_with_member_id(now.learners_next, node)),
-            current.progress.set(node, existing),
+            evolve(now, learners_next=_with_member_id(now.learners_next, node)), current.progress
         )
     return ConfigAndProgress(
         evolve(now, learners=_with_member_id(now.learners, node)),
-        current.progress.set(node, evolve(existing, learner=True)),
+        current.progress.set(node, evolve(progress, learner=True)),
     )
 
 

@@ -6,6 +6,7 @@ agrees to everything.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Mapping
 
 from wavetank.model.raft.conf_change import Configuration
@@ -46,13 +47,8 @@ def vote_result(voters: Collection[MemberId], votes: Mapping[MemberId, bool]) ->
     """Return won if a majority voted yes, lost if that is no longer possible, else pending."""
     if not voters:
         return VoteResult.WON
-    granted = refused = 0
-    for voter in voters:
-        if voter in votes:
-            if votes[voter]:
-                granted += 1
-            else:
-                refused += 1
+    tally = Counter(map(votes.get, voters))
+    granted, refused = tally[True], tally[False]
     needed = quorum_size(len(voters))
     if granted >= needed:
         return VoteResult.WON
@@ -62,8 +58,6 @@ def vote_result(voters: Collection[MemberId], votes: Mapping[MemberId, bool]) ->
 def joint_vote_result(configuration: Configuration, votes: Mapping[MemberId, bool]) -> VoteResult:
     """Return won if both halves are won, lost if either is lost, else pending."""
     incoming = vote_result(configuration.voters, votes)
-    if not configuration.outgoing:
-        return incoming
     outgoing = vote_result(configuration.outgoing, votes)
     if VoteResult.LOST in (incoming, outgoing):
         return VoteResult.LOST

@@ -8,6 +8,7 @@ writes.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import itemgetter
 
 from attrs import evolve as attrs_evolve
 from attrs import frozen
@@ -18,8 +19,15 @@ from wavetank.model.raft.configure import apply_conf_change
 from wavetank.model.raft.group.disk import save_ready, snapshot_and_compact
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import NO_MEMBER, Node, NodeConfig, PersistentState, Unstable
-from wavetank.model.raft.ready import HardState, RawNode, hard_state, take_ready
+from wavetank.model.raft.node import (
+    NO_MEMBER,
+    HardState,
+    Node,
+    NodeConfig,
+    PersistentState,
+    Unstable,
+)
+from wavetank.model.raft.ready import RawNode, hard_state, take_ready
 from wavetank.model.raft.roles import become_follower
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
@@ -199,12 +207,9 @@ def _add_configuration(
 
 def configuration_at(member: Member, index: Index) -> Configuration:
     """Return the configuration as of ``index``, as far as the application has applied changes."""
-    found = member.node.configuration
-    best = -1
-    for since, configuration in member.history:
-        if best <= since <= index:
-            best, found = since, configuration
-    return found
+    # Of two configurations at one index, the later one counts.
+    applied = [each for each in reversed(member.history) if each[0] <= index]
+    return max(applied, key=itemgetter(0))[1] if applied else member.node.configuration
 
 
 def snapshot_at(member: Member, index: Index) -> Snapshot | None:
