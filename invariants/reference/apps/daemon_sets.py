@@ -45,10 +45,17 @@ from wavetank.invariants.kube.oracle.state import (
 )
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
+    applied_to_pod_deletions,
     cached_object_deleted,
+    synced_object,
 )
 from wavetank.invariants.reference.oracle.ownership import created_dependent
-from wavetank.invariants.reference.oracle.set_syncs import SetSyncs, has_update_hash, running_syncs
+from wavetank.invariants.reference.oracle.set_syncs import (
+    SetSyncs,
+    has_update_hash,
+    pod_deleted_by,
+    running_syncs,
+)
 from wavetank.invariants.reference.oracle.status_updates import (
     find_status_mismatches,
     status_update_of,
@@ -60,7 +67,7 @@ from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodTemplate
-from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
@@ -190,8 +197,9 @@ def daemonset_pod_has_node_affinity_and_tolerations(
     sees=(ReconcileBegan, Asked),
     by=(DAEMON_SET_CONTROLLER,),
 )
+@applied_to_pod_deletions(DAEMON_SET_CONTROLLER, DaemonSet)
 def daemonset_update_respects_max_unavailable(
-    gone: tuple[str, ...], seen: ReconcileBegan | Asked
+    owner: DaemonSet, key: str, gone: tuple[str, ...], seen: Asked
 ) -> Generator[str, None, tuple[str, ...]]:
     """A rolling update deletes an available pod only while fewer than maxUnavailable nodes lack
     one.
@@ -199,15 +207,8 @@ def daemonset_update_respects_max_unavailable(
     Unavailable old pods may be deleted at any time, and do not count towards the limit.
     """
     # gone holds the nodes whose available pod this sync has already deleted.
-    if seen.process != DAEMON_SET_CONTROLLER:
-        return gone
-    if isinstance(seen, ReconcileBegan):
-        return ()
-    request, view = seen.request, seen.view
-    if not isinstance(request, Delete) or request.kind != Pod.kind:
-        return gone
-    owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
-    if owner is None or pod is None:
+    view, pod = seen.view, seen.view.get(Pod, key)
+    if pod is None:
         return gone
     if any(is_active_for(owner, each) for each in view.managed_by(Pod, ORPHAN_INDEX_KEY)):
         return gone  # it may have just adopted them
@@ -294,8 +295,8 @@ def daemonset_update_respects_max_surge(
     sees=(Asked,),
     by=(DAEMON_SET_CONTROLLER,),
 )
-@applied_to(cached_object_deleted(Pod))
-def daemonset_keeps_up_to_date_pod(pod: Pod, seen: Asked) -> Iterator[str]:
+@applied_to(cached_object_deleted(Pod), synced_object(DaemonSet))
+def daemonset_keeps_up_to_date_pod(pod: Pod, owner: DaemonSet, seen: Asked) -> Iterator[str]:
     """A node's only daemon pod is not deleted while it is up to date, even under a NoSchedule
     taint.
 
@@ -303,8 +304,7 @@ def daemonset_keeps_up_to_date_pod(pod: Pod, seen: Asked) -> Iterator[str]:
     created no revision that its cache lacks.
     """
     view = seen.view
-    owner = view.get(DaemonSet, str(seen.key))
-    if not seen.first or owner is None or pod.status.phase in TERMINAL_PHASES:
+    if not seen.first or pod.status.phase in TERMINAL_PHASES:
         return
     uid, node = owner.metadata.uid, view.get(Node, target_node(pod))
     if node is None or not daemon_pod_count_range(owner, node)[1]:
@@ -364,10 +364,7 @@ def daemonset_replaces_failed_pods_with_backoff(
                 {key: record for key, record in gone.items() if seen.process not in key}
             )
         return gone
-    request = seen.request
-    if not isinstance(request, Delete) or request.kind != Pod.kind:
-        return gone
-    pod = seen.view.get(Pod, request.key)
+    pod = seen.view.get(Pod, pod_deleted_by(seen) or "")
     owner = None if pod is None else controller_of(pod)
     if pod is None or owner is None or pod.status.phase != "Failed":
         return gone

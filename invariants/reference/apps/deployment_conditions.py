@@ -36,6 +36,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
     object_sent,
+    synced_object,
 )
 from wavetank.invariants.reference.oracle.status_updates import (
     cached_status,
@@ -100,15 +101,16 @@ def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[
     sees=(Asked,),
     by=(DEPLOYMENT_CONTROLLER,),
 )
-@applied_to(object_sent(Deployment, UpdateStatus))
-def deployment_progressing_condition_is_accurate(updated: Deployment, seen: Asked) -> Iterator[str]:
+@applied_to(object_sent(Deployment, UpdateStatus), synced_object(Deployment))
+def deployment_progressing_condition_is_accurate(
+    updated: Deployment, cached: Deployment, seen: Asked
+) -> Iterator[str]:
     """The Progressing condition shows whether a rollout is complete, paused or past its deadline.
 
     The deadline restarts whenever the rollout makes progress, and only then.
     """
-    cached = seen.view.get(Deployment, str(seen.key))
     condition = progressing_condition(updated.status)
-    if condition is None or cached is None or is_deleting(cached):
+    if condition is None or is_deleting(cached):
         return  # the condition is not maintained without API clients, or during deletion
     prefix = (
         f"{seen.sentence()} with condition Progressing={condition.status} (reason "

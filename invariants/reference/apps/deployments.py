@@ -30,6 +30,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     rollout_bounds,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.monitors import applied_to, object_sent, synced_object
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -176,18 +177,14 @@ def deployment_scale_down_respects_max_unavailable(
 @history(
     "kube", source="Deployment documentation: Recreate", sees=(Asked,), by=(DEPLOYMENT_CONTROLLER,)
 )
+@applied_to(object_sent(ReplicaSet, Create, Update), synced_object(Deployment))
 def deployment_recreate_waits_for_old_pods(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+    written: ReplicaSet, owner: Deployment, seen: Asked
+) -> Iterator[str]:
     """With the Recreate strategy, no new pod is requested while a non-terminal old pod exists."""
-    request = seen.request
-    if seen.process != DEPLOYMENT_CONTROLLER or not isinstance(request, Create | Update):
+    if seen.process != DEPLOYMENT_CONTROLLER or not written.spec.replicas:
         return
-    owner = seen.view.get(Deployment, str(seen.key))
-    written = request.obj
-    if owner is None or owner.spec.strategy.type != "Recreate" or owner.spec.paused:
-        return
-    if not isinstance(written, ReplicaSet) or not written.spec.replicas:
+    if owner.spec.strategy.type != "Recreate" or owner.spec.paused:
         return
     cached = seen.view.get(ReplicaSet, f"{written.metadata.namespace}/{written.metadata.name}")
     if cached is not None and cached.spec.replicas:
@@ -258,14 +255,12 @@ def deployment_sets_replicas_annotations_on_scale(nothing: None, seen: Asked) ->
     sees=(Asked,),
     by=(DEPLOYMENT_CONTROLLER,),
 )
-def deployment_propagates_min_ready_seconds(nothing: None, seen: Asked) -> Iterator[str]:
+@applied_to(synced_object(Deployment, UpdateStatus))
+def deployment_propagates_min_ready_seconds(owner: Deployment, seen: Asked) -> Iterator[str]:
     """A Deployment's minReadySeconds is copied to its new ReplicaSet before the status is
     written.
     """
-    if not seen.first or not isinstance(seen.request, UpdateStatus):
-        return
-    owner = seen.view.get(Deployment, str(seen.key))
-    if owner is None or is_deleting(owner):
+    if not seen.first or is_deleting(owner):
         return
     sets, wanted = (
         seen.view.managed_by(ReplicaSet, owner.metadata.uid),

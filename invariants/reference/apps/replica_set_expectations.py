@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.pods import is_active_for
 from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.late_events import pod_may_be_uncached_and_unexpected
+from wavetank.invariants.reference.oracle.monitors import applied_to, synced_object
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -358,14 +359,12 @@ def replicaset_live_reads_and_requeues_are_justified(
     sees=(Asked,),
     by=(REPLICA_SET_CONTROLLER,),
 )
-def replicaset_sets_expectations_before_pod_writes(nothing: None, seen: Asked) -> Iterator[str]:
+@applied_to(synced_object(ReplicaSet, Create, Delete))
+def replicaset_sets_expectations_before_pod_writes(rs: ReplicaSet, seen: Asked) -> Iterator[str]:
     """A sync that creates or deletes pods first sets new expectations, so that their timeout
     restarts.
     """
-    if not seen.first or not isinstance(seen.request, Create | Delete):
-        return
-    rs = seen.view.get(ReplicaSet, str(seen.key))
-    if rs is None:
+    if not seen.first:
         return
     expected = seen.memory.get(rs.metadata.uid)
     missing = rs.spec.replicas - sum(

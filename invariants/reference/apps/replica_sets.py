@@ -30,7 +30,9 @@ from wavetank.invariants.kube.oracle.pods import (
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
+    applied_to_pod_deletions,
     object_sent,
+    synced_object,
 )
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import selector_matches
@@ -78,14 +80,10 @@ def replicaset_status_matches_cache(rs: ReplicaSet, seen: Asked) -> Iterator[str
 @history(
     "kube", source="replica_set.go: syncReplicaSet", sees=(Asked,), by=(REPLICA_SET_CONTROLLER,)
 )
-def replicaset_creates_no_pods_while_terminating(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(synced_object(ReplicaSet, Create))
+def replicaset_creates_no_pods_while_terminating(rs: ReplicaSet, seen: Asked) -> Iterator[str]:
     """The controller creates no pod for a ReplicaSet that its cache shows as being deleted."""
-    if not isinstance(seen.request, Create) or not seen.process.startswith(REPLICA_SET_CONTROLLER):
-        return
-    rs = seen.view.get(ReplicaSet, str(seen.key))
-    if rs is not None and is_deleting(rs):
+    if is_deleting(rs):
         yield f"{seen.sentence()}, although ReplicaSet {seen.key} is being deleted"
 
 
@@ -164,19 +162,13 @@ def replicaset_enqueued_on_pod_event(
     sees=(ReconcileBegan, Asked),
     by=(REPLICA_SET_CONTROLLER,),
 )
+@applied_to_pod_deletions(REPLICA_SET_CONTROLLER, ReplicaSet)
 def replicaset_scale_down_deletes_ready_pods_last(
-    gone: tuple[str, ...], seen: ReconcileBegan | Asked
+    rs: ReplicaSet, key: str, gone: tuple[str, ...], seen: Asked
 ) -> Generator[str, None, tuple[str, ...]]:
     """A scale-down deletes unscheduled pods first, then non-running, unready and ready pods."""
-    if seen.process != REPLICA_SET_CONTROLLER:
-        return gone
-    if isinstance(seen, ReconcileBegan):
-        return ()
-    request = seen.request
-    if not isinstance(request, Delete) or request.kind != Pod.kind:
-        return gone
-    rs, pod = seen.view.get(ReplicaSet, str(seen.key)), seen.view.get(Pod, request.key)
-    if rs is None or pod is None or not rs.spec.replicas:
+    pod = seen.view.get(Pod, key)
+    if pod is None or not rs.spec.replicas:
         return gone
     # The names of the pods that this sync has deleted so far.
     gone = (*gone, pod.metadata.name)
@@ -245,7 +237,8 @@ def _related_pod_nodes(view: View, rs: ReplicaSet) -> list[str]:
     sees=(Asked,),
     by=(REPLICA_SET_CONTROLLER,),
 )
-def replicaset_scale_down_follows_deletion_ranking(nothing: None, seen: Asked) -> Iterator[str]:
+@applied_to(synced_object(ReplicaSet, Delete))
+def replicaset_scale_down_follows_deletion_ranking(rs: ReplicaSet, seen: Asked) -> Iterator[str]:
     """A ReplicaSet deletes pods in the upstream scale-down order.
 
     The criteria include scheduling, phase, readiness, deletion cost, co-located replicas, restarts
@@ -253,10 +246,7 @@ def replicaset_scale_down_follows_deletion_ranking(nothing: None, seen: Asked) -
     nothing.
     """
     view = seen.view
-    if not seen.first or not isinstance(seen.request, Delete):
-        return
-    rs = view.get(ReplicaSet, str(seen.key))
-    if rs is None:
+    if not seen.first:
         return
     deleted_uids = getattr(seen.memory.get(rs.metadata.uid), "deletions", ())
     pods = [pod for pod in controlled_pods(view, rs) if is_active_for(rs, pod)]

@@ -18,16 +18,17 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.reference.apps.controller_revisions import expected_collision_count
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
     SET_CONTROLLERS,
     SetSync,
-    SetSyncs,
     current_revision,
     find_update_revision,
     pods_of,
     running_syncs,
 )
+from wavetank.invariants.reference.oracle.syncs import finished_sync
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -70,15 +71,15 @@ def _prevents_status_update(sync: SetSync, failure: Answered) -> bool:
     by=SET_CONTROLLERS,
     ghosts=(running_syncs,),
 )
+@applied_to(finished_sync)
 def statefulset_and_daemonset_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: SetSyncs
+    sync: SetSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """After a sync, the whole status of a StatefulSet or DaemonSet agrees with the caches.
 
     A failure to create or delete a pod does not prevent the status update.
     """
-    sync = syncs.get(seen.process)
-    if sync is None or (sync.owner.kind == "DaemonSet" and is_deleting(sync.owner)):
+    if sync.owner.kind == "DaemonSet" and is_deleting(sync.owner):
         return
     update = find_update_revision(sync)
     if update is None or any(_prevents_status_update(sync, each) for each in sync.failures):
@@ -100,17 +101,16 @@ def statefulset_and_daemonset_sync_updates_status(
     by=SET_CONTROLLERS,
     ghosts=(running_syncs,),
 )
-def statefulset_and_daemonset_requeue_on_error(
-    nothing: None, seen: ReconcileRan, syncs: SetSyncs
-) -> Iterator[str]:
+@applied_to(finished_sync)
+def statefulset_and_daemonset_requeue_on_error(sync: SetSync, seen: ReconcileRan) -> Iterator[str]:
     """A StatefulSet or DaemonSet is synced again after a failed request, other than NotFound.
 
     It is also synced when one of its ready pods has been ready for minReadySeconds, unless that
     is a surge pod whose timer another pod's displaces (anomaly D20).
     """
-    sync, requeue_after = syncs.get(seen.process), seen.requeue_after
-    if sync is None or is_deleting(sync.owner):
+    if is_deleting(sync.owner):
         return
+    requeue_after = seen.requeue_after
     for failure in sync.failures if requeue_after is None else ():
         if failure.response.code != 404:
             yield f"{failure.sentence()}; {seen.sentence()}, but does not requeue the key"

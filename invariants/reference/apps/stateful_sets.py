@@ -10,10 +10,10 @@ from collections.abc import Generator, Iterator, Mapping
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import (
+    REVISION_HASH_LABEL,
     STATEFUL_SET_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import (
-    controlled_pods,
     may_own,
     selected_dependents,
     selects_cached_orphan,
@@ -24,21 +24,25 @@ from wavetank.invariants.kube.oracle.pods import (
 )
 from wavetank.invariants.kube.oracle.stateful_sets import (
     POD_NAME_LABEL,
+    desired_ordinals,
     expected_status_counts,
+    is_ordered_ready,
     max_unavailable,
     parse_ordinal,
 )
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
+    applied_to_pod_deletions,
     object_sent,
+    synced_object,
 )
 from wavetank.invariants.reference.oracle.ownership import created_dependent
+from wavetank.invariants.reference.oracle.set_syncs import pod_deleted_by
 from wavetank.invariants.reference.oracle.status_updates import (
     cached_status,
     find_status_mismatches,
     status_update_of,
 )
-from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
@@ -118,21 +122,17 @@ def statefulset_pod_identity_matches_ordinal(
     sees=(Asked,),
     by=(STATEFUL_SET_CONTROLLER,),
 )
-def statefulset_scales_in_ordinal_order(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(synced_object(StatefulSet, Create, Delete))
+def statefulset_scales_in_ordinal_order(owner: StatefulSet, seen: Asked) -> Iterator[str]:
     """With OrderedReady, pods are created in ordinal order and scaled down in reverse order.
 
     A pod is created only when all lower ordinals are available, and deleted only when all higher
     ones are gone.
     """
-    if seen.process != STATEFUL_SET_CONTROLLER or not isinstance(seen.request, Create | Delete):
-        return
-    owner = seen.view.get(StatefulSet, str(seen.key))
-    if owner is None or owner.spec.pod_management_policy == "Parallel":
+    if seen.process != STATEFUL_SET_CONTROLLER or not is_ordered_ready(owner):
         return
     pods, first = _cached_pods(seen.view, owner), owner.spec.start
-    if isinstance(seen.request, Create):
-        if not isinstance(seen.request.obj, Pod):
-            return
+    if isinstance(seen.request, Create) and isinstance(seen.request.obj, Pod):
         ordinal = parse_ordinal(seen.request.obj.metadata.name)
         for lower in range(first, ordinal):
             if not _is_available(pods.get(lower), owner, seen.view.now):
@@ -140,12 +140,9 @@ def statefulset_scales_in_ordinal_order(nothing: None, seen: Asked) -> Generator
                     f"{seen.sentence()}, but OrderedReady requires pod "
                     f"{owner.metadata.name}-{lower} to be available first"
                 )
-    elif seen.request.kind == Pod.kind:
-        ordinal = parse_ordinal(seen.request.key)
-        owned = controlled_pods(seen.view, owner)
-        selected = [
-            pod for pod in owned if selector_matches(owner.spec.selector, pod.metadata.labels)
-        ]
+    elif key := pod_deleted_by(seen):
+        ordinal = parse_ordinal(key)
+        selected = selected_dependents(seen.view, owner, Pod)
         higher = [each for each, pod in pods.items() if each > ordinal and pod in selected]
         if higher and ordinal >= first + owner.spec.replicas:
             yield (
@@ -161,24 +158,16 @@ def statefulset_scales_in_ordinal_order(nothing: None, seen: Asked) -> Generator
     sees=(ReconcileBegan, Asked),
     by=(STATEFUL_SET_CONTROLLER,),
 )
+@applied_to_pod_deletions(STATEFUL_SET_CONTROLLER, StatefulSet)
 def statefulset_updates_in_reverse_ordinal_order(
-    gone: tuple[int, ...], seen: ReconcileBegan | Asked
+    owner: StatefulSet, key: str, gone: tuple[int, ...], seen: Asked
 ) -> Generator[str, None, tuple[int, ...]]:
     """A rolling update replaces pods from the highest ordinal down to the partition.
 
     It replaces no available pod while maxUnavailable pods are already unavailable.
     """
-    if seen.process != STATEFUL_SET_CONTROLLER:
-        return gone
-    if isinstance(seen, ReconcileBegan):
-        # The monitor's state is the ordinals that the current sync has deleted.
-        return ()
-    request = seen.request
-    owner = seen.view.get(StatefulSet, str(seen.key))
-    if owner is None or not isinstance(request, Delete) or request.kind != Pod.kind:
-        return gone
-    spec, ordinal, pods = owner.spec, parse_ordinal(request.key), _cached_pods(seen.view, owner)
-    ordinals = range(spec.start, spec.start + spec.replicas)
+    spec, ordinal, pods = owner.spec, parse_ordinal(key), _cached_pods(seen.view, owner)
+    ordinals = desired_ordinals(owner)
     pod = pods.get(ordinal)
     if pod is None or ordinal not in ordinals or pod.status.phase in ("Failed", "Succeeded"):
         return gone
@@ -188,12 +177,11 @@ def statefulset_updates_in_reverse_ordinal_order(
             f"{seen.sentence()}, although the partition allows updates only from ordinal "
             f"{spec.start + update.partition} up"
         )
-    hash_label = "controller-revision-hash"
     for other_pod in selected_dependents(seen.view, owner, Pod):
         other = parse_ordinal(other_pod.metadata.name)
-        same_revision = other_pod.metadata.labels.get(hash_label) == pod.metadata.labels.get(
-            hash_label
-        )
+        same_revision = other_pod.metadata.labels.get(
+            REVISION_HASH_LABEL
+        ) == pod.metadata.labels.get(REVISION_HASH_LABEL)
         stays = may_own(owner, other_pod) and other not in gone and is_active(other_pod)
         if other in ordinals and other > ordinal and same_revision and stays:
             yield (
@@ -260,23 +248,19 @@ def statefulset_status_matches_cache(nothing: None, seen: Asked) -> Generator[st
     sees=(Asked,),
     by=("statefulset-controller",),
 )
-@applied_to(object_sent(PersistentVolumeClaim, Update))
+@applied_to(object_sent(PersistentVolumeClaim, Update), synced_object(StatefulSet))
 def statefulset_pvc_owners_follow_retention_policy(
-    claim: PersistentVolumeClaim, seen: Asked
+    claim: PersistentVolumeClaim, owner: StatefulSet, seen: Asked
 ) -> Iterator[str]:
     """A PVC's owner references follow the StatefulSet's persistentVolumeClaimRetentionPolicy.
 
     With ``whenScaled: Delete``, a scaled-down pod owns its PVC. Otherwise, with
     ``whenDeleted: Delete``, the StatefulSet does.
     """
-    owner = seen.view.get(StatefulSet, str(seen.key))
-    if owner is None:
-        return
-    policy, spec = owner.spec.persistent_volume_claim_retention_policy, owner.spec
+    policy = owner.spec.persistent_volume_claim_retention_policy
     if (manager := controller_of(claim)) and manager.kind not in (Pod.kind, StatefulSet.kind):
         return  # the policy does not apply to a claim with another controller
-    ordinal = claim.metadata.name.rpartition("-")[2]
-    is_in_range = ordinal.isdecimal() and 0 <= int(ordinal) - spec.start < spec.replicas
+    is_in_range = parse_ordinal(claim.metadata.name) in desired_ordinals(owner)
     expected = [StatefulSet.kind] if policy.when_deleted == "Delete" else []
     if policy.when_scaled == "Delete" and not is_in_range:
         expected = [Pod.kind]

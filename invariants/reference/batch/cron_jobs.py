@@ -18,13 +18,14 @@ from wavetank.invariants.kube.oracle.cron import (
     is_scheduled_at,
     latest_scheduled_time,
 )
-from wavetank.invariants.kube.oracle.jobs import find_true_condition
+from wavetank.invariants.kube.oracle.jobs import find_true_condition, terminal_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import has_controller_uid, is_controlled_by
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
     cached_object_deleted,
     object_sent,
+    synced_object,
 )
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.topics import Only
@@ -91,25 +92,19 @@ def cronjob_starts_only_latest_run_within_deadline(job: Job, seen: Asked) -> Ite
 @history(
     "kube", source=f"{CRON_JOB_DOCS}, concurrency policy", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
 )
-def cronjob_forbid_prevents_concurrent_jobs(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(synced_object(CronJob, Create))
+def cronjob_forbid_prevents_concurrent_jobs(cron: CronJob, seen: Asked) -> Iterator[str]:
     """With concurrencyPolicy Forbid, no Job is created while one in status.active is unfinished.
 
     The controller does not know of a Job that the cached status does not list yet.
     """
-    if seen.process != CRON_JOB_CONTROLLER or not isinstance(seen.request, Create):
-        return
-    cron = seen.view.get(CronJob, str(seen.key))
-    if cron is None or cron.spec.concurrency_policy != "Forbid":
+    if seen.process != CRON_JOB_CONTROLLER or cron.spec.concurrency_policy != "Forbid":
         return
     active = {each.uid for each in cron.status.active}
     for job in seen.view.managed_by(Job, cron.metadata.uid):
         if job.metadata.uid not in active:
             continue
-        if not find_true_condition(job.status, "Complete") and not find_true_condition(
-            job.status, "Failed"
-        ):
+        if not terminal_condition(job.status):
             yield (
                 f"{seen.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
                 "is still running"
@@ -153,9 +148,7 @@ def cronjob_replace_deletes_running_jobs_first(
                 or key_of(job) in gone
             ):
                 continue
-            if not find_true_condition(job.status, "Complete") and not find_true_condition(
-                job.status, "Failed"
-            ):
+            if not terminal_condition(job.status):
                 yield (
                     f"{seen.sentence()} without first deleting the running Job {each.name}, "
                     "although concurrencyPolicy is Replace"
@@ -164,30 +157,23 @@ def cronjob_replace_deletes_running_jobs_first(
 
 
 @history("kube", source=f"{CRON_JOB_DOCS}, status", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
-@applied_to(object_sent(CronJob, UpdateStatus))
-def cronjob_status_active_lists_running_jobs(cron: CronJob, seen: Asked) -> Iterator[str]:
+@applied_to(object_sent(CronJob, UpdateStatus), synced_object(CronJob))
+def cronjob_status_active_lists_running_jobs(
+    cron: CronJob, cached: CronJob, seen: Asked
+) -> Iterator[str]:
     """A CronJob's status.active keeps its running Jobs and drops finished ones.
 
     lastSuccessfulTime covers the latest success.
     """
-    cached = seen.view.get(CronJob, str(seen.key))
-    if cached is None:
-        return
     jobs = {job.metadata.uid: job for job in seen.view.managed_by(Job, cron.metadata.uid)}
     for each in cron.status.active:
         job = jobs.get(each.uid)
-        if job is not None and (
-            find_true_condition(job.status, "Complete") or find_true_condition(job.status, "Failed")
-        ):
+        if job is not None and terminal_condition(job.status):
             yield f"{seen.sentence()}: status.active lists Job {each.name}, which has finished"
     listed = {each.uid for each in cron.status.active}
     for each in cached.status.active:
         job = jobs.get(each.uid)
-        has_ended = (
-            job is None
-            or find_true_condition(job.status, "Complete")
-            or find_true_condition(job.status, "Failed")
-        )
+        has_ended = job is None or terminal_condition(job.status)
         if not has_ended and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
             yield f"{seen.sentence()}: status.active drops Job {each.name}, which is still running"
     completion_times = [job.status.completion_time or 0 for job in jobs.values()]
@@ -201,16 +187,13 @@ def cronjob_status_active_lists_running_jobs(cron: CronJob, seen: Asked) -> Iter
 @history(
     "kube", source=f"{CRON_JOB_DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
 )
-@applied_to(cached_object_deleted(Job))
-def cronjob_prunes_only_oldest_finished_jobs(job: Job, seen: Asked) -> Iterator[str]:
+@applied_to(cached_object_deleted(Job), synced_object(CronJob))
+def cronjob_prunes_only_oldest_finished_jobs(job: Job, cron: CronJob, seen: Asked) -> Iterator[str]:
     """A CronJob deletes only finished Jobs beyond its history limits, oldest first.
 
     It deletes a running Job only under concurrencyPolicy Replace. That policy deletes by the names
     in status.active, whichever Jobs have those names now (``syncCronJob``).
     """
-    cron = seen.view.get(CronJob, str(seen.key))
-    if cron is None:
-        return
     if cron.spec.concurrency_policy == "Replace" and any(
         each.name == job.metadata.name
         and (each.uid != job.metadata.uid or not is_controlled_by(job, cron))

@@ -30,6 +30,7 @@ from wavetank.invariants.kube.oracle.names import (
     ZONE_LABEL,
 )
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.reference.oracle.monitors import applied_to, synced_object
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service
@@ -96,7 +97,8 @@ def _wrongly_dropped_pods(
     sees=(Asked,),
     by=(ENDPOINT_SLICE_CONTROLLER,),
 )
-def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Iterator[str]:
+@applied_to(synced_object(Service, Create, Update, Delete))
+def endpointslice_writes_match_cached_service(service: Service, seen: Asked) -> Iterator[str]:
     """The controller writes only the slices that it manages, with the contents that it sees.
 
     It writes none for a Service without a selector or of type ExternalName. It creates none for a
@@ -104,14 +106,11 @@ def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Ite
     endpoint stays in its slice for as long as its ports are the same.
     """
     request, view = seen.request, seen.view
-    service = view.get(Service, str(seen.key))
-    if service is None or not isinstance(request, Create | Update | Delete):
-        return
     if not has_managed_endpoints(service):
         yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
         return
     written = getattr(request, "obj", None)
-    if not isinstance(request, Create):
+    if isinstance(request, Update | Delete):
         key = request.key if isinstance(request, Delete) else key_of(request.obj)
         cached = view.get(EndpointSlice, key)
         if cached is not None and not is_slice_of_service(cached, service):

@@ -5,7 +5,7 @@ Sources: Kubernetes documentation (Service; EndpointSlices).
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, history
@@ -25,10 +25,12 @@ from wavetank.invariants.kube.oracle.state import (
     machines,
 )
 from wavetank.invariants.reference.oracle.endpoint_lag import slices_may_lag
+from wavetank.invariants.reference.oracle.monitors import applied_to, object_sent
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service
+from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.semantic_types import Uid
@@ -40,18 +42,12 @@ from wavetank.model.semantic_types import Uid
     sees=(Asked,),
     by=(ENDPOINT_SLICE_CONTROLLER,),
 )
-def endpointslice_endpoints_match_cached_pods(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+@applied_to(object_sent(EndpointSlice, Create, Update))
+def endpointslice_endpoints_match_cached_pods(written: EndpointSlice, seen: Asked) -> Iterator[str]:
     """The controller writes only endpoints that match the pods in its cache.
 
     No slice has more endpoints than ``--max-endpoints-per-slice``.
     """
-    written = getattr(seen.request, "obj", None)
-    if not isinstance(written, EndpointSlice) or not seen.process.startswith(
-        ENDPOINT_SLICE_CONTROLLER
-    ):
-        return
     limit = seen.view.flags.get("max-endpoints-per-slice", 100)
     if len(written.endpoints) > limit:
         yield (

@@ -7,7 +7,7 @@ what the sync did not do. :func:`sync_invariant` declares such a monitor.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from attrs import field
@@ -106,7 +106,7 @@ def syncs_in_progress(
     )
 
 
-def finished_sync(syncs: ControllerSyncs, seen: ReconcileRan) -> ControllerSync | None:
+def finished_sync(syncs: Mapping[str, Any], seen: ReconcileRan) -> Any:
     """Return the sync that has just ended, or None if it was not recorded."""
     return syncs.get(seen.process)
 

@@ -8,6 +8,7 @@ from the status, and a separate invariant checks that field.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
+from typing import Any
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.disruption_budgets import (
@@ -20,6 +21,7 @@ from wavetank.invariants.kube.policy.disruption_budgets import (
 )
 from wavetank.invariants.kube.policy.evictions import paid_for
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.monitors import applied_to, object_sent
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
@@ -44,18 +46,15 @@ from wavetank.model.semantic_types import ProcessName
     sees=(Asked,),
     by=(DISRUPTION_CONTROLLER,),
 )
-def pdb_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
+@applied_to(object_sent(PodDisruptionBudget, UpdateStatus))
+def pdb_status_matches_cache(budget: PodDisruptionBudget, seen: Asked) -> Iterator[str]:
     """The disruption controller writes a budget status that matches the pods in its cache.
 
     The write carries the cached resourceVersion. Without it, the write could undo a concurrent
     eviction.
     """
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not seen.process.startswith(DISRUPTION_CONTROLLER):
-        return
-    budget, view = request.obj, seen.view
-    if not isinstance(budget, PodDisruptionBudget):
-        return
+    request: Any = seen.request
+    view = seen.view
     if request.resource_version is None:
         yield (
             f"{seen.sentence()} without a resourceVersion, so it may overwrite a concurrent "

@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.quotas import (
     usage_increase,
 )
 from wavetank.invariants.kube.policy.resource_quotas import find_quota_status_errors
+from wavetank.invariants.reference.oracle.monitors import applied_to, object_sent
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import ResourceQuota
@@ -33,18 +34,17 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(QUOTA_CONTROLLER,),
 )
-def quota_status_matches_cache(nothing: None, seen: Asked) -> Iterator[str]:
+@applied_to(object_sent(ResourceQuota, UpdateStatus))
+def quota_status_matches_cache(quota: ResourceQuota, seen: Asked) -> Iterator[str]:
     """The quota controller writes the usage of the objects in its cache.
 
     The write carries the cached resourceVersion. Without it, it could undo a concurrent charge.
     """
-    request, view = seen.request, seen.view
-    if isinstance(request, UpdateStatus) and isinstance(request.obj, ResourceQuota):
-        if request.resource_version != view.resource_version(request.obj):
-            yield f"{seen.sentence()} without the resourceVersion that its counts are based on"
-        namespace = request.obj.metadata.namespace
-        errors = find_quota_status_errors(request.obj, lambda kind: view.list(kind, namespace))
-        yield from (f"{seen.sentence()}: {why}" for why in errors)
+    if getattr(seen.request, "resource_version", None) != seen.view.resource_version(quota):
+        yield f"{seen.sentence()} without the resourceVersion that its counts are based on"
+    namespace = quota.metadata.namespace
+    errors = find_quota_status_errors(quota, lambda kind: seen.view.list(kind, namespace))
+    yield from (f"{seen.sentence()}: {why}" for why in errors)
 
 
 def _actual_resources(pod: Pod) -> list[object]:
