@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
     ready_surge_pods,
     target_node,
 )
-from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by, objects_synced_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
@@ -109,10 +109,8 @@ def daemonset_converges_to_one_pod_per_node(
 
     Kubernetes does not replace an adopted pod that is lost while the cache shows it as an orphan.
     """
-    for owner in plane.objects(DaemonSet.kind):
+    for owner in objects_synced_by(plane, DAEMON_SET_CONTROLLER, DaemonSet.kind, asleep):
         # Skip a DaemonSet whose controller may never get the event that starts its sync.
-        if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in asleep:
-            continue
         if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]

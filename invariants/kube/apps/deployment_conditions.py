@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.ignored_events import objects_synced_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
@@ -20,7 +21,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     owned_replica_sets,
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
-from wavetank.model.api.meta import Condition, is_deleting, key_of
+from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
 
@@ -57,7 +58,7 @@ def deployment_completes_or_reports_deadline_exceeded(
 
     While its ReplicaSet cannot be created, it reports that instead (``getNewReplicaSet``).
     """
-    for deployment in plane.objects(Deployment.kind):
+    for deployment in objects_synced_by(plane, DEPLOYMENT_CONTROLLER, Deployment.kind, asleep):
         condition = progressing_condition(deployment.status)
         deadline = deployment.spec.progress_deadline_seconds
         if (
@@ -65,8 +66,6 @@ def deployment_completes_or_reports_deadline_exceeded(
             or deployment.spec.paused
             or deadline > MAX_PROGRESS_DEADLINE
             or is_fully_rolled_out(deployment)
-            or is_deleting(deployment)
-            or (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep
         ):
             continue
         replica_sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import eventually, sometimes
 from wavetank.invariants.kube.oracle.admission import has_quota_on, is_admissible
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit, rounds_to_converge
+from wavetank.invariants.kube.oracle.ignored_events import objects_synced_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
@@ -59,16 +60,10 @@ def deployment_rollout_completes(
     adopted pod of another template that never becomes ready, and anomaly B20. If replicas +
     maxSurge overflows 32 bits, Kubernetes never scales the new ReplicaSet up.
     """
-    for deployment in plane.objects("Deployment"):
-        if (
-            is_deleting(deployment)
-            or deployment.spec.paused
-            or not completes_within_limit(deployment, plane)
-        ):
+    for deployment in objects_synced_by(plane, DEPLOYMENT_CONTROLLER, Deployment.kind, asleep):
+        if deployment.spec.paused or not completes_within_limit(deployment, plane):
             continue
         # The controller may never get the event that starts this Deployment's sync.
-        if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep:
-            continue
         owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
         # Anomaly B20: scaled to the size of its only active ReplicaSet, it never rolls out again.
         if is_stuck_scaling(deployment, owned):

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.ignored_events import objects_synced_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import has_controller_uid, is_controlled_by
@@ -22,7 +23,7 @@ from wavetank.invariants.kube.oracle.state import has_real_components, runs_cont
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
@@ -49,9 +50,7 @@ def replicaset_converges_to_desired_replicas(
     It may have fewer while admission control would reject another pod.
     """
     pods = plane.objects("Pod")
-    for rs in plane.objects("ReplicaSet"):
-        if is_deleting(rs) or (REPLICA_SET_CONTROLLER, key_of(rs)) in asleep:
-            continue
+    for rs in objects_synced_by(plane, REPLICA_SET_CONTROLLER, "ReplicaSet", asleep):
         owned = [pod for pod in pods if is_active(pod) and is_controlled_by(pod, rs)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)
         if len(owned) > rs.spec.replicas or (len(owned) < rs.spec.replicas and may_grow):

@@ -23,6 +23,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.admission import has_quota_on
 from wavetank.invariants.kube.oracle.convergence import outlasts_recovery, rounds_to_converge
 from wavetank.invariants.kube.oracle.field_names import json_field_name
+from wavetank.invariants.kube.oracle.ignored_events import objects_synced_by
 from wavetank.invariants.kube.oracle.missed_events import (
     MissedKeys,
     keys_to_sync_after,
@@ -105,10 +106,10 @@ def _sets_expected_to_converge(
     """Return the live StatefulSets that do not wait for a sync that may never come."""
     return [
         owner
-        for owner in plane.objects(StatefulSet.kind)
-        if not is_deleting(owner)
-        and key_of(owner) not in waiting
-        and (STATEFUL_SET_CONTROLLER, key_of(owner)) not in missed_keys
+        for owner in objects_synced_by(
+            plane, STATEFUL_SET_CONTROLLER, StatefulSet.kind, missed_keys
+        )
+        if key_of(owner) not in waiting
     ]
 
 

@@ -11,6 +11,7 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.field_names import json_field_name
+from wavetank.invariants.kube.oracle.ignored_events import objects_synced_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
@@ -31,7 +32,7 @@ from wavetank.invariants.kube.oracle.stale_reads import delivered_dependents
 from wavetank.invariants.kube.oracle.state import is_status_write
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -72,9 +73,8 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
     """
     for process in (REPLICA_SET_CONTROLLER, STATEFUL_SET_CONTROLLER, DEPLOYMENT_CONTROLLER):
         owner_kind, kind = WORKLOAD_KINDS[process]
-        for owner in plane.objects(owner_kind.kind) if has_process(plane, process) else ():
-            if is_deleting(owner) or (process, key_of(owner)) in asleep:
-                continue
+        owners = objects_synced_by(plane, process, owner_kind.kind, asleep)
+        for owner in owners if has_process(plane, process) else ():
             dependents = delivered_dependents(plane, process, owner, kind.kind)
             if dependents is None:
                 continue

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.lifecycle.namespaces_content import pod_has_long_grace_period
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.ignored_events import objects_synced_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER, SERVICE_ACCOUNT_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import (
@@ -203,9 +204,7 @@ def namespace_deletion_removes_pods_first(
 )
 def namespace_has_default_service_account(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """Every namespace eventually has a ``default`` ServiceAccount, even after that is deleted."""
-    for namespace in plane.objects(Namespace.kind):
+    for namespace in objects_synced_by(plane, SERVICE_ACCOUNT_CONTROLLER, Namespace.kind, asleep):
         name = namespace.metadata.name
-        if is_deleting(namespace) or (SERVICE_ACCOUNT_CONTROLLER, name) in asleep:
-            continue
         if plane.object("ServiceAccount", f"{name}/default") is None:
             yield f"namespace {name} has no default ServiceAccount"

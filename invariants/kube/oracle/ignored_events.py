@@ -14,6 +14,7 @@ and ``graph_builder.go``; ``StaleSlices`` and ``podEndpointsChanged`` in ``endpo
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import Any
 
 from wavetank.invariants.kube.oracle.daemon_sets import (
     has_earlier_min_ready_timer,
@@ -41,6 +42,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
 )
 from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.pod import Container
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
@@ -67,6 +69,17 @@ controller stops updating a Service whose slice was relabelled.
 def keys_stalled_by(anomaly: str, keys: MissedKeys) -> set[str]:
     """Return the work queue keys that currently have a mark for this anomaly ID."""
     return {key for name, key in keys if name.startswith(f"{anomaly} ")}
+
+
+def objects_synced_by(
+    plane: ControlPlane, controller: str, kind: str, missed: Container[tuple[str, str]]
+) -> list[Any]:
+    """Return the live objects of this kind, except those whose sync the controller may miss."""
+    return [
+        each
+        for each in plane.objects(kind)
+        if not is_deleting(each) and (controller, key_of(each)) not in missed
+    ]
 
 
 def initial_stall_marks(plane: ControlPlane) -> MissedKeys:

@@ -26,6 +26,7 @@ from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.reference.apps.daemon_sets import BACKOFF_RESET_SECONDS
 from wavetank.invariants.reference.oracle.monitors import applied_to
+from wavetank.invariants.reference.oracle.ownership import find_metadata_differences
 from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
     SetSync,
@@ -219,13 +220,8 @@ def _without_placement_fields(spec: PodSpec) -> PodSpec:
 
 
 def _find_template_differences(sync: SetSync, pod: Pod) -> Iterator[str]:
-    template, metadata = sync.owner.spec.template, pod.metadata
-    if metadata.labels != template.labels.set(REVISION_HASH_LABEL, update_revision_hash(sync)):
-        yield "labels"
-    if metadata.annotations != template.annotations:
-        yield "annotations"
-    if metadata.finalizers != template.metadata.finalizers:
-        yield "finalizers"
+    template, labels = sync.owner.spec.template, {REVISION_HASH_LABEL: update_revision_hash(sync)}
+    yield from find_metadata_differences(pod, template, labels)
     if _without_placement_fields(pod.spec) != _without_placement_fields(template.spec):
         yield "spec"
     added = added_tolerations(template.spec)

@@ -30,7 +30,6 @@ from wavetank.invariants.kube.oracle.rollouts import (
     has_progressed,
     is_fully_rolled_out,
     retained_replica_sets,
-    rollout_bounds,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.monitors import (
@@ -40,7 +39,9 @@ from wavetank.invariants.reference.oracle.monitors import (
 )
 from wavetank.invariants.reference.oracle.status_updates import (
     cached_status,
+    deployment_counts,
     find_status_mismatches,
+    min_available_replicas,
     status_update_of,
 )
 from wavetank.model.api.meta import is_deleting
@@ -72,27 +73,16 @@ def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[
     new = [rs for rs in sets if has_current_template(rs, owner)]
     if not new and any(each.reason in (CREATED, CREATE_FAILED) for each in owner.status.conditions):
         return  # these conditions are written immediately, without updating the counts
-    available = sum(rs.status.available_replicas for rs in sets)
-    recreates = owner.spec.strategy.type == "Recreate"
-    is_available = available >= (owner.spec.replicas if recreates else rollout_bounds(owner).least)
+    counts = deployment_counts(owner, sets)
+    available = counts["available_replicas"]
+    is_available = available >= min_available_replicas(owner)
     conditions = {each.type: each.status for each in owner.status.conditions}
     if conditions.get("Available") != str(is_available):
         yield (
             f"{seen.sentence()} with condition Available={conditions.get('Available', 'unset')}; "
             f"expected Available={is_available} for {format_count(available, 'available pod')}"
         )
-    yield from find_status_mismatches(
-        seen,
-        owner.status,
-        {
-            "replicas": sum(rs.status.replicas for rs in sets),
-            "updated_replicas": sum(rs.status.replicas for rs in new[:1]),
-            "ready_replicas": sum(rs.status.ready_replicas for rs in sets),
-            "available_replicas": available,
-            "unavailable_replicas": max(0, sum(rs.spec.replicas for rs in sets) - available),
-            "observed_generation": owner.metadata.generation,
-        },
-    )
+    yield from find_status_mismatches(seen, owner.status, counts)
 
 
 @history(

@@ -6,25 +6,28 @@ DeploymentStatus, and ``progress.go``. These rules also apply if the sync wrote 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from wavetank.invariants.kube.apps.deployment_conditions import CREATE_FAILED, CREATED
 from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER
 from wavetank.invariants.kube.oracle.rollouts import (
     has_progressed,
     is_fully_rolled_out,
-    rollout_bounds,
 )
 from wavetank.invariants.reference.oracle.deployment_syncs import (
     DeploymentSync,
     finished_deployment_sync,
 )
-from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
+from wavetank.invariants.reference.oracle.status_updates import (
+    deployment_counts,
+    find_stale_fields,
+    min_available_replicas,
+)
 from wavetank.invariants.reference.oracle.syncs import sync_invariant
 from wavetank.invariants.reference.oracle.workload_syncs import final_status
 from wavetank.model.api.meta import Condition, condition, is_deleting
 from wavetank.model.api.times import parse_time
-from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
+from wavetank.model.api.workloads import Deployment, DeploymentStatus
 from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.evolve import evolve
@@ -42,17 +45,6 @@ _STATUS_BY_REASON = {
     RESUMED: "Unknown",
 }
 """The status of the Progressing condition for each reason; True for all others."""
-
-
-def _expected_status_counts(owner: Deployment, sets: Sequence[ReplicaSet]) -> dict[str, int]:
-    available = sum(rs.status.available_replicas for rs in sets)
-    return {
-        "replicas": sum(rs.status.replicas for rs in sets),
-        "ready_replicas": sum(rs.status.ready_replicas for rs in sets),
-        "available_replicas": available,
-        "unavailable_replicas": max(0, sum(rs.spec.replicas for rs in sets) - available),
-        "observed_generation": owner.metadata.generation,
-    }
 
 
 def _has_computed_status(sync: DeploymentSync) -> bool:
@@ -79,12 +71,10 @@ def deployment_sync_updates_status(sync: DeploymentSync, seen: ReconcileRan) -> 
     if not _has_computed_status(sync):
         return
     owner, prefix = sync.owner, seen.sentence()
-    status, counts = final_status(owner, sync.answers), _expected_status_counts(owner, sync.sets)
-    counts["updated_replicas"] = 0 if sync.new is None else sync.new.status.replicas
+    status, counts = final_status(owner, sync.answers), deployment_counts(owner, sync.sets)
     yield from find_stale_fields(prefix, status, counts)
-    min_available = owner.spec.replicas if sync.recreates else rollout_bounds(owner).least
     is_available, actual = (
-        counts["available_replicas"] >= min_available,
+        counts["available_replicas"] >= min_available_replicas(owner),
         condition(status.conditions, "Available"),
     )
     reason = "MinimumReplicasAvailable" if is_available else "MinimumReplicasUnavailable"

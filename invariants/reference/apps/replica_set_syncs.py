@@ -19,13 +19,19 @@ from wavetank.invariants.kube.oracle.names import (
     HPA_CONTROLLER,
     REPLICA_SET_CONTROLLER,
 )
-from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
+from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.apps.replica_set_expectations import BURST_REPLICAS
 from wavetank.invariants.reference.controllers.work_queues import MAX_RETRY_DELAY
 from wavetank.invariants.reference.oracle.monitors import applied_to
-from wavetank.invariants.reference.oracle.ownership import created_dependent
-from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
+from wavetank.invariants.reference.oracle.ownership import (
+    created_dependent,
+    find_metadata_differences,
+)
+from wavetank.invariants.reference.oracle.status_updates import (
+    find_stale_fields,
+    replica_set_counts,
+)
 from wavetank.invariants.reference.oracle.syncs import (
     ControllerSync,
     finished_sync,
@@ -197,22 +203,10 @@ def replicaset_sync_creates_or_deletes_exact_diff(
 def replicaset_pod_matches_template(rs: ReplicaSet, pod: Pod, seen: Asked) -> Iterator[str]:
     """A new pod has the labels, annotations, finalizers and spec of its ReplicaSet's template."""
     template = rs.spec.template
-    for field in ("labels", "annotations", "finalizers"):
-        if getattr(pod.metadata, field) != getattr(template.metadata, field):
-            yield f"{seen.sentence()}, but its {field} differ from those of the template"
+    for field in find_metadata_differences(pod, template, {}):
+        yield f"{seen.sentence()}, but its {field} differ from those of the template"
     if pod.spec != template.spec:
         yield f"{seen.sentence()}, but its spec differs from that of the template"
-
-
-def _expected_status_counts(rs: ReplicaSet, pods: tuple[Pod, ...], now: int) -> dict[str, int]:
-    ready = [pod for pod in pods if is_ready(pod)]
-    seconds = rs.spec.min_ready_seconds
-    return {
-        "replicas": len(pods),
-        "ready_replicas": len(ready),
-        "available_replicas": sum(has_been_ready_for(pod, seconds, now) for pod in ready),
-        "observed_generation": rs.metadata.generation,
-    }
 
 
 @sync_invariant(
@@ -228,7 +222,8 @@ def replicaset_sync_updates_status(
     The next sync is due no later than when a ready pod becomes available.
     """
     rs, now = claim.owner, sync.view.now
-    status, counts = final_status(rs, claim.rest), _expected_status_counts(rs, claim.owned, now)
+    status, counts = final_status(rs, claim.rest), replica_set_counts(rs, claim.owned, now)
+    counts["observed_generation"] = rs.metadata.generation
     if sync.view.flag(FULL_STATUS_FLAG):
         labels = rs.spec.template.labels.items()
         labelled = (labels <= pod.metadata.labels.items() for pod in claim.owned)

@@ -22,7 +22,6 @@ from wavetank.invariants.kube.apps.replica_sets import is_scale_down_deletion
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import controlled_pods, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import (
-    has_been_ready_for,
     is_active,
     is_active_for,
     is_ready,
@@ -35,6 +34,10 @@ from wavetank.invariants.reference.oracle.monitors import (
     synced_object,
 )
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
+from wavetank.invariants.reference.oracle.status_updates import (
+    find_status_mismatches,
+    replica_set_counts,
+)
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -65,16 +68,7 @@ def replicaset_status_matches_cache(rs: ReplicaSet, seen: Asked) -> Iterator[str
     if selects_cached_orphan(view, rs, Pod):
         return
     pods = [pod for pod in controlled_pods(view, rs) if is_active_for(rs, pod)]
-    ready = [pod for pod in pods if is_ready(pod)]
-    available = [p for p in ready if has_been_ready_for(p, rs.spec.min_ready_seconds, view.now)]
-    reported = rs.status.replicas, rs.status.ready_replicas, rs.status.available_replicas
-    cached = len(pods), len(ready), len(available)
-    if reported != cached:
-        yield (
-            f"{seen.sentence()} with replicas={reported[0]}, readyReplicas={reported[1]}, "
-            f"availableReplicas={reported[2]}, but its cache shows {cached[0]} active, {cached[1]} "
-            f"ready and {cached[2]} available pods"
-        )
+    yield from find_status_mismatches(seen, rs.status, replica_set_counts(rs, pods, view.now))
 
 
 @history(

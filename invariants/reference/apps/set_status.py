@@ -15,7 +15,6 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
     has_earlier_min_ready_timer,
     ready_surge_pods,
 )
-from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.reference.apps.controller_revisions import expected_collision_count
 from wavetank.invariants.reference.oracle.monitors import applied_to
@@ -28,6 +27,7 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     pods_of,
     running_syncs,
 )
+from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
 from wavetank.invariants.reference.oracle.syncs import finished_sync
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -86,12 +86,9 @@ def statefulset_and_daemonset_sync_updates_status(
         return
     # The owner as of the sync's last status update, or as cached if there was none.
     *_, reported = sync.owner, *(e.request.obj for e in sync.sent(UpdateStatus, sync.owner.kind))
-    for name, value in _expected_status(sync, reported, update).items():
-        if (actual := getattr(reported.status, name)) != value:
-            yield (
-                f"{seen.sentence()}, but leaves status.{json_field_name(name)}={actual}; expected "
-                f"{value} according to its cache"
-            )
+    yield from find_stale_fields(
+        seen.sentence(), reported.status, _expected_status(sync, reported, update)
+    )
 
 
 @history(

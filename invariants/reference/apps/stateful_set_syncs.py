@@ -27,6 +27,7 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     pods_by_ordinal,
 )
 from wavetank.invariants.reference.oracle.monitors import applied_to
+from wavetank.invariants.reference.oracle.ownership import find_metadata_differences
 from wavetank.invariants.reference.oracle.set_syncs import (
     SetSync,
     SetSyncs,
@@ -91,12 +92,7 @@ def _find_template_differences(sync: SetSync, pod: Pod, template: PodTemplate) -
         POD_INDEX_LABEL: str(parse_ordinal(metadata.name)),
         REVISION_HASH_LABEL: metadata.labels.get(REVISION_HASH_LABEL, ""),
     }
-    if metadata.labels != template.labels.update(identity):
-        yield "labels"
-    if metadata.annotations != template.annotations:
-        yield "annotations"
-    if metadata.finalizers != template.metadata.finalizers:
-        yield "finalizers"
+    yield from find_metadata_differences(pod, template, identity)
     claim_volumes = list(
         {each["metadata"]["name"] for each in sync.owner.spec.volume_claim_templates}
     )

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from wavetank.invariants.kube.oracle.field_names import json_field_name
+from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
+from wavetank.invariants.kube.oracle.rollouts import has_current_template, rollout_bounds
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 
@@ -24,17 +28,42 @@ def cached_status(seen: Asked, kind: type[Any]) -> Any:
     return cached.status
 
 
+def replica_set_counts(rs: ReplicaSet, pods: Sequence[Pod], now: int) -> dict[str, int]:
+    """Return the pod counts in the status of a ReplicaSet that has these active pods."""
+    ready = [pod for pod in pods if is_ready(pod)]
+    seconds = rs.spec.min_ready_seconds
+    return {
+        "replicas": len(pods),
+        "ready_replicas": len(ready),
+        "available_replicas": sum(has_been_ready_for(pod, seconds, now) for pod in ready),
+    }
+
+
+def deployment_counts(owner: Deployment, sets: Sequence[ReplicaSet]) -> dict[str, int]:
+    """Return the counts in the status of a Deployment that has these ReplicaSets, oldest first."""
+    available = sum(rs.status.available_replicas for rs in sets)
+    updated = (rs.status.replicas for rs in sets if has_current_template(rs, owner))
+    return {
+        "replicas": sum(rs.status.replicas for rs in sets),
+        "updated_replicas": next(updated, 0),
+        "ready_replicas": sum(rs.status.ready_replicas for rs in sets),
+        "available_replicas": available,
+        "unavailable_replicas": max(0, sum(rs.spec.replicas for rs in sets) - available),
+        "observed_generation": owner.metadata.generation,
+    }
+
+
+def min_available_replicas(owner: Deployment) -> int:
+    """Return the available pods that a Deployment needs for its Available condition."""
+    recreates = owner.spec.strategy.type == "Recreate"
+    return owner.spec.replicas if recreates else rollout_bounds(owner).least
+
+
 def find_status_mismatches(
     seen: Asked, status: Any, counted: Mapping[str, object]
 ) -> Iterable[str]:
     """Yield evidence for each status field that differs from its value in ``counted``."""
-    for field, count in counted.items():
-        if getattr(status, field) != count:
-            yield (
-                f"{seen.sentence()} with "
-                f"status.{json_field_name(field)}={getattr(status, field)}; expected {count} "
-                "according to its cache"
-            )
+    return find_stale_fields(seen.sentence(), status, counted)
 
 
 def find_stale_fields(prefix: str, status: Any, expected: Mapping[str, object]) -> Iterable[str]:
