@@ -6,6 +6,7 @@ Sources: Kubernetes API conventions, and the Kubernetes documentation on pod ter
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
+from typing import Any
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.apiserver.resource_versions import API_CONVENTIONS_DOCS
@@ -24,7 +25,7 @@ from wavetank.invariants.topics import Only
 from wavetank.model.apiserver.requests import Bind, Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.interface import Action, Observation
+from wavetank.model.interface import Action
 
 
 @transition(
@@ -116,19 +117,12 @@ def pod_removed_only_if_terminal_or_zero_grace(
     sees=(ApiEvent,),
     only=Only(requests=(Delete, Bind)),
 )
-def uid_precondition_is_enforced(nothing: None, seen: Observation) -> Generator[str, None, None]:
+def uid_precondition_is_enforced(nothing: None, seen: ApiEvent) -> Generator[str, None, None]:
     """A deletion or binding with a UID precondition never affects an object with another UID."""
-    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete):
-        uid = seen.request.uid
-        is_same_object = seen.request.kind == seen.kind and seen.request.key == seen.key
-        if is_same_object and uid is not None and uid != seen.uid:
-            yield (
-                f"{seen.sentence()}, but its UID is {seen.uid} and the delete precondition "
-                f"requires UID {uid}"
-            )
-    elif isinstance(seen, ApiEvent) and isinstance(seen.request, Bind):
-        uid = seen.request.uid
-        if uid not in (None, seen.uid):
-            yield (
-                f"{seen.sentence()}, but its UID is {seen.uid} and the binding requires UID {uid}"
-            )
+    request: Any = seen.request
+    is_target = isinstance(request, Bind) or (request.kind, request.key) == (seen.kind, seen.key)
+    if is_target and request.uid not in (None, seen.uid):
+        yield (
+            f"{seen.sentence()}, but its UID is {seen.uid} and the request's precondition "
+            f"requires UID {request.uid}"
+        )

@@ -110,7 +110,6 @@ def daemonset_converges_to_one_pod_per_node(
     Kubernetes does not replace an adopted pod that is lost while the cache shows it as an orphan.
     """
     for owner in objects_synced_by(plane, DAEMON_SET_CONTROLLER, DaemonSet.kind, asleep):
-        # Skip a DaemonSet whose controller may never get the event that starts its sync.
         if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]

@@ -63,7 +63,6 @@ def deployment_rollout_completes(
     for deployment in objects_synced_by(plane, DEPLOYMENT_CONTROLLER, Deployment.kind, asleep):
         if deployment.spec.paused or not completes_within_limit(deployment, plane):
             continue
-        # The controller may never get the event that starts this Deployment's sync.
         owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
         # Anomaly B20: scaled to the size of its only active ReplicaSet, it never rolls out again.
         if is_stuck_scaling(deployment, owned):

@@ -142,7 +142,7 @@ def statefulset_converges(
 
 def _is_blocked_externally(plane: ControlPlane, owner: StatefulSet) -> bool:
     """Return whether something outside the controller keeps the StatefulSet from converging."""
-    if is_deleting(owner) or not can_be_ready(plane, owner) or _lacks_storage_class(plane, owner):
+    if is_deleting(owner) or not can_be_ready(plane, owner):
         return True
     # A label value has at most 63 characters, of which the revision's hash suffix takes up to 11.
     if len(owner.metadata.name) > 52 or "." in owner.metadata.name:
@@ -155,10 +155,8 @@ def _is_blocked_externally(plane: ControlPlane, owner: StatefulSet) -> bool:
     for ordinal in desired_ordinals(owner):
         if ordinal not in pods and _is_pod_name_taken(plane, owner, ordinal):
             return True
-        for key in claim_keys_for(owner, ordinal):
-            claim = plane.object(PersistentVolumeClaim.kind, key)
-            if claim is not None and is_deleting(claim):
-                return True
+        if any(_is_claim_unusable(plane, key) for key in claim_keys_for(owner, ordinal)):
+            return True
     return any(
         any(_missing_claims(owner, pod))
         or (is_deleting(pod) and pod.metadata.finalizers)
@@ -222,21 +220,16 @@ def _is_pod_name_taken(plane: ControlPlane, owner: StatefulSet, ordinal: int) ->
     return plane.object(Pod.kind, key) is not None
 
 
-def _lacks_storage_class(plane: ControlPlane, owner: StatefulSet) -> bool:
-    """Return whether a pod waits for a claim whose StorageClass has been deleted."""
-    if not owner.spec.volume_claim_templates:
+def _is_claim_unusable(plane: ControlPlane, key: str) -> bool:
+    """Return whether a claim is terminating, or is unbound and its StorageClass was deleted."""
+    claim = plane.object(PersistentVolumeClaim.kind, key)
+    if claim is None:
         return False
-    if not any(machine.attaches for machine in plane.machines.values()):
-        return False  # here pods start even if their claims are unbound
-    for ordinal in desired_ordinals(owner):
-        for key in claim_keys_for(owner, ordinal):
-            claim = plane.object(PersistentVolumeClaim.kind, key)
-            if claim is None or claim.status.phase == "Bound":
-                continue
-            class_name = claim.spec.storage_class_name
-            if class_name and plane.object(StorageClass.kind, class_name) is None:
-                return True
-    return False
+    class_name = claim.spec.storage_class_name
+    lacks_class = bool(class_name) and plane.object(StorageClass.kind, class_name) is None
+    # Without attachments, pods start even if their claims are unbound.
+    attaches = any(machine.attaches for machine in plane.machines.values())
+    return is_deleting(claim) or (attaches and lacks_class and claim.status.phase != "Bound")
 
 
 def _missing_claims(owner: StatefulSet, pod: Pod) -> Iterator[str]:

@@ -58,6 +58,12 @@ def _may_reject_jobs(plane: ControlPlane, cron: CronJob) -> bool:
     return namespace in terminating or has_quota_on(plane, namespace, "count/jobs.batch")
 
 
+def _is_blocked(plane: ControlPlane, cron: CronJob) -> bool:
+    """Return whether the CronJob is suspended, must wait for an active Job, or can create none."""
+    must_wait = cron.spec.concurrency_policy == "Forbid" and cron.status.active
+    return bool(cron.spec.suspend or must_wait) or _may_reject_jobs(plane, cron)
+
+
 @eventually(
     "kube",
     source=f"{CRON_JOB_DOCS}; kubernetes/kubernetes issue 42649",
@@ -73,9 +79,7 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
     """
     for cron in plane.objects(CronJob.kind):
         spec, interval = cron.spec, fixed_interval(cron.spec.schedule)
-        is_blocked = spec.concurrency_policy == "Forbid" and cron.status.active
-        is_blocked = is_blocked or _may_reject_jobs(plane, cron)
-        if interval is None or spec.suspend or is_blocked or is_deleting(cron):
+        if interval is None or _is_blocked(plane, cron) or is_deleting(cron):
             continue
         deadline = spec.starting_deadline_seconds
         if deadline is not None and deadline < (
@@ -132,10 +136,8 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
                     f"CronJob {key_of(cron)} keeps {ended} {type} Jobs, exceeding its history "
                     f"limit of {history_limit_of(cron, type)}"
                 )
-        is_blocked = spec.concurrency_policy == "Forbid" and status.active
-        is_blocked = is_blocked or _may_reject_jobs(plane, cron)
         deadline = spec.starting_deadline_seconds
-        if spec.suspend or is_blocked or (deadline is not None and deadline < MAX_START_DELAY):
+        if _is_blocked(plane, cron) or (deadline is not None and deadline < MAX_START_DELAY):
             continue
         since = status.last_schedule_time or cron.metadata.creation_timestamp
         due = latest_scheduled_time(spec.schedule, spec.time_zone, since, now - MAX_START_DELAY)

@@ -12,6 +12,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.jobs import JOB_DOCS, has_tracking_finalizer
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
+from wavetank.invariants.kube.oracle.stalls import replaced_uids
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import with_subject
@@ -33,11 +34,8 @@ def jobs_replaced_during_relist(
     uids: frozenset[str], before: ControlPlane, notified: Notified, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the Jobs whose controller was sent their successor, and not their deletion."""
-    updates = (each for each in notified.events if each.kind == Job.kind and each.old)
-    replaced_uids = {
-        e.old.metadata.uid for e in updates if e.old.metadata.uid != e.obj.metadata.uid
-    }
-    return uids | replaced_uids if replaced_uids else uids
+    replaced = frozenset(replaced_uids(notified))
+    return uids | replaced if replaced else uids
 
 
 @eventually(

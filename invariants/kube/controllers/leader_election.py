@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.state import updated_objects
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.client.election_state import LEADER_LEASE_NAMESPACE
 from wavetank.model.cluster.cluster import ControlPlane
@@ -16,16 +17,6 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
-
-
-def _lease_change(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:
-    """Return the spec of a leader Lease before and after a write, or None for other writes."""
-    is_leader_lease = event.kind == Lease.kind and event.key.startswith(
-        f"{LEADER_LEASE_NAMESPACE}/"
-    )
-    if not is_leader_lease or event.before is None or event.verb == "deleted":
-        return None
-    return event.before.spec, event.obj.spec
 
 
 @transition(
@@ -42,11 +33,10 @@ def lease_transitions_increment_on_new_holder(
     A new holder must have read the previous record to count correctly. Two that took over from the
     same holder would write the same count.
     """
-    for event in observed:
-        records = _lease_change(event)
-        if records is None:
+    for event, _, _ in updated_objects(observed):
+        if not event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
             continue
-        old, new = records
+        old, new = event.before.spec, event.obj.spec
         has_new_holder = new.holder_identity not in ("", old.holder_identity)
         if new.lease_transitions != old.lease_transitions + has_new_holder:
             yield (

@@ -7,7 +7,7 @@ from the pod spec, and compared with the versions that the containers on the nod
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from wavetank.invariants.invariant import always, eventually
 from wavetank.invariants.kube.oracle.config_references import (
@@ -18,7 +18,7 @@ from wavetank.invariants.kube.oracle.config_references import (
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pod_health import violates_run_as_non_root
-from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.pods import all_containers, is_active
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.kube.storage.attachments import attached_volumes
@@ -40,20 +40,13 @@ def container_eventually_starts_if_dependencies_exist(plane: ControlPlane) -> It
 
     It also waits until its PVCs are bound, and their volumes are attached to the node.
     """
-    for machine in plane.machines.values():
-        for sandbox in machine.pods.values():
-            waiting = [container for container in sandbox.containers if container.held_up_by]
-            is_waiting = waiting and sandbox.state == "running"
-            pod = plane.object(Pod.kind, sandbox.key) if is_waiting else None
-            if pod is None or pod.metadata.uid != sandbox.uid:
-                continue
-            if has_start_dependencies(
-                plane, pod, sandbox, *pod.spec.init_containers, *pod.spec.containers
-            ):
-                yield (
-                    f"pod {sandbox.key} is still waiting ({waiting[0].held_up_by}), although its "
-                    "images, ConfigMaps and Secrets all exist"
-                )
+    for _, sandbox, pod in _stored_pods_of(plane, lambda each: each.state == "running"):
+        waiting = [container for container in sandbox.containers if container.held_up_by]
+        if waiting and has_start_dependencies(plane, pod, sandbox, *all_containers(pod.spec)):
+            yield (
+                f"pod {sandbox.key} is still waiting ({waiting[0].held_up_by}), although its "
+                "images, ConfigMaps and Secrets all exist"
+            )
 
 
 def has_start_dependencies(
@@ -96,12 +89,14 @@ _WELL_FORMED_IMAGE = re.compile(
 """Image references that are certainly well-formed."""
 
 
-def _pods_with_mounts(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]:
-    """Yield (node, sandbox, pod) for each active pod that mounts a ConfigMap or Secret."""
+def _stored_pods_of(
+    plane: ControlPlane, is_wanted: Callable[[Sandbox], object]
+) -> Iterator[tuple[str, Sandbox, Pod]]:
+    """Yield (node, sandbox, pod) for each wanted sandbox whose pod still exists."""
     for node, machine in plane.machines.items():
-        for sandbox in machine.pods.values():
-            pod = plane.object(Pod.kind, sandbox.key) if sandbox.mounted else None
-            if pod is not None and pod.metadata.uid == sandbox.uid and is_active(pod):
+        for sandbox in filter(is_wanted, machine.pods.values()):
+            pod = plane.object(Pod.kind, sandbox.key)
+            if pod is not None and pod.metadata.uid == sandbox.uid:
                 yield node, sandbox, pod
 
 
@@ -113,11 +108,8 @@ def mounted_config_eventually_updates(plane: ControlPlane) -> Iterator[str]:
 
     That includes an optional one that is created later. ``subPath`` mounts are exempt.
     """
-    for node, machine in plane.machines.items():
-        for sandbox in machine.pods.values():
-            pod = plane.object(Pod.kind, sandbox.key)
-            if pod is not None and pod.metadata.uid == sandbox.uid:
-                yield from find_stale_mounts(plane, node, pod, sandbox)
+    for node, sandbox, pod in _stored_pods_of(plane, lambda each: each.state == "running"):
+        yield from find_stale_mounts(plane, node, pod, sandbox)
 
 
 def find_stale_mounts(plane: ControlPlane, node: str, pod: Pod, sandbox: Sandbox) -> Iterator[str]:
@@ -169,11 +161,14 @@ def replicas_see_same_config_version(plane: ControlPlane) -> Iterator[str]:
     """
     # By (owner UID, ConfigMap or Secret): the first pod's version, and that pod's description.
     first_mounts: dict[tuple[str, str], tuple[int, str]] = {}
-    for node, sandbox, pod in _pods_with_mounts(plane):
+    for node, sandbox, pod in _stored_pods_of(plane, lambda each: each.mounted):
         owner = controller_of(pod)
-        for name, version in sandbox.mounted.items() if owner is not None else ():
-            uid = "" if owner is None else owner.uid
-            first = first_mounts.setdefault((uid, name), (version, f"{sandbox.key} on node {node}"))
+        if owner is None or not is_active(pod):
+            continue
+        for name, version in sandbox.mounted.items():
+            first = first_mounts.setdefault(
+                (owner.uid, name), (version, f"{sandbox.key} on node {node}")
+            )
             if first[0] != version:
                 yield with_subject(
                     name,

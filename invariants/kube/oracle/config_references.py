@@ -17,6 +17,14 @@ ROOT_CA_CONFIG_MAP = "kube-root-ca.crt"
 """The ConfigMap that every namespace of a real cluster has."""
 
 
+_KINDS_BY_ENV_FIELD = {
+    "configMapRef": "ConfigMap",
+    "secretRef": "Secret",
+    "configMapKeyRef": "ConfigMap",
+    "secretKeyRef": "Secret",
+}
+
+
 def volumes_of(spec: PodSpec) -> tuple[Any, ...]:
     """Return the volumes of a pod spec."""
     return (spec.rest.get("volumes") or ()) if spec.rest else ()
@@ -57,17 +65,12 @@ def env_references(
     for container in containers:
         if not container.rest:
             continue
-        for source in container.rest.get("envFrom") or ():
-            for kind, field in (("ConfigMap", "configMapRef"), ("Secret", "secretRef")):
+        variables = (each.get("valueFrom") or {} for each in container.rest.get("env") or ())
+        for source in (*(container.rest.get("envFrom") or ()), *variables):
+            for field, kind in _KINDS_BY_ENV_FIELD.items():
                 reference = source.get(field) or {}
                 if reference and (optional or not reference.get("optional")):
-                    yield kind, reference["name"], ""
-        for variable in container.rest.get("env") or ():
-            source = variable.get("valueFrom") or {}
-            for kind, field in (("ConfigMap", "configMapKeyRef"), ("Secret", "secretKeyRef")):
-                reference = source.get(field) or {}
-                if reference and (optional or not reference.get("optional")):
-                    yield kind, reference["name"], reference["key"]
+                    yield kind, reference["name"], reference.get("key", "")
 
 
 def has_volume_sources(plane: ControlPlane, namespace: str, spec: PodSpec) -> bool:

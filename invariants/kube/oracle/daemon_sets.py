@@ -18,6 +18,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.grouping import group_by
 
 DAEMON_TOLERATIONS = {
     f"node.kubernetes.io/{name}": effect
@@ -89,11 +90,8 @@ def pods_by_node(pods: Iterable[Pod]) -> dict[str, list[Pod]]:
 
     A terminal pod that is being deleted no longer occupies its node.
     """
-    grouped: dict[str, list[Pod]] = {}
-    for pod in sorted(pods, key=_daemon_pod_sort_key):
-        if (node := target_node(pod)) and not (is_terminal(pod) and is_deleting(pod)):
-            grouped.setdefault(node, []).append(pod)
-    return grouped
+    counted = (p for p in pods if target_node(p) and not (is_terminal(p) and is_deleting(p)))
+    return group_by(sorted(counted, key=_daemon_pod_sort_key), target_node)
 
 
 def ready_surge_pods(pods: Iterable[Pod]) -> list[Pod]:

@@ -13,7 +13,7 @@ and ``graph_builder.go``; ``StaleSlices`` and ``podEndpointsChanged`` in ``endpo
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from typing import Any
 
 from wavetank.invariants.kube.oracle.daemon_sets import (
@@ -42,7 +42,6 @@ from wavetank.invariants.kube.oracle.public_facts import (
 )
 from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
-from wavetank.model.api.pod import Container
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane

@@ -67,6 +67,11 @@ def is_available(pod: Pod | None, owner: Any, now: int) -> bool:
     return pod is not None and is_healthy(pod) and has_been_ready_for(pod, seconds, now)
 
 
+def serving_rank(pod: Pod) -> tuple[bool, bool, bool]:
+    """Rank a pod by how far it has started: scheduled, then running, then ready."""
+    return bool(pod.spec.node_name), pod.status.phase == "Running", is_ready(pod)
+
+
 def pod_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the pod's effective requests by resource, including one unit of ``pods``."""
     return _cached_requests(spec_with_max_resources(pod))

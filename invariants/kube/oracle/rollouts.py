@@ -127,6 +127,12 @@ def is_fully_rolled_out(deployment: Deployment) -> bool:
     return status.updated_replicas == status.replicas == status.available_replicas == wanted
 
 
+def is_rollout_complete(deployment: Deployment) -> bool:
+    """Return whether the status is that of the current spec, and shows it fully rolled out."""
+    is_observed = deployment.status.observed_generation >= deployment.metadata.generation
+    return is_observed and is_fully_rolled_out(deployment)
+
+
 def has_progressed(was: DeploymentStatus, now: DeploymentStatus) -> bool:
     """Return whether the status ``now`` shows progress since the status ``was``.
 

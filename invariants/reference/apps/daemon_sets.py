@@ -100,8 +100,6 @@ def daemonset_pods_may_be_uncounted(
         is_daemon = any(each and each.kind == DaemonSet.kind for each in (old, new))
         is_own = seen.before is None and seen.by.startswith(DAEMON_SET_CONTROLLER)
         return is_daemon and old != new and not is_own
-    if not seen.process.startswith(DAEMON_SET_CONTROLLER):
-        return False
     if isinstance(seen, Answered):
         return isinstance(seen.request, Create) and seen.response.code >= MIN_SERVER_ERROR_CODE
     if after.config.controller_replicas > 1 or was_fault_injected(after, *_STATE_LOSING_FAULTS):

@@ -22,7 +22,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     as_int32,
     computed_max_replicas,
     has_current_template,
-    is_fully_rolled_out,
+    is_rollout_complete,
     is_stuck_scaling,
     rollout_bounds,
 )
@@ -322,8 +322,7 @@ def deployment_prunes_to_revision_history_limit(
         return
     owner, deletions = sync.owner, responses_to_request_type(sync.answers, Delete, ReplicaSet.kind)
     old = sorted((rs for rs in sync.old if not is_deleting(rs)), key=revision_number)
-    is_observed = owner.status.observed_generation >= owner.metadata.generation
-    cleans_up = owner.spec.paused or (is_observed and is_fully_rolled_out(owner))
+    cleans_up = owner.spec.paused or is_rollout_complete(owner)
     due = {
         key_of(rs)
         for rs in old[: max(0, len(old) - owner.spec.revision_history_limit)]

@@ -25,7 +25,6 @@ from wavetank.invariants.kube.oracle.rollouts import (
     computed_max_replicas,
     has_current_template,
     is_scaling_event,
-    resolve_percentage,
     retained_replica_sets,
     rollout_bounds,
 )
@@ -113,9 +112,7 @@ def deployment_sync_stays_within_max_surge(
 def _initial_totals(view: View, owner: Deployment) -> SurgeTotals:
     spec, owned = owner.spec, selected_dependents(view, owner, ReplicaSet)
     sizes = {rs.metadata.name: rs.spec.replicas for rs in owned}
-    is_rolling = spec.strategy.type == "RollingUpdate"
-    surge = resolve_percentage(spec.strategy.max_surge, spec.replicas, up=True) if is_rolling else 0
-    total, max_total = sum(sizes.values()), spec.replicas + surge
+    total, max_total = sum(sizes.values()), rollout_bounds(owner).most
     is_proportional = total > max_total and (
         spec.paused or any(is_scaling_event(rs, owner) for rs in owned)
     )

@@ -25,6 +25,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_active,
     is_active_for,
     is_ready,
+    serving_rank,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.monitors import (
@@ -168,17 +169,12 @@ def replicaset_scale_down_deletes_ready_pods_last(
     gone = (*gone, pod.metadata.name)
     for other in controlled_pods(seen.view, rs):
         stays = other.metadata.name not in gone and is_active_for(rs, other)
-        if stays and _serving_rank(other) < _serving_rank(pod):
+        if stays and serving_rank(other) < serving_rank(pod):
             yield (
                 f"{seen.sentence()}, but should first delete pod {other.metadata.name}, which is "
                 "further from serving (order: unscheduled, not running, unready, ready)"
             )
     return gone
-
-
-def _serving_rank(pod: Pod) -> tuple[bool, bool, bool]:
-    """Return a sort key for how close the pod is to serving traffic."""
-    return bool(pod.spec.node_name), pod.status.phase == "Running", pod.status.ready
 
 
 DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost"

@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.revisions import revision_data
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
-    is_fully_rolled_out,
+    is_rollout_complete,
     owned_replica_sets,
     retained_replica_sets,
 )
@@ -30,7 +30,7 @@ from wavetank.invariants.reference.oracle.deployment_syncs import revision_numbe
 from wavetank.invariants.reference.oracle.set_syncs import unseen_revisions
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -59,15 +59,9 @@ def current_template_has_highest_revision(
     revisions remain.
     """
     if has_process(plane, DEPLOYMENT_CONTROLLER):
-        sets: dict[str, list[ReplicaSet]] = {}
-        for rs in plane.objects(ReplicaSet.kind):
-            owner = controller_of(rs)
-            sets.setdefault("" if owner is None else owner.uid, []).append(rs)
         for deployment in plane.objects(Deployment.kind):
             if not is_deleting(deployment):
-                yield from _check_replica_set_history(
-                    deployment, sets.get(deployment.metadata.uid, [])
-                )
+                yield from _check_replica_set_history(plane, deployment)
     for process, kind in CONTROLLER_REVISION_OWNERS.items():
         for each in plane.objects(kind.kind) if has_process(plane, process) else ():
             if len(each.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
@@ -76,10 +70,8 @@ def current_template_has_highest_revision(
                 yield from _check_controller_revisions(plane, each)
 
 
-def _check_replica_set_history(
-    deployment: Deployment, candidates: list[ReplicaSet]
-) -> Iterator[str]:
-    sets = owned_replica_sets(deployment, candidates)
+def _check_replica_set_history(plane: ControlPlane, deployment: Deployment) -> Iterator[str]:
+    sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
     new = [rs for rs in sets if has_current_template(rs, deployment)]
     for rs in new[:1]:
         for other in sets:
@@ -92,16 +84,11 @@ def _check_replica_set_history(
                 )
     empty = [rs for rs in sets if rs not in new and not rs.spec.replicas and not is_deleting(rs)]
     limit = deployment.spec.revision_history_limit
-    if _is_rollout_complete(deployment) and len(empty) > limit:
+    if is_rollout_complete(deployment) and len(empty) > limit:
         yield (
             f"Deployment {key_of(deployment)} keeps {format_count(len(empty), 'old ReplicaSet')}, "
             f"exceeding revisionHistoryLimit={limit}"
         )
-
-
-def _is_rollout_complete(deployment: Deployment) -> bool:
-    is_observed = deployment.status.observed_generation >= deployment.metadata.generation
-    return is_observed and is_fully_rolled_out(deployment)
 
 
 def _revision_images(revision: ControllerRevision) -> list[str]:
@@ -215,7 +202,7 @@ def revision_pruning_keeps_revisions_in_use(
                 "revision"
             )
         elif len(as_recent) > limit and not (
-            deployment.spec.paused or _is_rollout_complete(deployment)
+            deployment.spec.paused or is_rollout_complete(deployment)
         ):
             yield (
                 f"{seen.sentence()} before the rollout is complete; old revisions must be kept "

@@ -166,6 +166,7 @@ def statefulset_updates_in_reverse_ordinal_order(
 
     It replaces no available pod while maxUnavailable pods are already unavailable.
     """
+    # gone holds the ordinals that this sync has already deleted.
     spec, ordinal, pods = owner.spec, parse_ordinal(key), _cached_pods(seen.view, owner)
     ordinals = desired_ordinals(owner)
     pod = pods.get(ordinal)

@@ -17,7 +17,12 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.autoscaling.scaling_limits import HPA_DOCS, LOAD_PREFIX, USAGE_PREFIX
+from wavetank.invariants.kube.autoscaling.scaling_limits import (
+    HPA_DOCS,
+    LOAD_PREFIX,
+    USAGE_PREFIX,
+    scaling_rules_of,
+)
 from wavetank.invariants.kube.autoscaling.scaling_rules import (
     shares_scale_target,
     tolerance_of,
@@ -310,7 +315,7 @@ def _recommend_replicas(state: ScalingHistory, target: Any, rounding: Fraction) 
 
 def _scaling_rules(scaler: Any, direction: str) -> tuple[int, Any, str | None]:
     """Return the (stabilization window, policies, selectPolicy) of a scaling direction."""
-    rules = (scaler.spec.behavior or {}).get(direction) or {}
+    rules = scaling_rules_of(scaler, direction)
     window, defaults = DEFAULT_BEHAVIOR[direction]
     policies = [(p["type"], p["value"], p["periodSeconds"]) for p in rules.get("policies") or ()]
     return (

@@ -28,7 +28,7 @@ from wavetank.invariants.kube.oracle.names import (
     TERMINAL_PHASES,
 )
 from wavetank.invariants.kube.oracle.ownership import selected_dependents
-from wavetank.invariants.kube.oracle.pods import all_containers, is_active, is_ready
+from wavetank.invariants.kube.oracle.pods import all_containers, is_active, is_ready, serving_rank
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.job_syncs import (
@@ -79,11 +79,6 @@ def job_respects_parallelism_and_completions(sync: JobSync, seen: ReconcileRan) 
         )
 
 
-def _progress_rank(pod: Pod) -> tuple[bool, bool, bool]:
-    """Rank a pod by how far it has started: scheduled, then running, then ready."""
-    return bool(pod.spec.node_name), pod.status.phase == "Running", is_ready(pod)
-
-
 def _check_deleted_pods(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
     """Check that the remaining pods have valid, unique indexes and are furthest along."""
     staying = [pod for pod in sync.active if pod not in victims]
@@ -97,7 +92,7 @@ def _check_deleted_pods(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
             is_duplicate &= (
                 list(map(completion_index, sync.active)).count(completion_index(victim)) > 1
             )
-            if not is_duplicate and _progress_rank(victim) > _progress_rank(pod):
+            if not is_duplicate and serving_rank(victim) > serving_rank(pod):
                 yield f"{sync.name} deletes pod {key_of(victim)}, which is ahead of {key_of(pod)}"
 
 
@@ -112,8 +107,6 @@ def job_deletes_exactly_surplus_pods(sync: JobSync, seen: ReconcileRan) -> Itera
     Once its outcome is decided, it deletes all of them. Otherwise it first removes the tracking
     finalizer, so that a pod deleted by suspension or scaling does not count as failed.
     """
-    if not (sync.active or sync.deleted):
-        return
     for key in sorted(sync.deleted.keys() - map(key_of, sync.active)):
         yield f"{sync.name} deletes pod {key}, which is not one of its active pods"
     touched = {*sync.deleted, *(sync.untracked if sync.may_resize else ())}

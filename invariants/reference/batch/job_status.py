@@ -100,14 +100,14 @@ def finished_job_pods(
             if event.process.startswith(JOB_CONTROLLER)
             else finished
         )
-    if event.kind != Pod.kind:
-        return finished
     owner = controller_of(event.obj)
     if owner is None or owner.kind != Job.kind:
         return finished
     metadata, phase = event.obj.metadata, event.obj.status.phase
     if event.verb == "updated" and _may_be_tracked_again(event.before, event.obj):
-        finished = _allow_recount(finished, owner.uid, event)
+        finished = _allow_recount(
+            finished, owner.uid, event.uid, f"tracked at {event.resource_version}"
+        )
     entry = (owner.uid, metadata.uid)
     if phase == "Succeeded":
         finished = (
@@ -132,11 +132,13 @@ def _may_be_tracked_again(old: Pod, new: Pod) -> bool:
     return has_tracking_finalizer(new) and (is_relabelled or not has_tracking_finalizer(old))
 
 
-def _allow_recount(finished: FinishedPods, job_uid: str, event: ApiEvent) -> FinishedPods:
+def _allow_recount(
+    finished: FinishedPods, job_uid: str, pod_uid: str, occasion: str
+) -> FinishedPods:
     """Allow a Job to count a finished pod once more. It does not remember which it has counted."""
-    extra_entry = {(job_uid, f"{event.uid} tracked at {event.resource_version}")}
+    extra_entry = {(job_uid, f"{pod_uid} {occasion}")}
     succeeded, failed = (
-        each | extra_entry if (job_uid, event.uid) in each else each
+        each | extra_entry if (job_uid, pod_uid) in each else each
         for each in (finished.well, finished.badly)
     )
     return FinishedPods(succeeded, failed)
@@ -176,13 +178,7 @@ def _record_recounted_pods(
     }.union(getattr(memory, "let_go", ()))
     for pod in controlled_pods(event.view, job):
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and pod.metadata.uid not in exempt:
-            entry = job.metadata.uid, pod.metadata.uid
-            extra_entry = {(entry[0], f"{entry[1]} again")}
-            succeeded, failed = (
-                each | extra_entry if entry in each else each
-                for each in (finished.well, finished.badly)
-            )
-            finished = FinishedPods(succeeded, failed)
+            finished = _allow_recount(finished, job.metadata.uid, pod.metadata.uid, "again")
     return finished
 
 

@@ -95,8 +95,6 @@ def job_removes_pod_finalizer_once_recorded(sync: JobSync, seen: ReconcileRan) -
 
     It keeps the finalizer until then, unless the Job deletes it as surplus.
     """
-    if not sync.tracked:
-        return
     pods, stored = {key_of(pod): pod for pod in sync.tracked}, sync.job.status
     for request, response in sync.calls:
         if isinstance(request, UpdateStatus) and response.ok:
@@ -245,8 +243,6 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
 
     It may remove the tracking finalizer from a pod whose Job is finished or gone.
     """
-    if not sync.calls:
-        return
     view, job = sync.view, sync.view.get(Job, sync.key)
     must_skip = job is None or is_managed_externally(job) or terminal_condition(job.status)
     if must_skip and any(isinstance(r, Create | Delete | UpdateStatus) for r, _ in sync.calls):

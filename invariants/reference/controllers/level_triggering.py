@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.own.trial_restart import run_trial_restart
 from wavetank.invariants.reference.batch.job_tracking import may_overlook_finalizer, pod_was_adopted
 from wavetank.invariants.reference.controllers.wakeups import (
+    CHECK_INTERVAL,
     ExcusedKeys,
     is_history_cleanup,
     keys_with_unhandled_events,
@@ -35,9 +36,6 @@ from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, OPTIONAL_CONTROLL
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-
-CHECK_INTERVAL = 30
-"""Seconds between two checks."""
 
 UNWATCHED_KIND = "ControllerRevision"
 """A kind whose loss triggers no sync. It is recreated in the next sync, whenever that is."""

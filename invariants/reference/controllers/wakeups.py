@@ -12,7 +12,7 @@ copy of the state. Only the default built-in controllers are checked.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator
-from functools import lru_cache
+from functools import lru_cache, partial
 from operator import attrgetter
 from typing import Any
 
@@ -24,7 +24,11 @@ from wavetank.invariants.kube.oracle.jobs import terminal_condition
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX, ZONE_LABEL
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.public_facts import has_process, has_received_all_events
+from wavetank.invariants.kube.oracle.public_facts import (
+    delivered_objects,
+    has_process,
+    has_received_all_events,
+)
 from wavetank.invariants.kube.oracle.quotas import QUOTA_CONTROLLER
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.own.trial_sync import (
@@ -220,8 +224,7 @@ def keys_with_unhandled_events(
 def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) -> set[str] | None:
     """Return the keys whose sync an unhandled event can change, or None for all."""
 
-    def cached(kind: str) -> list[Any]:
-        return [each.obj for each in plane.informers[kind][name].objects.values()]
+    cached = partial(delivered_objects, plane, name)
 
     base_name, meta = _controller_name(name), event.obj.metadata
     if (base_name, event.kind) == ("statefulset-controller", "PersistentVolumeClaim"):
