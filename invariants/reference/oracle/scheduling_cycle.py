@@ -24,11 +24,13 @@ from wavetank.invariants.kube.oracle.scheduling import (
 from wavetank.invariants.kube.oracle.volumes import find_volume_conflict, is_volume_fit_uncertain
 from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_attach_limit
 from wavetank.invariants.reference.oracle.node_devices import find_device_conflict
+from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.selection import matches_node_affinity
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.client.observed import Asked, MakesRoom, NodesEvaluated, Reserves
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
@@ -56,6 +58,11 @@ def scheduler_view(plane: ControlPlane, process: str) -> View:
     informers: Any = plane.informers
     kinds = tuple(kind for kind in _SCHEDULER_KINDS if process in informers.get(kind, ()))
     return View(kinds, tuple(informers[kind][process].objects for kind in kinds), plane.clock)
+
+
+def list_if_watched(view: View, kind: str) -> tuple[Any, ...]:
+    """Return the cached objects of a kind, or none if the process does not watch it."""
+    return view.list(kind) if kind in view.kinds else ()
 
 
 @define(slots=False)
@@ -89,9 +96,6 @@ class SchedulingAttempt:
             "ignored_resources"
         )
 
-    def _cached(self, kind: str) -> tuple[Any, ...]:
-        return self.view.list(kind) if kind in self.view.kinds else ()
-
     @cached_property
     def nodes(self) -> Mapping[str, Node]:
         """The cached nodes, by name."""
@@ -100,7 +104,7 @@ class SchedulingAttempt:
     @cached_property
     def namespaces(self) -> NamespaceLabels:
         """The labels of the cached namespaces."""
-        return namespace_labels(self._cached("Namespace"))
+        return namespace_labels(list_if_watched(self.view, "Namespace"))
 
     @cached_property
     def storage(self) -> StorageObjects | None:
@@ -111,7 +115,7 @@ class SchedulingAttempt:
     @cached_property
     def csi_nodes(self) -> Mapping[str, Any]:
         """The cached CSINode objects, by name."""
-        return {each.metadata.name: each for each in self._cached("CSINode")}
+        return {each.metadata.name: each for each in list_if_watched(self.view, "CSINode")}
 
     @cached_property
     def placed(self) -> PlacedPods:
@@ -148,7 +152,7 @@ class SchedulingAttempt:
             shared = {k: v for k, v in meta.labels.items() if k not in _STATEFUL_POD_LABELS}
             selector = LabelSelector(FrozenMap(shared))
         labels = dict(selector.match_labels)
-        for service in self._cached("Service"):
+        for service in list_if_watched(self.view, "Service"):
             is_local = service.metadata.namespace == meta.namespace
             if is_local and service.spec.selector.items() <= meta.labels.items():
                 labels.update(service.spec.selector)
@@ -229,3 +233,17 @@ class SchedulingAttempt:
 def cached_scheduling_attempt(view: View, memory: Any, pod: Pod) -> SchedulingAttempt:
     """Return the attempt, with what other invariants have computed for it in the same step."""
     return SchedulingAttempt(view, memory, pod)
+
+
+def attempt_of(seen: MakesRoom | NodesEvaluated) -> SchedulingAttempt | None:
+    """Return the attempt in which a scheduler did this, or None if its pod is not cached."""
+    pod = seen.view.get(Pod, seen.pod)
+    return None if pod is None else cached_scheduling_attempt(seen.view, seen.memory, pod)
+
+
+def attempt_and_chosen_node(seen: Asked | Reserves) -> tuple[SchedulingAttempt, str] | None:
+    """Return the attempt and its result if a scheduler chooses a node for a cached pod."""
+    choice = scheduling_decision(seen)
+    if choice is None or (pod := seen.view.get(Pod, choice[0])) is None:
+        return None
+    return cached_scheduling_attempt(seen.view, seen.memory, pod), choice[1]

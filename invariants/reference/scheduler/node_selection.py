@@ -6,17 +6,19 @@ Multiple Schedulers). A decision is compared with the scheduler's own snapshot.
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Iterator
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import pod_requests
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling, scheduler_names
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.node_scores import weighted_scores
-from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import (
     MAX_CHECKED_NODES,
-    cached_scheduling_attempt,
+    SchedulingAttempt,
+    attempt_and_chosen_node,
+    attempt_of,
 )
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -32,15 +34,13 @@ ROUNDING_TOLERANCE = 3
     sees=(Asked, Reserves),
     by=(SCHEDULER_PROCESS,),
 )
+@applied_to(attempt_and_chosen_node)
 def scheduler_places_only_schedulable_pods(
-    nothing: None, seen: Asked | Reserves
-) -> Generator[str, None, None]:
+    attempt: SchedulingAttempt, chosen: str, seen: Asked | Reserves
+) -> Iterator[str]:
     """A scheduler places no pod that is gated, terminating, bound or meant for another one."""
     # The decision is (pod key, node name), or None.
-    choice = scheduling_decision(seen)
-    pod = choice and seen.view.get(Pod, choice[0])
-    if not pod:
-        return
+    pod = attempt.pod
     if not needs_scheduling(pod):
         yield f"{seen.sentence()}, although the pod is gated, terminating, terminal or bound"
     elif pod.spec.scheduler_name not in scheduler_names([seen.memory.config]):
@@ -53,19 +53,17 @@ def scheduler_places_only_schedulable_pods(
     sees=(Asked, Reserves),
     by=(SCHEDULER_PROCESS,),
 )
+@applied_to(attempt_and_chosen_node)
 def scheduler_picks_nominated_or_top_scoring_node(
-    nothing: None, seen: Asked | Reserves
-) -> Generator[str, None, None]:
+    attempt: SchedulingAttempt, chosen: str, seen: Asked | Reserves
+) -> Iterator[str]:
     """A pod goes to its nominated node if it fits there, and otherwise to the highest score.
 
     This is checked in small clusters, for the default plugins of the current release.
     """
-    choice = scheduling_decision(seen)
-    if choice is None or not 1 < len(seen.view.cache(Node)) <= MAX_CHECKED_NODES:
+    if not 1 < len(seen.view.cache(Node)) <= MAX_CHECKED_NODES:
         return
-    pod, chosen = seen.view.get(Pod, choice[0]), choice[1]
-    attempt = pod and cached_scheduling_attempt(seen.view, seen.memory, pod)
-    if not attempt or not all(map(attempt.is_certain, attempt.nodes)):
+    if not all(map(attempt.is_certain, attempt.nodes)):
         return
     feasible = [name for name in attempt.nodes if attempt.find_conflict(name) is None]
     nominated = attempt.pod.status.nominated_node_name
@@ -91,19 +89,18 @@ def scheduler_picks_nominated_or_top_scoring_node(
     source="schedule_one.go: findNodesThatFitPod, prioritizeNodes",
     sees=(NodesEvaluated,),
 )
+@applied_to(attempt_of)
 def scheduler_filters_and_scores_every_node(
-    nothing: None, seen: NodesEvaluated
-) -> Generator[str, None, None]:
+    attempt: SchedulingAttempt, seen: NodesEvaluated
+) -> Iterator[str]:
     """Every node gets the right filter verdict and score, whether or not it is chosen.
 
     This is checked in small clusters. Scores are compared for the default plugins of the current
     release, relative to each other. ``scheduler_cycle_assumes_or_requeues_pod`` judges a cycle that
     rejects all nodes.
     """
-    pod = seen.view.get(Pod, seen.pod)
-    if pod is None or len(seen.view.cache(Node)) > MAX_CHECKED_NODES:
+    if len(seen.view.cache(Node)) > MAX_CHECKED_NODES:
         return
-    attempt = cached_scheduling_attempt(seen.view, seen.memory, pod)
     if unknown := {*seen.scores, *seen.rejections} - attempt.nodes.keys():
         yield f"{seen.sentence()}, including node {min(unknown)}, which is not in its cache"
         return
@@ -116,7 +113,7 @@ def scheduler_filters_and_scores_every_node(
     for name, rejection in (
         seen.rejections.items() if is_standard and not seen.memory.plugins else ()
     ):
-        if _is_unresolvable_rejection(pod, attempt.nodes[name], rejection.reasons[0]) is (
+        if _is_unresolvable_rejection(attempt.pod, attempt.nodes[name], rejection.reasons[0]) is (
             not rejection.unresolvable
         ):
             yield f"{seen.sentence()}, and misjudges whether preemption could help on node {name}"

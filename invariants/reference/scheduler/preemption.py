@@ -21,8 +21,13 @@ from wavetank.invariants.kube.oracle.scheduling import is_scheduler
 from wavetank.invariants.kube.oracle.volumes import unbound_claims
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_attach_limit
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
-from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import (
+    SchedulingAttempt,
+    attempt_of,
+    list_if_watched,
+)
 from wavetank.invariants.reference.oracle.state import processes
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import with_subject
@@ -32,7 +37,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.apiserver.requests import Bind, Delete
+from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
@@ -73,14 +78,11 @@ def preemption_selects_lower_priority_victims_in_cache(
     source="default_preemption.go: SelectVictimsOnNode",
     sees=(MakesRoom,),
 )
+@applied_to(attempt_of)
 def preemption_victims_are_sufficient_and_minimal(
-    nothing: None, seen: MakesRoom
-) -> Generator[str, None, None]:
+    attempt: SchedulingAttempt, seen: MakesRoom
+) -> Iterator[str]:
     """The victims are sufficient and minimal: the preemptor fits only once all of them are gone."""
-    pod = seen.view.get(Pod, seen.pod)
-    if pod is None:
-        return
-    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
     victims = [each for each in attempt.placed if key_of(each[0]) in seen.victims]
     remaining = [each for each in attempt.placed if key_of(each[0]) not in seen.victims]
     why = attempt.find_conflict(seen.node, remaining)
@@ -118,20 +120,18 @@ victims.
     source="preemption.go: pickOneNodeForPreemption",
     sees=(MakesRoom,),
 )
-def preemption_picks_lowest_cost_node(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
+@applied_to(attempt_of)
+def preemption_picks_lowest_cost_node(attempt: SchedulingAttempt, seen: MakesRoom) -> Iterator[str]:
     """The scheduler preempts on the cheapest node: fewest budget violations, then lowest
     priorities.
 
     On that node, it spares the pods that a budget protects first, and then the most important.
     """
-    pod = seen.view.get(Pod, seen.pod)
-    if pod is None or len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
+    if len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
         return
-    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
     if not all(map(attempt.is_certain, attempt.nodes)):
         return
-    has_budgets = PodDisruptionBudget.kind in seen.view.kinds
-    budgets = seen.view.list(PodDisruptionBudget) if has_budgets else ()
+    budgets = list_if_watched(seen.view, PodDisruptionBudget.kind)
     chosen_cost = preemption_cost(attempt, seen.node, budgets, seen.victims)
     is_sampled = attempt.setting("min_candidate_nodes_absolute", 100) < len(attempt.nodes)
     costs = {
@@ -313,8 +313,8 @@ def preemption_reserves_freed_capacity(
     choice, view, memory = scheduling_decision(seen), seen.view, seen.memory
     if choice is None:
         return rooms
-    request = Bind(*choice)
-    bound, node = view.get(Pod, request.key), view.get(Node, request.node_name)
+    bound_key, name = choice
+    bound, node = view.get(Pod, bound_key), view.get(Node, name)
     if bound is None or node is None or not (rooms or memory.nominated):
         return rooms
     attempt = SchedulingAttempt(view, memory, bound)
@@ -326,10 +326,9 @@ def preemption_reserves_freed_capacity(
         if waiting is None or waiting.metadata.uid != nomination.uid or waiting.spec.node_name:
             continue
         # A scheduler that has restarted since knows the nomination only from the pod's status.
-        waits = key in memory.failed and key not in counted and key != request.key
+        waits = key in memory.failed and key not in counted and key != bound_key
         if waits and nomination.priority >= bound.spec.priority:
             expected.append((waiting, nomination.node))
-    name = request.node_name
     nominees = [each for each in expected if each[1] == name]
     without_nominees = SchedulingAttempt(view, evolve(memory, nominated=FrozenMap()), bound)
     why = without_nominees.find_conflict(name, [*placed, *nominees]) if nominees else None
@@ -357,10 +356,9 @@ def _has_no_better_node(event: MakesRoom) -> bool:
 
     It also holds if the scheduler does not count a victim against a budget that covers it.
     """
-    view = event.view
-    pod = view.get(Pod, event.pod)
-    budgets = view.list(PodDisruptionBudget) if PodDisruptionBudget.kind in view.kinds else ()
-    if pod is None or not budgets:
+    view, attempt = event.view, attempt_of(event)
+    budgets = list_if_watched(view, PodDisruptionBudget.kind)
+    if attempt is None or not budgets:
         return False
     victims = [each for key in event.victims if (each := view.get(Pod, key)) is not None]
     if any(
@@ -368,7 +366,6 @@ def _has_no_better_node(event: MakesRoom) -> bool:
         for each in budgets
     ):
         return True
-    attempt = SchedulingAttempt(view, event.memory, pod)
     if not all(map(attempt.is_certain, attempt.nodes)):
         return True
     helpful = (name for name in attempt.nodes if can_preemption_help(attempt, name))
@@ -378,12 +375,10 @@ def _has_no_better_node(event: MakesRoom) -> bool:
 
 def budgets_exceeded_by(seen: MakesRoom) -> list[PodDisruptionBudget]:
     """Return the cached budgets that allow fewer disruptions than the preemption causes."""
-    if PodDisruptionBudget.kind not in seen.view.kinds:
-        return []
     victims = [pod for pod in (seen.view.get(Pod, key) for key in seen.victims) if pod is not None]
     return [
         budget
-        for budget in seen.view.list(PodDisruptionBudget)
+        for budget in list_if_watched(seen.view, PodDisruptionBudget.kind)
         if len(pods_covered_by(budget, victims)) > budget.status.disruptions_allowed
     ]
 

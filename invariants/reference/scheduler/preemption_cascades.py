@@ -12,7 +12,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.state import was_fault_injected
-from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt, attempt_of
 from wavetank.invariants.reference.oracle.stale_snapshots import node_facts, placement_facts
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import with_subject
@@ -214,10 +214,9 @@ def a_preemption_was_overtaken(
             if skips_scheduler
             else state
         )
-    pod = event.view.get(Pod, event.pod)
-    if pod is None or event.pod in state:
+    attempt, last = attempt_of(event), state.relied_on.get(event.pod)
+    if attempt is None or event.pod in state:
         return state
-    attempt, last = SchedulingAttempt(event.view, event.memory, pod), state.relied_on.get(event.pod)
     if last is not None and (
         last[0] != _preemption_inputs(attempt, event.node, ())
         or last[1].issuperset(event.victims)
