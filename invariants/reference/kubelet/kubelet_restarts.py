@@ -40,9 +40,6 @@ def kubelet_restart_keeps_containers_ready(
 ) -> Iterator[str]:
     """A container that is ready, and is reported so, is still ready when its kubelet starts."""
     for event in observed:
-        # Only the first sync after a kubelet's start is checked.
-        if event.memory.has_begun:
-            continue
         node = event.process.removeprefix(KUBELET_PREFIX)
         for uid, old in before.machines[node].pods.items():
             pod, new = event.view.get(Pod, old.key), after.machines[node].pods.get(uid)

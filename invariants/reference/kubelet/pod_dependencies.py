@@ -37,7 +37,7 @@ from wavetank.invariants.reference.oracle.kubelet_syncs import (
     completed_pod_syncs,
     is_current_sync,
     last_kubelet_sync,
-    synced_pod_of,
+    started_containers_as_synced,
 )
 from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
@@ -61,11 +61,7 @@ def container_starts_only_with_image_config_and_volumes(
     """A container starts only with its image, its required ConfigMaps and Secrets, and its
     volumes.
     """
-    for node, sandbox, run, _ in started_containers(before, after):
-        pod = synced_pod_of(before, node, sandbox)
-        container = None if pod is None else container_of(pod, run.name)
-        if pod is None or container is None:
-            continue
+    for node, sandbox, run, pod, container in started_containers_as_synced(before, after):
         name = f"container {run.name} of pod {sandbox.key}"
         if container.image in after.config.missing_images:
             yield f"{name} was started, although its image {container.image} does not exist"

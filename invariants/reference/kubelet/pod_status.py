@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pod_health import required_readiness_gates
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.kubelet_syncs import pod_status_writes
 from wavetank.invariants.topics import Only
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import key_of
@@ -149,13 +150,8 @@ def pod_status_matches_containers(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
     """A kubelet reports a pod's phase, readiness and container statuses as they are on the node."""
-    for event in observed:
-        if not isinstance(event.request, UpdateStatus):
-            continue
-        pod = event.request.obj
-        if not isinstance(pod, Pod):
-            continue
-        sandbox = sandbox_of(after.machines[event.process.removeprefix(KUBELET_PREFIX)], pod)
+    for event, node, pod in pod_status_writes(observed):
+        sandbox = sandbox_of(after.machines[node], pod)
         if sandbox is None or sandbox.state == "stopped":
             if not is_terminal(pod):
                 yield (

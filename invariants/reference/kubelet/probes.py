@@ -13,7 +13,6 @@ from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.kube.oracle.containers import (
     changed_sandboxes,
     has_started,
-    started_containers,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of
@@ -24,7 +23,7 @@ from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
     completed_pod_syncs,
     last_kubelet_sync,
-    synced_pod_of,
+    started_containers_as_synced,
     view_for_pod_sync,
 )
 from wavetank.invariants.step_diff import depends_on
@@ -187,11 +186,7 @@ def container_started_unless_startup_probe_or_hook(
 
     It is also ready at once, unless it has a readiness probe, a bad image or is an init container.
     """
-    for node, sandbox, run, _ in started_containers(before, after):
-        pod = synced_pod_of(before, node, sandbox)
-        container = None if pod is None else container_of(pod, run.name)
-        if container is None:
-            continue
+    for _, sandbox, run, _, container in started_containers_as_synced(before, after):
         in_hook = run.behaviour is not None and hook_duration(container, "postStart", run) > 0
         in_hook = in_hook or fails_post_start(container, run)
         started = not in_hook and "startupProbe" not in container.rest

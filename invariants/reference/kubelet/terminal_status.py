@@ -19,9 +19,9 @@ from wavetank.invariants.kube.oracle.pods import (
     is_terminal,
 )
 from wavetank.invariants.kube.oracle.probes import simulate_probes
+from wavetank.invariants.reference.oracle.kubelet_syncs import pod_status_writes
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
@@ -34,13 +34,6 @@ FAILURE_REASONS = ("Evicted", "DeadlineExceeded", "NodeAffinity", "OutOf")
 
 SIGNAL_EXIT_CODES = (137, 143)
 """The exit codes after SIGKILL and SIGTERM."""
-
-
-def _pod_status_writes(observed: tuple[Asked, ...]) -> Iterator[tuple[Asked, str, Pod]]:
-    """Yield (request, node, pod) for each pod status that a kubelet sends."""
-    for event in observed:
-        if isinstance(event.request, UpdateStatus) and isinstance(event.request.obj, Pod):
-            yield event, event.process.removeprefix(KUBELET_PREFIX), event.request.obj
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(PodRejected,))
@@ -70,7 +63,7 @@ def pod_terminal_only_after_containers_stop(
     It has Succeeded exactly if all app containers exited with code 0 and the kubelet did not fail
     it. An evicted pod is a disruption target, and an overdue one has the reason DeadlineExceeded.
     """
-    for event, node, pod in _pod_status_writes(observed):
+    for event, node, pod in pod_status_writes(observed):
         if not is_terminal(pod):
             continue
         has_statuses = bool(pod.status.container_statuses)
@@ -176,7 +169,7 @@ def kubelet_preserves_pod_ip_and_foreign_conditions(
 
     It sets DisruptionTarget only when it evicts the pod, and names the pod's UID in every update.
     """
-    for event, node, pod in _pod_status_writes(observed):
+    for event, node, pod in pod_status_writes(observed):
         machine, cached = before.machines[node], event.view.get(Pod, key_of(pod))
         sandbox = machine.pods.get(pod.metadata.uid)
         if not pod.metadata.uid and not is_static_pod(machine, key_of(pod)):

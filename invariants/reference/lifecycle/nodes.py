@@ -7,7 +7,7 @@ and takes only the warm-up state from the controller.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -38,6 +38,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
@@ -173,13 +174,11 @@ def _start_sync(health: NodeHealth, view: View) -> NodeHealth:
 
 
 def _required_writes(
-    health: NodeHealth, view: View, nodes: Iterable[Node], unhealthy: set[str]
+    health: NodeHealth, view: View, nodes: Sequence[Node], unhealthy: set[str]
 ) -> Iterator[tuple[str, str]]:
     """Yield (write, reason) for each write that this sync must make."""
-    zones: dict[str, list[Node]] = {}
     for node in nodes:
         name, ready = node.metadata.name, _ready_status(node)
-        zones.setdefault(_zone_of(node), []).append(node)
         if name in health.silent and ready != "Unknown":
             yield (
                 f"status update of Node {name}",
@@ -204,7 +203,7 @@ def _required_writes(
                 f"deletion of Pod {key}",
                 f"the pod tolerates its node's taints for only {each.seconds} s",
             )
-    for zone, zone_nodes in zones.items():
+    for zone, zone_nodes in group_by(nodes, _zone_of).items():
         waiting = [
             each
             for each in zone_nodes

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.oracle.containers import must_stop_pod
+from wavetank.invariants.kube.oracle.containers import must_stop_pod, started_containers
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.probes import ProbeTimeline, simulate_probes
@@ -17,8 +17,9 @@ from wavetank.invariants.reference.oracle.containers import cached_pod, pod_to_r
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
-from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRan
+from wavetank.model.api.pod import Container, Pod
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.client.observed import Asked, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
@@ -86,6 +87,23 @@ def synced_pod_of(before: ControlPlane, node: str, sandbox: Sandbox) -> Pod | No
     cached = view_for_pod_sync(before, node, sandbox.key).get(Pod, sandbox.key)
     pod = pod_to_run(before.machines[node], sandbox.key, cached)
     return pod if pod is not None and pod.metadata.uid == sandbox.uid else None
+
+
+def started_containers_as_synced(
+    before: ControlPlane, after: ControlPlane
+) -> Iterator[tuple[str, Sandbox, ContainerRun, Pod, Container]]:
+    """Yield (node, sandbox, run, pod, container) for each start whose pod the sync has cached."""
+    for node, sandbox, run, _ in started_containers(before, after):
+        pod = synced_pod_of(before, node, sandbox)
+        if pod is not None and (container := container_of(pod, run.name)) is not None:
+            yield node, sandbox, run, pod, container
+
+
+def pod_status_writes(observed: tuple[Asked, ...]) -> Iterator[tuple[Asked, str, Pod]]:
+    """Yield (request, node, pod) for each pod status that a kubelet sends."""
+    for event in observed:
+        if isinstance(event.request, UpdateStatus) and isinstance(event.request.obj, Pod):
+            yield event, event.process.removeprefix(KUBELET_PREFIX), event.request.obj
 
 
 @frozen

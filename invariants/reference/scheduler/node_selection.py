@@ -39,7 +39,6 @@ def scheduler_places_only_schedulable_pods(
     attempt: SchedulingAttempt, chosen: str, seen: Asked | Reserves
 ) -> Iterator[str]:
     """A scheduler places no pod that is gated, terminating, bound or meant for another one."""
-    # The decision is (pod key, node name), or None.
     pod = attempt.pod
     if not needs_scheduling(pod):
         yield f"{seen.sentence()}, although the pod is gated, terminating, terminal or bound"
