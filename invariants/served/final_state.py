@@ -6,10 +6,12 @@ UIDs, generated names and times are replaced, so that ``state_comparison.py`` ca
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from wavetank.invariants.kube.oracle.object_diff import ALLOCATED_FIELDS, desired_state
+from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import parse_json, parse_json_object
 from wavetank.model.api.meta import key_of
@@ -74,6 +76,18 @@ def object_name(obj: Any) -> str:
     return f"{obj.kind.partition('.')[0]} {key_of(obj)}"
 
 
+def has_lost_its_owners(obj: Any, uids: Container[str]) -> bool:
+    """Return whether the object has owners, and none of them has one of the existing ``uids``."""
+    owners = obj.metadata.owner_references
+    return bool(owners) and all(each.uid not in uids for each in owners)
+
+
+def build_uid_normalizer(plane: ControlPlane) -> Callable[[str], str]:
+    """Return a function that replaces each UID, which depends on creation order, by a name."""
+    names = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in all_objects(plane)}
+    return partial(UID_PATTERN.sub, lambda uid: names.get(uid[0], "<uid of a deleted object>"))
+
+
 def final_state(
     plane: ControlPlane,
     made: Collection[str],
@@ -97,7 +111,7 @@ def final_state(
         is_created = meta.uid in made
         if obj.kind in IGNORED_KINDS or not (is_created or is_custom or object_name(obj) in also):
             continue
-        if meta.owner_references and all(each.uid not in uids for each in meta.owner_references):
+        if has_lost_its_owners(obj, uids):
             continue
         if _is_revision_history(obj):
             continue
@@ -238,7 +252,7 @@ def _values_at_path(data: Any, path: Sequence[str]) -> Any:
 def _build_text_normalizer(plane: ControlPlane) -> Callable[[str], str]:
     """Return a function that replaces the UIDs, generated names, hashes and times in a text."""
     objects = [kv.value for kv in plane.store.keys.values()]
-    uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
+    replace_uids = build_uid_normalizer(plane)
     prefixes = "|".join(map(re.escape, sorted(plane.mint.names, key=len, reverse=True)))
     # The pattern (?!) never matches.
     generated = re.compile(rf"({prefixes})\d+\b" if prefixes else "(?!)()")
@@ -256,7 +270,7 @@ def _build_text_normalizer(plane: ControlPlane) -> Callable[[str], str]:
         return name[0] if name[0] in ordinal_names else f"{name[1]}*"
 
     def normalize(text: str) -> str:
-        text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
+        text = replace_uids(text)
         return _TIMESTAMP_PATTERN.sub(
             "<time>", revision.sub("*", generated.sub(without_suffix, text))
         )

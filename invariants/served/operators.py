@@ -8,16 +8,22 @@ not depend on faults that have ended.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping
-from functools import partial
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.ghosts import empty_map, ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.object_diff import describe_differences, desired_state
+from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.invariants.served.final_state import IGNORED_KINDS as IGNORED_KINDS
 from wavetank.invariants.served.final_state import UID_PATTERN as UID_PATTERN
-from wavetank.invariants.served.final_state import final_state, mock_entries, object_name
+from wavetank.invariants.served.final_state import (
+    build_uid_normalizer,
+    final_state,
+    has_lost_its_owners,
+    mock_entries,
+    object_name,
+)
 from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.custom_resources import CustomResource
@@ -102,46 +108,26 @@ def summarize_operator_objects(plane: ControlPlane, made: CreatedByUid) -> dict[
     whose owners are gone are omitted, because the garbage collector deletes them. UIDs are replaced
     by the names of their objects.
     """
-    objects = [kv.value for kv in plane.store.keys.values()]
-    uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
+    uids = {obj.metadata.uid for obj in all_objects(plane)}
+    replace_uids = build_uid_normalizer(plane)
     found: dict[str, Any] = {}
-    for obj in objects:
+    for obj in all_objects(plane):
         if obj.metadata.uid in made and obj.kind not in IGNORED_KINDS:
-            data = encode_object(obj)
-            if _is_orphan(data, uids):
+            if has_lost_its_owners(obj, uids):
                 continue
-            summary = _replace_uids(
-                {"labels": data["metadata"].get("labels", {}), **desired_state(data)}, uids
-            )
+            content = {"labels": dict(obj.metadata.labels), **desired_state(encode_object(obj))}
+            summary = map_strings(content, replace_uids)
         elif isinstance(obj, CustomResource):
-            data = encode_object(obj)
-            summary = {"being deleted": True} if "deletionTimestamp" in data["metadata"] else {}
+            summary = {"being deleted": True} if is_deleting(obj) else {}
         else:
             continue
-        generate_name = data["metadata"].get("generateName")
-        key = _replace_uids(object_name(obj), uids)
+        key = replace_uids(object_name(obj))
         # A generated name becomes its prefix, an asterisk and a running number.
-        if generate_name:
-            prefix = f"{key[: -len(obj.metadata.name)]}{generate_name}"
+        if obj.metadata.generate_name:
+            prefix = f"{key[: -len(obj.metadata.name)]}{obj.metadata.generate_name}"
             key = f"{prefix}*{sum(each.startswith(f'{prefix}*') for each in found)}"
         found[key] = summary
     return found
-
-
-def _replace_uids(data: Any, uids: Mapping[str, str]) -> Any:
-    """Return the data with each UID replaced by its object's name. UIDs depend on creation
-    order.
-    """
-
-    def name_of(found: re.Match[str]) -> str:
-        return uids.get(found[0], "<uid of a deleted object>")
-
-    return map_strings(data, partial(UID_PATTERN.sub, name_of))
-
-
-def _is_orphan(data: Mapping[str, Any], uids: Collection[str]) -> bool:
-    owners = data["metadata"].get("ownerReferences") or ()
-    return bool(owners) and all(owner.get("uid") not in uids for owner in owners)
 
 
 @transition(
