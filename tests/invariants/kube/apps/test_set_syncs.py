@@ -110,7 +110,7 @@ FAULTS = {
         DAEMON,
         "at daemonset-controller:Create:Pod; refuse_write; settle",
         ("daemon_set.controller", "reconcile", "if status !=", "if not failed and status !="),
-        "leaves status.desiredNumberScheduled=0",
+        "with status.desiredNumberScheduled=0",
     ),
     "statefulset_and_daemonset_requeue_on_error": (
         STATEFUL | {"web.minReadySeconds": 10},
