@@ -14,8 +14,8 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
-from wavetank.invariants.kube.oracle.ownership import may_own
 from wavetank.invariants.kube.oracle.revisions import revision_data
+from wavetank.invariants.reference.oracle.ownership import due_ownership_changes
 from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
     SET_CONTROLLERS,
@@ -29,12 +29,10 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     revisions_of,
     running_syncs,
 )
-from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.controller_revision import ControllerRevision
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update
-from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Asked, ReconcileRan
 
 
@@ -159,21 +157,11 @@ def controllerrevisions_pruned_to_history_limit(
             yield f"{seen.sentence()}, but keeps ControllerRevision {key} beyond the history limit"
 
 
-def _ownership_changes(sync: SetSync) -> Iterator[tuple[str, str, bool]]:
-    """Yield (kind, key, is_adoption) for each object that the owner should adopt or release."""
-    owner = sync.owner
-    for kind in () if is_deleting(owner) else (Pod.kind, REVISION_KIND):
-        for uid in (owner.metadata.uid, ORPHAN_INDEX_KEY):
-            for obj in sync.view.managed_by(kind, uid):
-                if uid == ORPHAN_INDEX_KEY and obj.metadata.namespace != owner.metadata.namespace:
-                    continue
-                is_selected = selector_matches(
-                    owner.spec.selector, obj.metadata.labels
-                ) and may_own(owner, obj)
-                if uid != ORPHAN_INDEX_KEY and not is_selected:
-                    yield kind, key_of(obj), False
-                elif uid == ORPHAN_INDEX_KEY and is_selected and not is_deleting(obj):
-                    yield kind, key_of(obj), True
+def _ownership_changes(sync: SetSync) -> Iterator[tuple[str, str, str]]:
+    """Yield (kind, key, ``adopt`` or ``release``) for each object whose controller must change."""
+    for kind in (Pod.kind, REVISION_KIND):
+        for obj, verb in due_ownership_changes(sync.view, sync.owner, kind):
+            yield kind, key_of(obj), verb
 
 
 @history(
@@ -193,9 +181,8 @@ def statefulset_and_daemonset_adopt_by_selector(
     """
     if isinstance(seen, ReconcileRan):
         sync = finished_set_sync(seen, syncs)
-        for kind, key, is_adoption in _ownership_changes(sync) if sync else ():
+        for kind, key, verb in _ownership_changes(sync) if sync else ():
             if sync and key not in sync.keys(Update, kind):
-                verb = "adopt" if is_adoption else "release"
                 yield f"{seen.sentence()}, but does not {verb} {kind} {key}"
         return
     sync, request = syncs.get(seen.process), seen.request
@@ -209,6 +196,6 @@ def statefulset_and_daemonset_adopt_by_selector(
     cached = sync.view.get(kind, key)
     if cached is None or controller_of(cached) == new_controller:
         return
-    if (kind, key, new_controller is not None) not in _ownership_changes(sync):
-        verb = "release" if new_controller is None else "adopt"
+    verb = "release" if new_controller is None else "adopt"
+    if (kind, key, verb) not in _ownership_changes(sync):
         yield f"{seen.sentence()} to {verb} it, which {sync.owner.kind} {seen.key} must not do"

@@ -26,6 +26,7 @@ from wavetank.invariants.reference.controllers.work_queues import MAX_RETRY_DELA
 from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.ownership import (
     created_dependent,
+    due_ownership_changes,
     find_metadata_differences,
 )
 from wavetank.invariants.reference.oracle.status_updates import (
@@ -48,13 +49,11 @@ from wavetank.invariants.reference.oracle.workload_syncs import (
     is_failed_request,
     responses_to_request_type,
 )
-from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update, UpdateStatus
 from wavetank.model.client.flags import FULL_STATUS_FLAG
-from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -62,18 +61,8 @@ from wavetank.model.evolve import evolve
 
 def _due_adoptions_and_releases(view: View, claim: DependentClaiming) -> dict[str, str]:
     """Return ``adopt`` or ``release`` by the key of each object that needs it."""
-    owner, due = claim.owner, {}
-    for uid, verb in (
-        () if is_deleting(owner) else ((owner.metadata.uid, "release"), (ORPHAN_INDEX_KEY, "adopt"))
-    ):
-        for obj in filter(is_claimable, view.managed_by(claim.kind, uid)):
-            is_selected = selector_matches(owner.spec.selector, obj.metadata.labels)
-            is_adoptable = obj.metadata.namespace == owner.metadata.namespace and not is_deleting(
-                obj
-            )
-            if is_selected and is_adoptable if verb == "adopt" else not is_selected:
-                due[key_of(obj)] = verb
-    return due
+    changes = due_ownership_changes(view, claim.owner, claim.kind)
+    return {key_of(obj): verb for obj, verb in changes if is_claimable(obj)}
 
 
 def _without_owner_reference(obj: Any, owner: Any) -> Any:

@@ -1,14 +1,18 @@
-"""The dependent that a workload controller's request creates, its owner and its template."""
+"""The dependents that a workload controller creates, adopts and releases, as its cache shows."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
-from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
+from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS, may_own, owner_selects
+from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Asked
+from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
 
@@ -21,6 +25,18 @@ def created_dependent(seen: Asked) -> tuple[Any, Any] | None:
     obj: Any = seen.request.obj
     owner = seen.view.get(owner_kind, str(seen.key)) if isinstance(obj, dependent_kind) else None
     return None if owner is None else (owner, obj)
+
+
+def due_ownership_changes(view: View, owner: Any, kind: Any) -> Iterator[tuple[Any, str]]:
+    """Yield each cached object of this kind that the owner must ``release`` or ``adopt``."""
+    if is_deleting(owner):
+        return
+    for obj in view.managed_by(kind, owner.metadata.uid):
+        if not (selector_matches(owner.spec.selector, obj.metadata.labels) and may_own(owner, obj)):
+            yield obj, "release"
+    for obj in view.managed_by(kind, ORPHAN_INDEX_KEY):
+        if owner_selects(owner, obj) and may_own(owner, obj) and not is_deleting(obj):
+            yield obj, "adopt"
 
 
 def find_metadata_differences(
