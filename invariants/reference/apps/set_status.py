@@ -15,19 +15,20 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
     has_earlier_min_ready_timer,
     ready_surge_pods,
 )
-from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.reference.apps.controller_revisions import expected_collision_count
+from wavetank.invariants.reference.oracle.monitors import applied_to
 from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
     SET_CONTROLLERS,
     SetSync,
-    SetSyncs,
     current_revision,
     find_update_revision,
     pods_of,
     running_syncs,
 )
+from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
+from wavetank.invariants.reference.oracle.syncs import finished_sync
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -70,27 +71,24 @@ def _prevents_status_update(sync: SetSync, failure: Answered) -> bool:
     by=SET_CONTROLLERS,
     ghosts=(running_syncs,),
 )
+@applied_to(finished_sync)
 def statefulset_and_daemonset_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: SetSyncs
+    sync: SetSync, seen: ReconcileRan
 ) -> Iterator[str]:
     """After a sync, the whole status of a StatefulSet or DaemonSet agrees with the caches.
 
     A failure to create or delete a pod does not prevent the status update.
     """
-    sync = syncs.get(seen.process)
-    if sync is None or (sync.owner.kind == "DaemonSet" and is_deleting(sync.owner)):
+    if sync.owner.kind == "DaemonSet" and is_deleting(sync.owner):
         return
     update = find_update_revision(sync)
     if update is None or any(_prevents_status_update(sync, each) for each in sync.failures):
         return
     # The owner as of the sync's last status update, or as cached if there was none.
     *_, reported = sync.owner, *(e.request.obj for e in sync.sent(UpdateStatus, sync.owner.kind))
-    for name, value in _expected_status(sync, reported, update).items():
-        if (actual := getattr(reported.status, name)) != value:
-            yield (
-                f"{seen.sentence()}, but leaves status.{json_field_name(name)}={actual}; expected "
-                f"{value} according to its cache"
-            )
+    yield from find_stale_fields(
+        seen.sentence(), reported.status, _expected_status(sync, reported, update)
+    )
 
 
 @history(
@@ -100,17 +98,16 @@ def statefulset_and_daemonset_sync_updates_status(
     by=SET_CONTROLLERS,
     ghosts=(running_syncs,),
 )
-def statefulset_and_daemonset_requeue_on_error(
-    nothing: None, seen: ReconcileRan, syncs: SetSyncs
-) -> Iterator[str]:
+@applied_to(finished_sync)
+def statefulset_and_daemonset_requeue_on_error(sync: SetSync, seen: ReconcileRan) -> Iterator[str]:
     """A StatefulSet or DaemonSet is synced again after a failed request, other than NotFound.
 
     It is also synced when one of its ready pods has been ready for minReadySeconds, unless that
     is a surge pod whose timer another pod's displaces (anomaly D20).
     """
-    sync, requeue_after = syncs.get(seen.process), seen.requeue_after
-    if sync is None or is_deleting(sync.owner):
+    if is_deleting(sync.owner):
         return
+    requeue_after = seen.requeue_after
     for failure in sync.failures if requeue_after is None else ():
         if failure.response.code != 404:
             yield f"{failure.sentence()}; {seen.sentence()}, but does not requeue the key"
