@@ -68,6 +68,18 @@ def namespace_key_of_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     return (event.obj.metadata.namespace or event.key,)
 
 
+def no_keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+    """Return no key, for a controller that is woken only by timers, or never."""
+    return ()
+
+
+@program
+def reconcile_nothing(view: View, key: str) -> Reconciling:
+    """Do nothing, for a process that only keeps informers and whose work queue stays empty."""
+    yield from ()
+    return None
+
+
 def _leave_memory_unchanged(memory: Any, event: WatchEvent) -> Any:
     return memory
 

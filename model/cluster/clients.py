@@ -41,10 +41,9 @@ from wavetank.model.apiserver.watching import (
     next_events,
     open_watch,
 )
-from wavetank.model.client.controller import Controller
-from wavetank.model.client.effects import EmitObservation, Look, Reconciled, Reconciling
+from wavetank.model.client.controller import Controller, reconcile_nothing
+from wavetank.model.client.effects import EmitObservation, Reconciled
 from wavetank.model.client.process import RunningProgram
-from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ClusterTransition, ControlPlane
 from wavetank.model.cluster.commit import commit_store_write
 from wavetank.model.cluster.processes import with_process
@@ -236,16 +235,7 @@ class ClientWatch:
     server: str = field(default="", metadata={"digest": False})
 
 
-@program
-def _noop_client_reconcile(view: View, key: str) -> Reconciling:
-    """Do nothing: external clients act on their own, and this process's queue is always empty."""
-    yield Look()
-    return Reconciled()
-
-
-EXTERNAL_CLIENTS_CONTROLLER = Controller(
-    CLIENTS_PROCESS, (), _noop_client_reconcile, start=FrozenMap()
-)
+EXTERNAL_CLIENTS_CONTROLLER = Controller(CLIENTS_PROCESS, (), reconcile_nothing, start=FrozenMap())
 """The controller that represents the external clients in a ``ControllerRegistry``."""
 
 

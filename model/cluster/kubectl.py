@@ -25,7 +25,7 @@ from wavetank.model.api.pod import MIRROR_ANNOTATION, Pod, is_terminal
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create, Delete, Evict, Get, Request, Response, Update
-from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.controller import Controller, no_keys
 from wavetank.model.client.effects import (
     Effect,
     Recall,
@@ -71,11 +71,7 @@ class DrainKey:
 
 def kubectl_controller() -> Controller:
     """Return the controller for user operations. Only a drain's retry timer wakes it."""
-    return Controller(KUBECTL, ("Node", "Pod"), reconcile=drain, keys=_no_keys)
-
-
-def _no_keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return ()
+    return Controller(KUBECTL, ("Node", "Pod"), reconcile=drain, keys=no_keys)
 
 
 @program

@@ -21,7 +21,7 @@ from wavetank.model.apiserver.range_allocator import (
 )
 from wavetank.model.apiserver.requests import Get, List, Response, Update
 from wavetank.model.apiserver.service_allocation import allocated_node_ports
-from wavetank.model.client.controller import Controller
+from wavetank.model.client.controller import Controller, no_keys
 from wavetank.model.client.effects import (
     Recall,
     Reconciled,
@@ -98,7 +98,7 @@ ADDRESS_REPAIR_CONTROLLER = Controller(
     name=ProcessName("address-repair"),
     watches=(),
     reconcile=reconcile,
-    keys=lambda view, event: (),
+    keys=no_keys,
     start=FrozenMap(),
     first_keys=(IP_RANGE_NAMES["IPv4"], NODE_PORT_RANGE_NAME),
 )

@@ -12,7 +12,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import matches
 from wavetank.model.apiserver.requests import Evict
-from wavetank.model.client.controller import Controller
+from wavetank.model.client.controller import Controller, no_keys
 from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
@@ -53,6 +53,6 @@ DESCHEDULER = Controller(
     name=ProcessName("descheduler"),
     watches=(Node.kind, Pod.kind),
     reconcile=reconcile,
-    keys=lambda view, event: (),
+    keys=no_keys,
     first_keys=("the cluster",),
 )

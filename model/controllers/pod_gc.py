@@ -14,7 +14,7 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodStatus, is_terminal
 from wavetank.model.apiserver.requests import Delete, Get, Response
-from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.controller import Controller, no_keys
 from wavetank.model.client.effects import Effect, Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
 from wavetank.model.controllers.first_observed import FirstObserved
@@ -135,15 +135,11 @@ def mark_failed_and_delete_pod(
     yield Delete(Pod.kind, key_of(pod), grace_period_seconds=0)
 
 
-def _no_keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return ()
-
-
 POD_GARBAGE_COLLECTOR = Controller(
     name=ProcessName("pod-garbage-collector"),
     watches=(Pod.kind, Node.kind),
     reconcile=reconcile,
-    keys=_no_keys,
+    keys=no_keys,
     start=FrozenMap(),
     first_keys=(GC_QUEUE_KEY,),
 )

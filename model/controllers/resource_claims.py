@@ -8,26 +8,15 @@ from __future__ import annotations
 
 from wavetank.model.api.devices import CLAIM_KINDS, ResourceClaim
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.controller import Controller
-from wavetank.model.client.effects import Reconciling
-from wavetank.model.client.view import View
+from wavetank.model.client.controller import Controller, no_keys, reconcile_nothing
 from wavetank.model.controllers.garbage_collector import new_garbage_collector
-from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
-
-
-@program
-def reconcile(view: View, key: str) -> Reconciling:
-    """Do nothing. No key is ever enqueued."""
-    yield from ()
-    return None
-
 
 RESOURCE_CLAIM_CONTROLLER = Controller(
     name=ProcessName("resourceclaim-controller"),
     watches=(Pod.kind, *CLAIM_KINDS),
-    reconcile=reconcile,
-    keys=lambda view, event: (),
+    reconcile=reconcile_nothing,
+    keys=no_keys,
 )
 
 CLAIM_GARBAGE_COLLECTOR = new_garbage_collector(

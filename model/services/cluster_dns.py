@@ -12,10 +12,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service, ServicePort
-from wavetank.model.client.controller import Controller
-from wavetank.model.client.effects import Reconciled, Reconciling
+from wavetank.model.client.controller import Controller, no_keys, reconcile_nothing
 from wavetank.model.client.view import View
-from wavetank.model.program import program
 from wavetank.model.semantic_types import Address, Namespace, ProcessName
 from wavetank.model.services.proxy import service_cluster_ip, slice_service_key
 from wavetank.model.values import frozen
@@ -48,19 +46,13 @@ class DnsRecords:
     are_pods: bool = False
 
 
-@program
-def _noop_dns_reconcile(view: View, key: str) -> Reconciling:
-    """Do nothing: the DNS server only responds to queries."""
-    yield from ()
-    return Reconciled()
-
-
 CLUSTER_DNS = Controller(
     name=ProcessName("cluster-dns"),
     watches=("Service", "EndpointSlice"),
-    reconcile=_noop_dns_reconcile,
-    keys=lambda view, event: (),
+    reconcile=reconcile_nothing,
+    keys=no_keys,
 )
+"""The DNS server, which only responds to queries from its informer caches."""
 
 
 def resolve_dns_name(view: View, name: str, namespace: Namespace = "default") -> DnsRecords | None:

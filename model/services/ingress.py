@@ -20,11 +20,9 @@ from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
-from wavetank.model.client.controller import Controller
-from wavetank.model.client.effects import Reconciled, Reconciling
+from wavetank.model.client.controller import Controller, no_keys, reconcile_nothing
 from wavetank.model.client.view import View
 from wavetank.model.machines.forwarding import Backend
-from wavetank.model.program import program
 from wavetank.model.semantic_types import ObjectKey, ProcessName
 from wavetank.model.services.endpoints import group_endpoints_by_port, usable_backends
 from wavetank.model.services.proxy import needs_proxy_rules, slice_service_key
@@ -117,20 +115,14 @@ def route_sort_key(way: IngressRoute) -> tuple[bool, int, ObjectKey]:
     return way.path_type != "Exact", -len(way.path), way.of
 
 
-@program
-def _noop_ingress_reconcile(view: View, key: str) -> Reconciling:
-    """Do nothing: routes are computed from the informer caches for each request."""
-    yield from ()
-    return Reconciled()
-
-
 INGRESS_CONTROLLER = Controller(
     name=ProcessName("ingress-controller"),
     watches=("Ingress", "Service", "EndpointSlice"),
-    reconcile=_noop_ingress_reconcile,
-    keys=lambda view, event: (),
+    reconcile=reconcile_nothing,
+    keys=no_keys,
     for_kinds=("Ingress",),
 )
+"""The Ingress controller. Its routes are computed from its informer caches for each request."""
 
 
 def route_backends(view: View, way: IngressRoute) -> tuple[Backend, ...]:
