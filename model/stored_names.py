@@ -213,7 +213,6 @@ STORED_NAMES: Mapping[str, str] = {
     "_ObjectPairs": "_Pairs",
     "_PodUnderReview": "_Subject",
     "_ServiceTarget": "_Door",
-    "_authorize_watch": "_authorizing",
     "_await_client_response": "_asking",
     "_await_component_response": "_awaiting",
     "_generate_steps": "_generate_moves",

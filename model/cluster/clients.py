@@ -22,7 +22,6 @@ from wavetank.model.api.rbac import User
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.admission.recorded_replies import RecordedReplies, WebhookReply
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_to_completion
-from wavetank.model.apiserver.effects import Subroutine
 from wavetank.model.apiserver.http import (
     DEFAULT_ADMISSION,
     HttpRequest,
@@ -300,28 +299,22 @@ def _handle_client_request(
     if action.fault not in ("", "lost", SLOW_RESPONSE_FAULT, NO_INITIAL_EVENTS_FAULT):
         return Transition(plane, (Responded(request, FAULT_RESPONSES[action.fault]),))
     if is_watch(request):
-        authorizing = HandlerProgress(start_program(_authorize_watch, request), plane.mint)
+        authorizing = HandlerProgress(start_program(authorize_request, request), plane.mint)
         forbidden = run_to_completion(plane.store, cache, authorizing)[2]
         watch = forbidden or open_watch(request, cache, emulated_release(plane), admission)
         return _register_watch(plane, action, watch)
-    if plane.etcd is not None:
-        return _start_replicated_request(plane, action, admission)
     progress = HandlerProgress(
         start_program(serve_http, request, plane.clock, emulated_release(plane), admission),
         plane.mint,
     )
+    if plane.etcd is not None:
+        return _start_replicated_request(plane, action, progress)
     store, id_generator, response = run_to_completion(plane.store, cache, progress)
     plane, observations = commit_store_write(plane, store, action.client, request)
     if id_generator is not plane.mint:
         plane = evolve(plane, mint=id_generator)
     delivered = FAULT_RESPONSES.get(action.fault, response)
     return Transition(plane, (*observations, Responded(request, delivered)))
-
-
-@program
-def _authorize_watch(request: HttpRequest) -> Subroutine:
-    """Return the 403 response for a watch that RBAC does not allow, otherwise None."""
-    return (yield from authorize_request(request))
 
 
 @program
@@ -343,7 +336,7 @@ def _await_client_response(
 
 
 def _start_replicated_request(
-    plane: ControlPlane, action: Call, admission: Admission
+    plane: ControlPlane, action: Call, progress: HandlerProgress
 ) -> ClusterTransition:
     """Start a request against a replicated etcd, leaving the client waiting for the response."""
     from wavetank.model.cluster.replicated_etcd import send_etcd_request
@@ -353,10 +346,6 @@ def _start_replicated_request(
     waiting: Any = start_program(_await_client_response, request, action.fault)
     running = RunningProgram(f"{action.client} {number}", waiting, beside=True)
     process = evolve(process, running=process.running.set(number, running))
-    progress = HandlerProgress(
-        start_program(serve_http, request, plane.clock, emulated_release(plane), admission),
-        plane.mint,
-    )
     return send_etcd_request(with_process(plane, process), CLIENTS_PROCESS, number, progress)
 
 

@@ -145,14 +145,14 @@ def is_drainable(pod: Pod) -> bool:
 @program
 def start_drain(key: DrainKey) -> Reconciling:
     """Run ``kubectl drain``: cordon the node, then start evicting its pods."""
-    yield from _set_unschedulable(key.node, True)
+    yield from cordon(key.node, True)
     return Reconciled(requeue_after=0)
 
 
 @program
 def terminate_pods(node: str, pods: tuple[tuple[str, Uid], ...]) -> Reconciling:
     """Cordon a node, then delete these pods (key and UID) without asking their budgets."""
-    yield from _set_unschedulable(node, True)
+    yield from cordon(node, True)
     for key, uid in pods:
         yield Delete(Pod.kind, key, uid)
     return Reconciled()
@@ -161,10 +161,6 @@ def terminate_pods(node: str, pods: tuple[tuple[str, Uid], ...]) -> Reconciling:
 @program
 def cordon(node: str, unschedulable: bool) -> Reconciling:
     """Run ``kubectl cordon`` or ``kubectl uncordon``."""
-    return (yield from _set_unschedulable(node, unschedulable))
-
-
-def _set_unschedulable(node: str, unschedulable: bool) -> Program[Effect, Any, Reconciled]:
     return (
         yield from _update_with_retry(
             Node.kind, node, lambda stored: with_unschedulable(stored, unschedulable)

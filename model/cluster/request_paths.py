@@ -319,14 +319,14 @@ class Router:
         return chains
 
     @cached_property
-    def _nodes(self) -> tuple[Node, ...]:
-        return self._plane.objects(Node)
-
-    @cached_property
     def _load_balancer_members(self) -> dict[NodeName, None]:
         """The members, in order. A node pool removes a node before it shuts the node down."""
         machines = self._plane.machines
-        names = (NodeName(n.metadata.name) for n in self._nodes if is_load_balancer_member(n))
+        names = (
+            NodeName(n.metadata.name)
+            for n in self._plane.objects(Node)
+            if is_load_balancer_member(n)
+        )
         return dict.fromkeys(n for n in names if n in machines and not machines[n].gone)
 
     @cached_property
@@ -334,7 +334,7 @@ class Router:
         """The Ready nodes that have power or, if the API server has lost them all, the others."""
         plane = self._plane
         powered = [n for n in plane.nodes if not is_powered_off(plane, n)]
-        ready = {node.metadata.name for node in self._nodes if node.status.ready == "True"}
+        ready = {node.metadata.name for node in plane.objects(Node) if node.status.ready == "True"}
         return [node for node in powered if node in ready] or powered
 
     @cached_property

@@ -241,56 +241,35 @@ def request_service(plane: ControlPlane, action: ToService) -> ClusterTransition
     target = _service_targets(IdentityKey(plane.config))[action.to]
     request = Requested(action.node, action.to, target.key, "")
     if not plane.processes[CLUSTER_DNS.name].up:
-        return _finish_request(plane, request, RequestOutcome(LOST, "cluster DNS is down"))
+        outcome = RequestOutcome(LOST, "cluster DNS is down")
+        return Transition(plane, (evolve(request, outcome=outcome),))
     host = action.to.rpartition(":")[0]
     records = resolve_dns_name(plane.view(CLUSTER_DNS), f"{host}.svc") or DnsRecords()
     resolved = Resolved(action.node, host, records.addresses)
     if not records.addresses:
-        transition = _finish_request(
-            plane, request, RequestOutcome(REFUSED, "the DNS name does not resolve")
-        )
+        outcome = RequestOutcome(REFUSED, "the DNS name does not resolve")
     else:
         address = records.addresses[action.nth % len(records.addresses)]
         if records.are_pods:
             backend = Backend(address, target.port)
-            transition = _finish_request(
-                plane,
-                request,
-                deliver_under_policies(plane, UNKNOWN_PEER, backend, target.protocol),
-            )
+            outcome = deliver_under_policies(plane, UNKNOWN_PEER, backend, target.protocol)
         else:
+            request = evolve(request, entry=action.node)
             destination = format_destination(address, target.port, target.protocol)
-            transition = _route_via_entry_node(
-                plane, evolve(request, entry=action.node), destination, action.nth
+            plane, outcome = forward_connection(
+                plane, action.node, action.node, destination, action.nth, UNKNOWN_PEER
             )
-    return Transition(transition.state, (resolved, *transition.observed))
-
-
-def _finish_request(
-    plane: ControlPlane, request: Requested, outcome: RequestOutcome
-) -> ClusterTransition:
-    """End a request with ``outcome`` and emit its observation."""
-    return Transition(plane, (evolve(request, outcome=outcome),))
+    return Transition(plane, (resolved, evolve(request, outcome=outcome)))
 
 
 def _request_node_port(plane: ControlPlane, action: AskFromOutside) -> ClusterTransition:
     service_and_port = lookup_service_port(plane, action.to)
     assert service_and_port is not None
-    request = Requested("", action.to, key_of(service_and_port[0]), action.node)
-    return _route_via_entry_node(
-        plane, request, node_port_destination(service_and_port[1]), action.nth
-    )
-
-
-def _route_via_entry_node(
-    plane: ControlPlane, request: Requested, destination: str, nth: int
-) -> ClusterTransition:
-    """Route a request through the forwarding rules of its entry node."""
-    source = UNKNOWN_PEER if request.client else EXTERNAL_CLIENT
+    service, port = service_and_port
     plane, outcome = forward_connection(
-        plane, request.entry, request.client or "outside", destination, nth, source
+        plane, action.node, "outside", node_port_destination(port), action.nth, EXTERNAL_CLIENT
     )
-    return _finish_request(plane, request, outcome)
+    return Transition(plane, (Requested("", action.to, key_of(service), action.node, outcome),))
 
 
 def forward_connection(
