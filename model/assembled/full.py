@@ -46,6 +46,7 @@ from wavetank.model.cluster.replicated_etcd import (
 )
 from wavetank.model.cluster.rules import control_plane_rules
 from wavetank.model.cluster.servers import RestartServer
+from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.cluster.symmetry import SYMMETRIES
 from wavetank.model.etcd.actions import SERVER_RULES, background_actions
 from wavetank.model.etcd.cluster import EtcdState
@@ -70,6 +71,7 @@ from wavetank.model.interface import (
     lift_row,
 )
 from wavetank.model.raft.group import rules as raft
+from wavetank.model.raft.group.actions import OfMember
 from wavetank.model.raft.group.clocks import ELECTION_TIMEOUT_RULE
 from wavetank.model.raft.group.crashes import CRASH_RULE
 from wavetank.model.raft.group.group import RaftGroup
@@ -84,26 +86,16 @@ MAX_CATCH_UP_WRITES = 24
 
 
 @frozen
-class ElectFirst(Action):
-    """Compound action: elect the group's first leader, with no other steps interleaved.
-
-    ``member``: the ID of the member to elect.
-    """
-
-    member: MemberId
+class ElectFirst(OfMember):
+    """Compound action: elect the group's first leader, with no other steps interleaved."""
 
     def sentence(self) -> str:
         return f"etcd elects member {self.member} as its first leader"
 
 
 @frozen
-class WorkOff(Action):
-    """Compound action: a process catches up and etcd commits each of its writes, uninterrupted.
-
-    ``process``: the name of the process.
-    """
-
-    process: ProcessName
+class WorkOff(OfProcess):
+    """Compound action: a process catches up and etcd commits each of its writes, uninterrupted."""
 
     def sentence(self) -> str:
         return f"{self.process} processes its pending work, and etcd commits its writes"
@@ -135,13 +127,11 @@ class ConnectApiServer(Action):
 
 
 @frozen
-class Reboot(Action):
+class Reboot(OfMember):
     """Compound action: an etcd member crashes and recovers, with no other steps interleaved.
 
-    ``member``: its ID. Unsynced writes are lost. If it was the leader, it campaigns again.
+    Unsynced writes are lost. If it was the leader, it campaigns again.
     """
-
-    member: MemberId
 
     def sentence(self) -> str:
         return f"etcd member {self.member} loses power, restarts from disk and catches up"

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
+from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.cluster.traffic import (
     BACKEND_CHOICES,
     ToService,
@@ -22,7 +23,7 @@ from wavetank.model.cluster.traffic import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action, Rule, Transition
+from wavetank.model.interface import Rule, Transition
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
@@ -47,13 +48,12 @@ class Connect(ToService):
 
 
 @frozen
-class Continue(Action):
+class Continue(OfNode):
     """A client sends data over its existing connection.
 
     ``node``: the node where the client runs. ``to``: the name and port that it connected to.
     """
 
-    node: NodeName
     to: str
 
     def sentence(self) -> str:

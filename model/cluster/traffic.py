@@ -27,6 +27,7 @@ from wavetank.model.cluster.delivery import (
     is_powered_off,
     node_port_destination,
 )
+from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Action, Rule, Transition
@@ -66,7 +67,7 @@ BACKEND_CHOICES = (0, 1, 2)
 
 
 @frozen
-class ToService(Action):
+class ToService(OfNode):
     """An action that reaches one of a Service's pods by way of a node.
 
     - ``node``: the node where the client runs, or else the one chosen by it or its load balancer.
@@ -74,7 +75,6 @@ class ToService(Action):
     - ``nth``: the outcome of the random choice among the Service's pods.
     """
 
-    node: NodeName
     to: str
     nth: int = 0
 

@@ -80,19 +80,27 @@ class FailingRequest:
 
 
 @frozen
-class Requested(Observation):
-    """Observation: a client sent a request.
+class AboutRequest(Observation):
+    """An observation of a client's request.
 
     - ``client``: the client's node, or "" for a client outside the cluster.
     - ``to``: the target, such as ``web.default:80`` or a URL.
     - ``service``: the key of the Service behind the target, or "" if there is none.
-    - ``entry``: the node whose proxy rules were applied, or "" if none were.
-    - ``outcome``: the result of the request.
     """
 
     client: NodeName
     to: str
     service: ObjectKey
+
+
+@frozen
+class Requested(AboutRequest):
+    """Observation: a client sent a request.
+
+    - ``entry``: the node whose proxy rules were applied, or "" if none were.
+    - ``outcome``: the result of the request.
+    """
+
     entry: NodeName
     outcome: RequestOutcome = RequestOutcome(LOST)
 
@@ -122,18 +130,13 @@ class Called(Observation):
 
 
 @frozen
-class Continued(Observation):
+class Continued(AboutRequest):
     """Observation: a client sent data over a connection that it keeps open.
 
-    - ``client``: the client's node.
-    - ``to``, ``service``: the connection's target, and the key of the Service behind it.
     - ``uid``: the UID of the pod that accepted the connection.
     - ``outcome``: the result of sending.
     """
 
-    client: NodeName
-    to: str
-    service: ObjectKey
     uid: Uid
     outcome: RequestOutcome = RequestOutcome(LOST)
 
