@@ -52,6 +52,10 @@ class Transition(Generic[W]):
     state: W
     observed: tuple[Observation, ...] = ()
 
+    def preceded_by(self, *earlier: Observation) -> Transition[W]:
+        """Return this transition with the observations of an earlier part of its step first."""
+        return Transition(self.state, earlier + self.observed)
+
 
 Steps: TypeAlias = Generator[Action, W, None]
 """A schedule's small steps: a generator that yields an action and is sent the resulting state."""

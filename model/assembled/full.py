@@ -263,8 +263,7 @@ def full_model_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
         return (state.plane.names,)
 
     def timed_out(state: FullState, action: TimeOutWrite) -> FullTransition:
-        number = PROGRAMS_AWAITING_ETCD.number(state.plane, action)
-        assert number is not None
+        number = PROGRAMS_AWAITING_ETCD.target(state.plane, action)
         return lift_cluster_transition(state, time_out_handler(state.plane, action.process, number))
 
     there = PROGRAMS_AWAITING_ETCD.candidates(TimeOutWrite)

@@ -161,13 +161,6 @@ def _why_not_crash(plane: ControlPlane, action: Crash) -> str | None:
     return None if plane.processes[action.process].up else "the process is already down"
 
 
-def _target_program_number(plane: ControlPlane, action: OfProgram) -> int:
-    """Return the number of the program that the action targets, which has a pending request."""
-    number = PROGRAMS_WITH_REQUEST.number(plane, action)
-    assert number is not None
-    return number
-
-
 def _why_not_break_watch(plane: ControlPlane, action: BreakWatch) -> str | None:
     name, stream = split_informer_name(action.informer)
     return None if plane.informers[stream][name].connected else "the watch is already closed"
@@ -229,7 +222,7 @@ def _disturb_request(
 ) -> ClusterTransition:
     """Reject a request, or lose or delay its response, as the action's class declares."""
     impact, process = impact_of(action), action.process
-    controller, number = cast[process], _target_program_number(plane, action)
+    controller, number = cast[process], PROGRAMS_WITH_REQUEST.target(plane, action)
     if not impact.takes_effect:
         assert impact.response is not None, "a rejected request needs a response"
         plane = with_request_handler(plane, process, number, None)

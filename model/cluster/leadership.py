@@ -119,11 +119,10 @@ def _stop_leader(
     controller = registry[action.process]
     candidacy = plane.processes[action.process].candidacy
     plane = start_process(terminate_process(registry, plane, action.process), controller)
-    transition = spawn_in_process(
+    releasing = spawn_in_process(
         plane, controller, LEADER_ELECTION_KEY, release_lease, (candidacy,)
     )
-    stopped = StoppedLeading(action.process, "it was shut down")
-    return Transition(transition.state, (stopped, *transition.observed))
+    return releasing.preceded_by(StoppedLeading(action.process, "it was shut down"))
 
 
 def _miss_renew_deadline(plane: ControlPlane, action: MissDeadline) -> ClusterTransition:

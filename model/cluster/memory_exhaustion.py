@@ -127,8 +127,9 @@ def _exhaust(
     seen = MemoryExhausted(machine.name, action.pod, growing.container.name, keys, hangs)
     if hangs:
         plane = evolve(plane, faults=plane.faults.with_indirect("crash node", 1))
-        done = power_off_node(registry, plane, machine.name, "the node ran out of memory")
-        return Transition(done.state, (seen, *done.observed))
+        return power_off_node(
+            registry, plane, machine.name, "the node ran out of memory"
+        ).preceded_by(seen)
     for each in victims:
         plane = _kill(plane, each)
     return Transition(plane, (seen,))

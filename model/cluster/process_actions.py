@@ -355,15 +355,13 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
         return relist(plane, cast[name], stream)
 
     def on_answer(plane: ControlPlane, action: ReceiveAnswer) -> ClusterTransition:
-        number = PROGRAMS_WITH_RESPONSE.number(plane, action)
-        assert number is not None
+        number = PROGRAMS_WITH_RESPONSE.target(plane, action)
         response = plane.processes[action.process].running[number].answer
         assert response is not None
         return deliver_api_response(plane, cast[action.process], number, response)
 
     def on_send(plane: ControlPlane, action: Send) -> ClusterTransition:
-        number = PROGRAMS_WITH_REQUEST.number(plane, action)
-        assert number is not None
+        number = PROGRAMS_WITH_REQUEST.target(plane, action)
         return advance_request_handler(plane, cast[action.process], number, True)
 
     def on_restart(plane: ControlPlane, action: Restart) -> ClusterTransition:

@@ -71,6 +71,12 @@ class ProgramSelector:
                 return number
         return None
 
+    def target(self, plane: ControlPlane, action: OfProgram) -> int:
+        """Return the number of the program that an enabled action targets."""
+        number = self.number(plane, action)
+        assert number is not None
+        return number
+
     def refuse(self, plane: ControlPlane, action: OfProgram) -> str | None:
         """Return why the action matches no eligible program, or None if it matches one."""
         process, key = action.process, action.key

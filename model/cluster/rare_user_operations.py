@@ -44,7 +44,7 @@ from wavetank.model.controllers.new_replica_set import (
 from wavetank.model.domains import Domains
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action, Rule, Transition
+from wavetank.model.interface import Action, Rule
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.values import frozen
 
@@ -277,8 +277,7 @@ def decommission_node(
     machine = evolve(powered_off.state.machines[action.node], gone=True)
     plane = evolve(powered_off.state, machines=powered_off.state.machines.set(action.node, machine))
     deletion = KubectlOperation(delete, (Node.kind, action.node, None), action.node)
-    deleted = start_user_operation(registry, plane, deletion)
-    return Transition(deleted.state, (*powered_off.observed, *deleted.observed))
+    return start_user_operation(registry, plane, deletion).preceded_by(*powered_off.observed)
 
 
 def _are_rare_operations_enabled(plane: ControlPlane) -> bool:

@@ -215,8 +215,7 @@ def receive_etcd_events(plane: ControlPlane, name: str) -> ClusterTransition:
     plane = evolve(plane, etcd=transition.state)
     match response:
         case CancelNotification():
-            listing = start_etcd_list(plane, name)
-            return Transition(listing.state, transition.observed + listing.observed)
+            return start_etcd_list(plane, name).preceded_by(*transition.observed)
         case ProgressNotification(revision):
             cache = evolve(cache, revision=max(cache.revision, revision))
         case _:

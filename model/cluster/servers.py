@@ -202,7 +202,7 @@ def _restart_api_server(plane: ControlPlane, action: RestartServer) -> ClusterTr
             return start_etcd_list(plane, action.server)
         given_up = plane.etcd.give_up(server.name, server.listing)  # it may never get a response
         listing = start_etcd_list(evolve(plane, etcd=given_up.state), action.server)
-        return Transition(listing.state, given_up.observed + listing.observed)
+        return listing.preceded_by(*given_up.observed)
     return Transition(plane.with_api_server(start_api_server(server, plane.store)))
 
 

@@ -55,8 +55,9 @@ def _lose_zone(
 ) -> Transition[ControlPlane]:
     done = Transition(plane)
     for name in _running_nodes(plane, action.zone):
-        step = power_off_node(registry, done.state, name, "the node's zone lost power")
-        done = Transition(step.state, (*done.observed, *step.observed))
+        done = power_off_node(registry, done.state, name, "the node's zone lost power").preceded_by(
+            *done.observed
+        )
     return done
 
 
