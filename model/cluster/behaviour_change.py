@@ -12,7 +12,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_bytes
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.initial_state import present_behaviours
-from wavetank.model.cluster.processes import with_sandbox
+from wavetank.model.cluster.processes import with_machine, with_sandbox
 from wavetank.model.cluster.users import is_operation_named, within_operation_budget
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
@@ -79,8 +79,7 @@ def _set_behaviour(plane: ControlPlane, action: SetBehaviour) -> Transition[Cont
     behaviours = present_behaviours(plane)
     behaviours = behaviours.set(action.image, _changed(behaviours[action.image], action))
     for node, machine in plane.machines.items():
-        machines = plane.machines.set(node, evolve(machine, behaviours=behaviours))
-        plane = evolve(plane, machines=machines)
+        plane = with_machine(plane, evolve(machine, behaviours=behaviours))
         for sandbox in machine.pods.values():
             pod = plane.stored_object(Pod.kind, sandbox.key)
             if pod is None or pod.metadata.uid != sandbox.uid:

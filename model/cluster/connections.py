@@ -12,6 +12,7 @@ from collections.abc import Sequence
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
+from wavetank.model.cluster.processes import with_machine
 from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.cluster.traffic import (
     BACKEND_CHOICES,
@@ -101,8 +102,8 @@ def _with_connections(
     plane: ControlPlane, node: NodeName, connections: FrozenMap[str, Connection]
 ) -> ControlPlane:
     machine = plane.machines[node]
-    machine = evolve(machine, forwarding=evolve(machine.forwarding, connections=connections))
-    return evolve(plane, machines=plane.machines.set(node, machine))
+    forwarding = evolve(machine.forwarding, connections=connections)
+    return with_machine(plane, evolve(machine, forwarding=forwarding))
 
 
 def _restart_count(sandbox: Sandbox) -> int:

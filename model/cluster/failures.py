@@ -20,7 +20,12 @@ from wavetank.model.cluster.cluster import (
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST
-from wavetank.model.cluster.processes import deliver_api_response, fire_due_timers, with_process
+from wavetank.model.cluster.processes import (
+    deliver_api_response,
+    fire_due_timers,
+    with_machine,
+    with_process,
+)
 from wavetank.model.cluster.programs import OfProgram, describe_request
 from wavetank.model.cluster.request_handling import (
     abandon_request,
@@ -213,8 +218,7 @@ def power_off_node(
         plane = terminate_process(cast, plane, process)
     for sandbox in machine.pods.values():
         machine = checkpoint_allocation(machine, sandbox, plane.object("Pod", sandbox.key))
-    machines = plane.machines.set(node, machine.powered_off())
-    return Transition(evolve(plane, machines=machines), observations)
+    return Transition(with_machine(plane, machine.powered_off()), observations)
 
 
 def _disturb_request(

@@ -28,7 +28,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.interface import Observation, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.container_timeline import exit_due_containers, next_container_exit_time
-from wavetank.model.machines.machine import Sandbox
+from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.semantic_types import NodeName, ProcessName
 
 Observations = tuple[Observation, ...]
@@ -150,21 +150,13 @@ def fire_due_timers(plane: ControlPlane) -> ControlPlane:
 
 def _exit_due_containers(plane: ControlPlane) -> ControlPlane:
     """Exit the containers whose end time has come, and queue their pods at the kubelets."""
-    machines, woken = {}, {}
     for node, machine in plane.machines.items():
-        kubelet = plane.processes[kubelet_process_name(node)]
-        due, now = next_container_exit_time(machine), plane.now(kubelet)
-        if due is None or due > now:
-            continue
-        machines[node], affected = exit_due_containers(machine, now)
-        if affected and kubelet.up:
-            queue = enqueue(kubelet.queue, (sandbox.key for sandbox in affected))
-            woken[kubelet.name] = evolve(kubelet, queue=queue)
-    if not machines:
-        return plane
-    return evolve(
-        plane, machines=plane.machines.update(machines), processes=plane.processes.update(woken)
-    )
+        due, now = next_container_exit_time(machine), plane.node_time(node)
+        if due is not None and due <= now:
+            _, affected = exit_due_containers(machine, now)
+            for sandbox in affected:
+                plane = with_sandbox(plane, node, sandbox)
+    return plane
 
 
 def with_process(plane: ControlPlane, process: Process) -> ControlPlane:
@@ -172,9 +164,14 @@ def with_process(plane: ControlPlane, process: Process) -> ControlPlane:
     return evolve(plane, processes=plane.processes.set(process.name, process))
 
 
+def with_machine(plane: ControlPlane, machine: Machine) -> ControlPlane:
+    """Return the control plane with one node's machine replaced."""
+    return evolve(plane, machines=plane.machines.set(machine.name, machine))
+
+
 def with_sandbox(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> ControlPlane:
     """Replace a sandbox on a node, and queue its pod at the kubelet if that is up."""
-    plane = evolve(plane, machines=plane.machines.set(node, plane.machines[node].with_pod(sandbox)))
+    plane = with_machine(plane, plane.machines[node].with_pod(sandbox))
     kubelet = plane.processes[kubelet_process_name(node)]
     if not kubelet.up:
         return plane

@@ -24,6 +24,7 @@ from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPl
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.failures import power_off_node
 from wavetank.model.cluster.kubectl import WORKLOAD_KINDS, apply, delete, parse_workload_name
+from wavetank.model.cluster.processes import with_machine
 from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.cluster.users import (
     KubectlOperation,
@@ -275,7 +276,7 @@ def decommission_node(
     """Power off a machine, and delete its Node object as a cloud provider would."""
     powered_off = power_off_node(registry, plane, action.node, "the node was removed")
     machine = evolve(powered_off.state.machines[action.node], gone=True)
-    plane = evolve(powered_off.state, machines=powered_off.state.machines.set(action.node, machine))
+    plane = with_machine(powered_off.state, machine)
     deletion = KubectlOperation(delete, (Node.kind, action.node, None), action.node)
     return start_user_operation(registry, plane, deletion).preceded_by(*powered_off.observed)
 

@@ -27,6 +27,7 @@ from wavetank.model.cluster.delivery import (
     is_powered_off,
     node_port_destination,
 )
+from wavetank.model.cluster.processes import with_machine
 from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import IdentityKey
@@ -287,8 +288,7 @@ def forward_connection(
         return plane, RequestOutcome(LOST, f"node {node} has no kube-proxy rules for the Service")
     rules, backend = choose_backend(machine.forwarding, client, at, nth, plane.clock)
     if rules is not machine.forwarding:
-        machine = evolve(machine, forwarding=rules)
-        plane = evolve(plane, machines=plane.machines.set(node, machine))
+        plane = with_machine(plane, evolve(machine, forwarding=rules))
     if backend is not None:
         outcome = deliver_under_policies(
             plane, source, backend, at.partition(":")[2].partition("/")[2] or "TCP"
