@@ -244,21 +244,14 @@ def _needs_informer(
         return config.counts_devices or stream in kinds
     if stream in DEFAULT_SPREAD_KINDS:
         return bool(config.schedulers)
-    if stream == "Namespace" and any(each.kind == stream for each in config.patches):
-        return True
-    if stream == Node.kind and any(map(_mentions_topology, config.patches)):
-        return True
+    versions_and_patches = (*config.objects, *config.edits, *config.patches)
     if stream == "Namespace":
         # None means that objects of any kind may appear, so also a Namespace with labels.
-        return registry.brought is None or any(
-            map(_is_labelled_namespace, (*config.objects, *config.edits))
-        )
+        return registry.brought is None or any(map(_may_label_namespace, versions_and_patches))
+    if stream == Node.kind:
+        return config.complete or any(map(_may_ask_for_hints, versions_and_patches))
     if stream == "CSINode":
         return is_pvc_binding_enabled(config) and registry.may_meet((stream,), kinds)
-    if stream == Node.kind:
-        return config.complete or any(
-            map(_has_traffic_distribution, (*config.objects, *config.edits))
-        )
     return registry.may_meet((stream,), kinds)
 
 
@@ -267,26 +260,23 @@ VOLUME_KINDS = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.
 
 def needs_more_informers(patch: ObjectPatch | KubeObject) -> bool:
     """Return whether a cluster may start with more informers, given this patch or new version."""
-    if isinstance(patch, ObjectPatch):
-        return patch.kind == "Namespace" or _mentions_topology(patch)
-    return _is_labelled_namespace(patch) or _has_traffic_distribution(patch)
+    return _may_label_namespace(patch) or _may_ask_for_hints(patch)
 
 
-def _mentions_topology(patch: ObjectPatch) -> bool:
-    return any(map(patch.mentions, ("trafficDistribution", *TOPOLOGY_MODE_ANNOTATIONS)))
-
-
-def _has_traffic_distribution(obj: KubeObject) -> bool:
-    """Return whether the object is a Service that asks for topology hints, in either way."""
-    return isinstance(obj, Service) and (
-        bool(obj.spec.rest.get("trafficDistribution")) or has_automatic_hints(obj)
+def _may_ask_for_hints(change: ObjectPatch | KubeObject) -> bool:
+    """Return whether a patch or an object may give a Service topology hints, in either way."""
+    if isinstance(change, ObjectPatch):
+        return any(map(change.mentions, ("trafficDistribution", *TOPOLOGY_MODE_ANNOTATIONS)))
+    return isinstance(change, Service) and (
+        bool(change.spec.rest.get("trafficDistribution")) or has_automatic_hints(change)
     )
 
 
-def _is_labelled_namespace(obj: KubeObject) -> bool:
-    """Return whether the object is a Namespace with a label other than its name."""
-    return obj.kind == "Namespace" and bool(
-        obj.metadata.labels.discard("kubernetes.io/metadata.name")
+def _may_label_namespace(change: ObjectPatch | KubeObject) -> bool:
+    """Return whether a patch or an object may give a Namespace a label other than its name."""
+    return change.kind == "Namespace" and (
+        isinstance(change, ObjectPatch)
+        or bool(change.metadata.labels.discard("kubernetes.io/metadata.name"))
     )
 
 
