@@ -217,14 +217,8 @@ def why_not_reconcile(controller: Controller, process: Process, name: str = "") 
     busy = sum(not each.beside for each in process.running.values())
     if busy >= controller.workers:
         return "all workers are waiting for API responses"
-    idle_keys = idle_queued_keys(process)
-    if name:
-        return (
-            None
-            if any(str(key) == name for key in idle_keys)
-            else "that key is already being reconciled"
-        )
-    return None if idle_keys else "that key is already being reconciled"
+    is_idle = any(not name or str(key) == name for key in idle_queued_keys(process))
+    return None if is_idle else "that key is already being reconciled"
 
 
 def reconcile_queued_key(

@@ -76,14 +76,12 @@ def pending_timer_delays(plane: ControlPlane) -> tuple[int, ...]:
         for process in plane.processes.values()
         for when, _ in process.later
     }
-    if plane.node_operations:
-        delays |= {each.due - plane.clock for each in plane.node_operations if each.due is not None}
+    delays |= {each.due - plane.clock for each in plane.node_operations if each.due is not None}
     if plane.config.scripts_containers:
         delays |= set(_container_exit_delays(plane))
     if plane.config.simulates_cascades:
         delays.update(response_change_delays(plane))
-    if plane.config.endpoint_lag:
-        delays.update(propagation_delays(plane))
+    delays.update(propagation_delays(plane))
     if plane.health_checks:
         delays.update(health_check_delays(plane))
     return tuple(sorted(wait for wait in delays if wait > 0))
@@ -112,8 +110,7 @@ def advance_clock(
         most_terminated = config.flags.get(GC_THRESHOLD_FLAG, FLAG_DEFAULTS[GC_THRESHOLD_FLAG])
         if has_pods_to_collect(plane.objects(Pod), plane.objects(Node), most_terminated):
             plane = start_optional_controller(plane, cast, POD_GARBAGE_COLLECTOR.name)
-    if plane.config.endpoint_lag:
-        plane = record_propagation(plane)
+    plane = record_propagation(plane)
     if config.simulates_cascades and seconds:
         plane = update_responses(plane)
     plane = record_health_checks(plane, seconds)

@@ -12,8 +12,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.model.apiserver.watch_cache import WatchCacheEvent
 from wavetank.model.cluster.cluster import ControlPlane, Propagation
+from wavetank.model.cluster.request_cache import ROUTING_STREAMS
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment, ProcessName, Revision
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
@@ -24,8 +27,6 @@ DEFAULT_ENDPOINT_LAG = 2
 
 LAGGING_PROCESS_PREFIXES = (KUBE_PROXY_PREFIX, CLUSTER_DNS.name, INGRESS_CONTROLLER.name)
 """The name prefixes of the processes that route traffic."""
-
-_LAGGING_STREAMS = ("EndpointSlice", "Service", "Ingress")
 
 
 def is_lagging(plane: ControlPlane, process: ProcessName) -> bool:
@@ -43,20 +44,13 @@ def has_deliverable_event(plane: ControlPlane, process: ProcessName, stream: str
 
 def propagation_delays(plane: ControlPlane) -> Iterator[int]:
     """Yield the seconds until the next event of each lagging informer arrives; 0 if it has."""
-    for process, stream in _informers_with_events(plane):
-        change = plane.next_change(process, stream)
-        assert change is not None
-        yield max(_arrival_time(plane, change.resource_version) - plane.clock, 0)
+    for events in _undelivered_events(plane):
+        yield max(_arrival_time(plane, events[0].resource_version) - plane.clock, 0)
 
 
 def record_propagation(plane: ControlPlane) -> ControlPlane:
     """Record when the undelivered events will arrive. Call this just before time passes."""
-    newest = Revision(0)
-    for process, stream in _informers_with_events(plane):
-        cache = plane.cache_for(process)
-        assert cache is not None
-        pending = cache.pending(stream, plane.informers[stream][process].position)
-        newest = max(newest, pending[-1].resource_version)
+    newest = max((events[-1].resource_version for events in _undelivered_events(plane)), default=0)
     if not newest:
         return evolve(plane, propagating=()) if plane.propagating else plane
     # The latest batch that has arrived stands for all earlier ones.
@@ -74,9 +68,10 @@ def _arrival_time(plane: ControlPlane, revision: Revision) -> Moment:
     return plane.clock + (plane.config.endpoint_lag or 0)
 
 
-def _informers_with_events(plane: ControlPlane) -> Iterator[tuple[ProcessName, str]]:
-    """Yield the process and stream of each lagging informer that has an undelivered event."""
-    for stream in _LAGGING_STREAMS if plane.config.endpoint_lag else ():
-        for process in plane.informers.get(stream, ()):
-            if is_lagging(plane, process) and plane.next_change(process, stream) is not None:
-                yield process, stream
+def _undelivered_events(plane: ControlPlane) -> Iterator[tuple[WatchCacheEvent, ...]]:
+    """Yield the undelivered events of each lagging informer that has any."""
+    for stream in ROUTING_STREAMS if plane.config.endpoint_lag else ():
+        for process, informer in plane.informers.get(stream, FrozenMap()).items():
+            cache = plane.cache_for(process) if is_lagging(plane, process) else None
+            if cache is not None and plane.next_change(process, stream) is not None:
+                yield cache.pending(stream, informer.position)

@@ -81,8 +81,7 @@ def send_etcd_request(
             HandlerProgress(resume_program(handled.running, past_reply), handled.mint), server.cache
         )
     running, handler_key = handled.running, (process, number)
-    if handled.mint is not plane.mint:
-        plane = evolve(plane, mint=handled.mint)
+    plane = evolve(plane, mint=handled.mint)
     if isinstance(running, FinishedProgram):
         done = evolve(server, handling=server.handling.discard(handler_key))
         return Transition(
@@ -252,16 +251,14 @@ def connect_to_etcd_member(plane: ControlPlane, name: str, member: MemberId) -> 
     revision that the API server has seen.
     """
     server = evolve(plane.servers[name], member=member)
-    if server.cache is not None:
-        server = evolve(server, listing="")  # the watch could overtake the pending list
-    plane = _time_out_pending_requests(plane, server)
-    observations: Observations = ()
-    if server.cache is not None:
-        opened = replicated_etcd_of(plane).open_watch(
-            name, ETCD_WATCH_ID, REGISTRY_PREFIX, server.cache.revision, member
-        )
-        plane, observations = evolve(plane, etcd=opened.state), opened.observed
-    return cancel_unawaited_calls(plane, observations)
+    if server.cache is None:
+        return cancel_unawaited_calls(_time_out_pending_requests(plane, server))
+    # Give up any pending list, which the watch could overtake.
+    plane = _time_out_pending_requests(plane, evolve(server, listing=""))
+    opened = replicated_etcd_of(plane).open_watch(
+        name, ETCD_WATCH_ID, REGISTRY_PREFIX, server.cache.revision, member
+    )
+    return cancel_unawaited_calls(evolve(plane, etcd=opened.state), opened.observed)
 
 
 def cancel_unawaited_calls(plane: ControlPlane, seen: Observations = ()) -> ClusterTransition:
