@@ -35,6 +35,7 @@ from wavetank.model.controllers.autoscaling.replicas import CPU_SAMPLE_WINDOW
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.semantic_types import (
     Address,
     Generation,
@@ -221,12 +222,12 @@ def generated_id_normalizer(mint: IdGenerator) -> Normalizer:
         prefix_by_name = {
             prefix + number: prefix for found in serials.values() for prefix, number in found
         }
-        ranked_names: dict[str, str] = {}
-        count_by_prefix: dict[str, int] = {}
-        for name in sorted(prefix_by_name):
-            prefix = prefix_by_name[name]
-            count_by_prefix[prefix] = count_by_prefix.get(prefix, 0) + 1
-            ranked_names[name] = f"{prefix}#{count_by_prefix[prefix]}"
+        names_by_prefix = group_by(sorted(prefix_by_name), prefix_by_name.__getitem__)
+        ranked_names = {
+            name: f"{prefix}#{rank}"
+            for prefix, names in names_by_prefix.items()
+            for rank, name in enumerate(names, 1)
+        }
         return {
             text: serial.sub(lambda found: ranked_names[found[0]], text) if found else text
             for text, found in serials.items()

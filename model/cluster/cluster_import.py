@@ -19,8 +19,8 @@ from typing import Any
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kinds import kind_by_name, owner_of, store_key_of
-from wavetank.model.api.meta import ObjectMeta, condition, controller_of, key_of
-from wavetank.model.api.node import READY, Node
+from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.stateful_set import StatefulSet
@@ -35,6 +35,7 @@ from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.processes import crash_process, with_process
+from wavetank.model.controllers.node_lifecycle import ready_condition_status
 from wavetank.model.controllers.revisions import (
     REVISION_HASH_LABEL,
     new_revision,
@@ -64,8 +65,7 @@ def is_node_unreachable(node: Node) -> bool:
 
     No kubelet then confirms the deletion of its pods.
     """
-    ready = condition(node.status.conditions, READY)
-    return ready is not None and ready.status == "Unknown"
+    return ready_condition_status(node) == "Unknown"
 
 
 def import_running_cluster(

@@ -121,11 +121,6 @@ def _validate_timestamp(config: Any, attribute: Any, text: str) -> None:
         raise ValueError(f"{attribute.name}: expected a time like 2026-11-28T13:00:00Z")
 
 
-def _validate_release(config: Any, attribute: Any, text: str) -> None:
-    if text not in RELEASES:
-        raise ValueError(f"{attribute.name}: expected one of {', '.join(RELEASES)}")
-
-
 MAX_ENDPOINT_LAG = 300
 
 
@@ -261,7 +256,9 @@ class KubeConfig:
     flags: FrozenMap[str, int] = field(default=FrozenMap(), validator=validate_flags)
     begins: str = field(default="", validator=_validate_timestamp, metadata={"digest": False})
     release: str = field(
-        default=CURRENT_RELEASE.name, validator=_validate_release, metadata={"digest": False}
+        default=CURRENT_RELEASE.name,
+        validator=one_of_validator(*RELEASES),
+        metadata={"digest": False},
     )
     spare_api_servers: int = field(default=0, validator=ge(0), metadata={"digest": False})
     gives_addresses: bool = False

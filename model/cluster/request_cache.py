@@ -10,6 +10,7 @@ from collections.abc import Callable, Hashable
 from typing import TYPE_CHECKING
 
 from wavetank.model.api.kinds import store_prefix
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 
 if TYPE_CHECKING:
@@ -32,23 +33,23 @@ class RequestCache:
     """The results of queries, by the identity of their state."""
 
     def __init__(self) -> None:
-        self._known: dict[int, tuple[ControlPlane, _Results]] = {}
+        self._results_in = memoize_recent_calls(MAX_CACHED_STATES)(self._first_results)
         self._last: tuple[ControlPlane, _Results] | None = None
 
     def get(
         self, plane: ControlPlane, query: Hashable, search: Callable[[], tuple[FailingRequest, ...]]
     ) -> tuple[FailingRequest, ...]:
         """Return ``search()``, which must be the result of this query in this state."""
-        if (entry := self._known.get(id(plane))) is None:
-            if len(self._known) >= MAX_CACHED_STATES:
-                self._known.clear()
-            last = self._last
-            entry = plane, last[1] if last and _routes_alike(last[0], plane) else {}
-            self._known[id(plane)] = entry
-        self._last, results = entry, entry[1]
+        results = self._results_in(plane)
+        self._last = plane, results
         if query not in results:
             results[query] = search()
         return results[query]
+
+    def _first_results(self, plane: ControlPlane) -> _Results:
+        """Return the results for a new state: those of the last one, if it routes alike."""
+        last = self._last
+        return last[1] if last and _routes_alike(last[0], plane) else {}
 
 
 def _routes_alike(one: ControlPlane, two: ControlPlane) -> bool:

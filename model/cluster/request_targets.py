@@ -12,6 +12,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.queries import valid_names_hint
 from wavetank.model.api.service import Service
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.services.gateway import ROUTE_KINDS
@@ -131,12 +132,9 @@ def _find(plane: ControlPlane, name: str, kinds: Sequence[str]) -> list[Any]:
 @memoize_recent_calls(32)
 def _known_objects(config: KubeConfig, kind: str, stored: tuple[Any, ...]) -> dict[str, list[Any]]:
     """Return the stored and configured objects of a kind, by name and also by key."""
-    index: dict[str, list[Any]] = {}
-    for obj in (*stored, *config.objects, *config.edits, *(config.running or ()), *config.routes):
-        if obj.kind == kind:
-            index.setdefault(obj.metadata.name, []).append(obj)
-            index.setdefault(key_of(obj), []).append(obj)
-    return index
+    objects = (*stored, *config.objects, *config.edits, *(config.running or ()), *config.routes)
+    of_kind = (obj for obj in objects if obj.kind == kind)
+    return group_pairs((name, obj) for obj in of_kind for name in (obj.metadata.name, key_of(obj)))
 
 
 def _known_port(versions: Sequence[Any], text: str) -> int | str:

@@ -6,7 +6,7 @@ attach/detach controller do this work themselves, so these run only beside the r
 
 from __future__ import annotations
 
-from wavetank.model.api.meta import is_deleting, key_of, split_namespace_key
+from wavetank.model.api.meta import is_deleting, key_of, split_namespace_key, with_annotation
 from wavetank.model.api.node import Node
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.stored_kinds import VolumeAttachment
@@ -69,10 +69,7 @@ def _requested_volume(view: View, key: str) -> PersistentVolume | None:
     if node is None and waits_for_first_consumer(storage_class):
         return None
     volume = build_provisioned_volume(claim, storage_class, node)
-    volume_annotations = volume.metadata.annotations.set(
-        PROVISIONED_BY_ANNOTATION, storage_class.provisioner
-    )
-    return evolve(volume, metadata=evolve(volume.metadata, annotations=volume_annotations))
+    return with_annotation(volume, PROVISIONED_BY_ANNOTATION, storage_class.provisioner)
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from wavetank.model.api.pod import Container
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.json_data import value_at_path
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.environment import ConfigMapData, container_environment
@@ -37,8 +38,7 @@ def read_hook(
 
 def hook_command(container: Container, hook: str) -> tuple[str, ...]:
     """Return the arguments of an exec hook, or () for any other."""
-    handler = (container.rest.get("lifecycle") or {}).get(hook) or {}
-    return tuple(map(str, (handler.get("exec") or {}).get("command") or ()))
+    return tuple(map(str, value_at_path(container.rest, f"lifecycle.{hook}.exec.command", ())))
 
 
 def hook_seconds(

@@ -121,8 +121,7 @@ def why_post_start_fails(container: Container, run: ContainerRun) -> str:
         return ""
     request, seconds = handler.get("httpGet"), run.behaviour.opens_after
     if request and seconds and not request.get("host"):
-        probes = (container.readiness_probe, container.liveness_probe, startup_probe(container))
-        own = [probe_port(each, container) for each in probes if each]
+        own = [probe_port(each, container) for each in probes_by_name(container).values()]
         own += [*run.behaviour.ports, *(each.container_port for each in container.ports)]
         if (port := resolve_probe_port(request, container)) in own:
             return f"it sends a request to port {port} at once, which takes {seconds} s to open"

@@ -33,7 +33,7 @@ from wavetank.model.api.selectors import LabelSelector, matches_requirement
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.grouping import group_pairs
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.scheduler.affinity_terms import (
     NamespaceLabels,
@@ -253,9 +253,7 @@ def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
 
     Claims are considered only if the objects include a PersistentVolume, StorageClass or CSINode.
     """
-    by_kind: dict[str, list[Any]] = defaultdict(list)
-    for obj in objects:
-        by_kind[obj.kind].append(obj)
+    by_kind: dict[str, list[Any]] = defaultdict(list, group_by(objects, attrgetter("kind")))
     has_storage = not by_kind.keys().isdisjoint(("PersistentVolume", "StorageClass", "CSINode"))
     has_devices = not by_kind.keys().isdisjoint(DRA_KINDS)
     return evolve(

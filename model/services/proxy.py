@@ -18,6 +18,7 @@ from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.label_index import slices_of_service
 from wavetank.model.client.view import View
+from wavetank.model.json_data import value_at_path
 from wavetank.model.machines.commands import InspectMachine, SetForwardingRules
 from wavetank.model.machines.forwarding import (
     NODE_ADDRESS_PLACEHOLDER,
@@ -138,9 +139,8 @@ def build_chain(
 
 
 def _session_affinity_timeout(service: Service) -> int:
-    rest: Any = service.spec.rest
+    rest = service.spec.rest
     if rest.get("sessionAffinity") != "ClientIP":
         return 0
-    config = rest.get("sessionAffinityConfig") or {}
     # The Kubernetes default is three hours.
-    return int((config.get("clientIP") or {}).get("timeoutSeconds") or 10_800)
+    return int(value_at_path(rest, "sessionAffinityConfig.clientIP.timeoutSeconds") or 10_800)

@@ -18,6 +18,7 @@ from wavetank.model.api.pod import Pod, is_available, is_terminal
 from wavetank.model.controllers.daemon_set.nodes import node_should_run_daemon_pod, target_node_name
 from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
 from wavetank.model.controllers.revisions import REVISION_HASH_LABEL
+from wavetank.model.grouping import group_by
 from wavetank.model.values import frozen
 
 PodsByNode = Mapping[str, Sequence[Pod]]
@@ -40,11 +41,12 @@ class SyncPlan:
 
 def group_pods_by_node(pods: Iterable[Pod]) -> PodsByNode:
     """Group pods by node. Omit pods without a target node, and terminal pods being deleted."""
-    grouped: dict[str, list[Pod]] = {}
-    for pod in sorted(pods, key=_pod_age_sort_key):
-        if target_node_name(pod) and not (is_terminal(pod) and is_deleting(pod)):
-            grouped.setdefault(target_node_name(pod), []).append(pod)
-    return grouped
+    counted = (
+        pod
+        for pod in sorted(pods, key=_pod_age_sort_key)
+        if target_node_name(pod) and not (is_terminal(pod) and is_deleting(pod))
+    )
+    return group_by(counted, target_node_name)
 
 
 def _pod_age_sort_key(pod: Pod) -> tuple[bool, int, str]:
