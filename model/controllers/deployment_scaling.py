@@ -175,21 +175,17 @@ def cleanup_unhealthy_replicas(
     old: Sequence[ReplicaSetSize], budget: int
 ) -> tuple[ReplicaSetSize, ...]:
     """Scale down the old ReplicaSets, oldest first, by up to ``budget`` unavailable pods."""
-    cleaned = []
-    for rs in old:
-        removed = min(budget, max(0, rs.replicas - rs.available))
-        budget -= removed
-        cleaned.append(evolve(rs, replicas=rs.replicas - removed))
-    return tuple(cleaned)
+    return _scale_down_old_replica_sets(old, budget, keeps_available=True)
 
 
 def _scale_down_old_replica_sets(
-    old: Sequence[ReplicaSetSize], budget: int
+    old: Sequence[ReplicaSetSize], budget: int, *, keeps_available: bool = False
 ) -> tuple[ReplicaSetSize, ...]:
     """Scale down the old ReplicaSets, oldest first, by up to ``budget`` pods in total."""
     shrunk = []
     for rs in old:
-        removed = min(rs.replicas, max(0, budget))
+        removable = rs.replicas - rs.available if keeps_available else rs.replicas
+        removed = max(0, min(budget, removable))
         budget -= removed
         shrunk.append(evolve(rs, replicas=rs.replicas - removed))
     return tuple(shrunk)
