@@ -192,7 +192,7 @@ def _build_edit_rule(
         )
 
     def candidates(plane: ControlPlane) -> Iterator[Action]:
-        for index, edit in enumerate(edits(plane)):
+        for index, edit in enumerate(edits(plane) if plane.user_operations_left > 0 else ()):
             yield from (
                 action(index, key, _edit_summary(edit)) for key in matching_keys(plane, edit)
             )

@@ -394,12 +394,8 @@ def user_operation_rule(
     def is_allowed(plane: ControlPlane) -> bool:
         return is_operation_permitted(plane, action) and (allowed is None or allowed(plane))
 
-    def affordable(plane: ControlPlane) -> Iterable[Action] | None:
-        if plane.user_operations_left <= 0:
-            return ()
-        return None if candidates is None else candidates(plane)
-
-    return Rule(action, step, domains, why_not, weight, candidates=affordable, allowed=is_allowed)
+    candidates = candidates or _candidates_if_budget_left
+    return Rule(action, step, domains, why_not, weight, candidates=candidates, allowed=is_allowed)
 
 
 def is_operation_permitted(plane: ControlPlane, action: type[Action]) -> bool:
@@ -449,8 +445,15 @@ def _delete_pod_choices(plane: ControlPlane) -> Domains:
     return (plane.pods, (False, True))
 
 
+def _candidates_if_budget_left(plane: ControlPlane) -> Iterable[Action] | None:
+    """Return None, meaning all actions, or no action once the user operations are used up."""
+    return None if plane.user_operations_left > 0 else ()
+
+
 def _delete_pod_candidates(plane: ControlPlane) -> Iterable[Action] | None:
     """Return the ``DeletePod`` candidates, restricted to pods that exist."""
+    if plane.user_operations_left <= 0:
+        return ()
     existing = (key for key in plane.pods if plane.object(Pod.kind, key) is not None)
     return (DeletePod(key, force) for key in existing for force in (False, True))
 
