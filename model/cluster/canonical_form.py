@@ -41,7 +41,6 @@ from wavetank.model.semantic_types import (
     Generation,
     Mark,
     Moment,
-    ProcessName,
     Revision,
     Seconds,
     Since,
@@ -167,19 +166,15 @@ def _trimmed_api_servers(plane: ControlPlane) -> Any:
 
 def _normalized_informers(plane: ControlPlane) -> Any:
     """Return the informers, with each caught-up one moved to its API server's resourceVersion."""
-
-    def canonical_informer(informer: Informer, process: ProcessName, stream: str) -> Informer:
-        cache = plane.cache_for(process)
-        is_watching = plane.is_watching(process, stream)
-        position = informer.position
-        if cache is not None and is_watching and plane.next_change(process, stream) is None:
-            position = cache.revision
-        return Informer(informer.objects, position, is_watching)
-
     return FrozenMap(
         {
             stream: FrozenMap(
-                {name: canonical_informer(each, name, stream) for name, each in informers.items()}
+                {
+                    name: Informer(
+                        each.objects, plane.synced(name, stream), plane.is_watching(name, stream)
+                    )
+                    for name, each in informers.items()
+                }
             )
             for stream, informers in plane.informers.items()
         }

@@ -13,11 +13,10 @@ from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.effects import Reconciled, Reconciling, try_again
 from wavetank.model.client.view import View
+from wavetank.model.controllers.persistent_volume import BOUND
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
-
-BOUND = "Bound"
 
 
 @program
