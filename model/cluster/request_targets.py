@@ -14,6 +14,7 @@ from wavetank.model.api.queries import valid_names_hint
 from wavetank.model.api.service import Service
 from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.services.gateway import ROUTE_KINDS
 from wavetank.model.services.ingress import find_service_port
@@ -112,8 +113,7 @@ def _resolve_container(plane: ControlPlane, target: Any) -> RequestTarget | None
         spec = getattr(obj, "spec", None)
         spec = getattr(getattr(spec, "template", None), "spec", spec)
         if isinstance(spec, PodSpec):
-            sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
-            known |= {each.name for each in (*sidecars, *spec.containers)}
+            known |= {each.name for each in containers_and_sidecars(spec)}
         if name in known:
             return RequestTarget(CONTAINER, name)
     raise QueryError(

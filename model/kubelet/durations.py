@@ -22,6 +22,7 @@ from wavetank.model.machines.container import (
     EXIT_CODES_ANNOTATION,
     NEVER_EXITS,
     ContainerRun,
+    containers_and_sidecars,
 )
 from wavetank.model.machines.machine import Machine
 from wavetank.model.machines.shell import UNKNOWN_DURATION
@@ -97,8 +98,7 @@ def _has_probe_delay(container: Container, phase: str) -> bool:
 
 def _has_equal_pre_stop_hooks(pod: Pod) -> bool:
     """Return whether the pod's containers may stop together, as those without a behaviour do."""
-    sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
-    hooks = [read_hook(each, PRE_STOP) for each in (*sidecars, *pod.spec.containers)]
+    hooks = [read_hook(each, PRE_STOP) for each in containers_and_sidecars(pod.spec)]
     may_differ = hooks[1:] and any(UNKNOWN_DURATION in each.unread for each in hooks)
     return len({each.seconds for each in hooks}) == 1 and not may_differ
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from attrs import field
 
-from wavetank.model.api.pod import Container, Pod
+from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
@@ -104,6 +104,12 @@ def container_type_of(container: Container, *, is_init: bool) -> str:
     if not is_init:
         return "main"
     return "sidecar" if container.restart_policy == "Always" else "init"
+
+
+def containers_and_sidecars(spec: PodSpec) -> tuple[Container, ...]:
+    """Return the containers that run once a pod is initialized: the main ones, then sidecars."""
+    sidecars = [each for each in spec.init_containers if each.restart_policy == "Always"]
+    return (*spec.containers, *sidecars)
 
 
 def declared_exit_code(pod: Pod, run: int) -> int:

@@ -35,6 +35,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.scheduler.affinity_terms import (
     NamespaceLabels,
     ResolvedAffinityTerm,
@@ -135,9 +136,7 @@ def incoming_pod_scoring_requests(pod: Pod) -> FrozenMap[str, int]:
 
 def host_ports(pod: Pod) -> list[ContainerPort]:
     """Return the host ports of the pod's containers and sidecars."""
-    running = pod.spec.containers
-    if pod.spec.init_containers:
-        running += tuple(c for c in pod.spec.init_containers if c.restart_policy == "Always")
+    running = containers_and_sidecars(pod.spec)
     return [port for each in running for port in each.ports if port.host_port]
 
 

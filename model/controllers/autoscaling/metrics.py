@@ -19,6 +19,7 @@ from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.quantity import try_parse_quantity
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.semantic_types import Uid
 
 LOAD_ANNOTATION_PREFIX = "load.wavetank.dev/"
@@ -91,8 +92,7 @@ def _usage_limits(pod: Pod, resource: str, container: str) -> Iterator[int]:
 
 def _measured(pod: Pod, name: str) -> list[Container]:
     """Return the container or sidecar of that name, or with "" all of them."""
-    sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
-    return [each for each in (*pod.spec.containers, *sidecars) if name in ("", each.name)]
+    return [each for each in containers_and_sidecars(pod.spec) if name in ("", each.name)]
 
 
 def resource_requests_by_pod(

@@ -24,6 +24,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.report.model_views.objects import brief_name
 
 HPA_METRIC_UNAVAILABLE = FindingType(
@@ -96,10 +97,9 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
             source.get("target") or {},
             source.get("container"),
         )
-        sidecars = (each for each in target.spec.init_containers if each.restart_policy == "Always")
         measured = [
             each
-            for each in (*target.spec.containers, *sidecars)
+            for each in containers_and_sidecars(target.spec)
             if container_name in (None, each.name)
         ]
         if not measured:

@@ -40,6 +40,7 @@ from wavetank.model.machines.behaviour import (
     Behaviour,
     Durations,
 )
+from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.services.load_balancer import (
     MAX_HEALTH_CHECK_SECONDS,
     MIN_HEALTH_CHECK_SECONDS,
@@ -342,8 +343,7 @@ def _server_names(config: KubeConfig, workloads: Iterable[Any]) -> tuple[str, ..
     """Return the names of the containers that keep running and have no ``Behaviour``."""
     names: dict[str, None] = {}
     for spec in map(_pod_spec, workloads):
-        sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
-        own = (e.name for e in (*spec.containers, *sidecars) if e.image not in config.behaviours)
+        own = (e.name for e in containers_and_sidecars(spec) if e.image not in config.behaviours)
         names |= dict.fromkeys(own)
     return tuple(names)
 
