@@ -23,16 +23,16 @@ from wavetank.model.api.service import (
     Service,
 )
 from wavetank.model.api.untyped_fields import enumerate_list_field
-from wavetank.model.apiserver.requests import Create, Request
+from wavetank.model.apiserver.requests import Create, Request, Response
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
     Reconciled,
     Reconciling,
+    is_error_except_not_found,
     requeue_after_error,
 )
 from wavetank.model.client.view import View
 from wavetank.model.controllers.endpoint_slices import MANAGED_BY_LABEL, service_key_of_slice
-from wavetank.model.controllers.writes import send_writes
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
@@ -66,8 +66,10 @@ def reconcile(view: View, key: str) -> Reconciling:
         metadata = evolve(existing.metadata, labels=labels, annotations=annotations)
         if (updated := evolve(existing, metadata=metadata, endpoints=wanted.endpoints)) != existing:
             writes.append(view.update(updated))
-    if failure := (yield from send_writes((*writes, *map(view.delete, stale)))):
-        return requeue_after_error(failure)
+    for write in (*writes, *map(view.delete, stale)):
+        response: Response = yield write
+        if is_error_except_not_found(response):
+            return requeue_after_error(response)
     return Reconciled()
 
 

@@ -53,7 +53,6 @@ from wavetank.model.controllers.topology_hints import (
 )
 from wavetank.model.controllers.writes import send_writes
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
@@ -110,7 +109,8 @@ def resolve_target_port(port: ServicePort, pod: Pod) -> int | None:
     target = port.target_port or port.port
     if isinstance(target, int):
         return target
-    for container in containers_and_sidecars(pod.spec):
+    sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
+    for container in (*pod.spec.containers, *sidecars):
         for each in container.ports:
             if each.name == target and each.protocol == port.protocol:
                 return each.container_port
