@@ -244,12 +244,16 @@ def _needs_informer(
         return config.counts_devices or stream in kinds
     if stream in DEFAULT_SPREAD_KINDS:
         return bool(config.schedulers)
-    versions_and_patches = (*config.objects, *config.edits, *config.patches)
+    changes: tuple[ObjectPatch | KubeObject, ...] = (
+        *config.objects,
+        *config.edits,
+        *config.patches,
+    )
     if stream == "Namespace":
         # None means that objects of any kind may appear, so also a Namespace with labels.
-        return registry.brought is None or any(map(_may_label_namespace, versions_and_patches))
+        return registry.brought is None or any(map(_may_label_namespace, changes))
     if stream == Node.kind:
-        return config.complete or any(map(_may_ask_for_hints, versions_and_patches))
+        return config.complete or any(map(_may_ask_for_hints, changes))
     if stream == "CSINode":
         return is_pvc_binding_enabled(config) and registry.may_meet((stream,), kinds)
     return registry.may_meet((stream,), kinds)
