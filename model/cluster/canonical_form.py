@@ -35,12 +35,12 @@ from wavetank.model.controllers.autoscaling.replicas import CPU_SAMPLE_WINDOW
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.semantic_types import (
     Address,
     Generation,
     Mark,
     Moment,
-    ProcessName,
     Revision,
     Seconds,
     Since,
@@ -166,19 +166,15 @@ def _trimmed_api_servers(plane: ControlPlane) -> Any:
 
 def _normalized_informers(plane: ControlPlane) -> Any:
     """Return the informers, with each caught-up one moved to its API server's resourceVersion."""
-
-    def canonical_informer(informer: Informer, process: ProcessName, stream: str) -> Informer:
-        cache = plane.cache_for(process)
-        is_watching = plane.is_watching(process, stream)
-        position = informer.position
-        if cache is not None and is_watching and plane.next_change(process, stream) is None:
-            position = cache.revision
-        return Informer(informer.objects, position, is_watching)
-
     return FrozenMap(
         {
             stream: FrozenMap(
-                {name: canonical_informer(each, name, stream) for name, each in informers.items()}
+                {
+                    name: Informer(
+                        each.objects, plane.synced(name, stream), plane.is_watching(name, stream)
+                    )
+                    for name, each in informers.items()
+                }
             )
             for stream, informers in plane.informers.items()
         }
@@ -221,12 +217,12 @@ def generated_id_normalizer(mint: IdGenerator) -> Normalizer:
         prefix_by_name = {
             prefix + number: prefix for found in serials.values() for prefix, number in found
         }
-        ranked_names: dict[str, str] = {}
-        count_by_prefix: dict[str, int] = {}
-        for name in sorted(prefix_by_name):
-            prefix = prefix_by_name[name]
-            count_by_prefix[prefix] = count_by_prefix.get(prefix, 0) + 1
-            ranked_names[name] = f"{prefix}#{count_by_prefix[prefix]}"
+        names_by_prefix = group_by(sorted(prefix_by_name), prefix_by_name.__getitem__)
+        ranked_names = {
+            name: f"{prefix}#{rank}"
+            for prefix, names in names_by_prefix.items()
+            for rank, name in enumerate(names, 1)
+        }
         return {
             text: serial.sub(lambda found: ranked_names[found[0]], text) if found else text
             for text, found in serials.items()

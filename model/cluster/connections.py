@@ -12,6 +12,8 @@ from collections.abc import Sequence
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
+from wavetank.model.cluster.processes import with_machine
+from wavetank.model.cluster.subjects import OfNode
 from wavetank.model.cluster.traffic import (
     BACKEND_CHOICES,
     ToService,
@@ -22,7 +24,7 @@ from wavetank.model.cluster.traffic import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action, Rule, Transition
+from wavetank.model.interface import Rule, Transition
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
@@ -47,13 +49,12 @@ class Connect(ToService):
 
 
 @frozen
-class Continue(Action):
+class Continue(OfNode):
     """A client sends data over its existing connection.
 
     ``node``: the node where the client runs. ``to``: the name and port that it connected to.
     """
 
-    node: NodeName
     to: str
 
     def sentence(self) -> str:
@@ -101,8 +102,8 @@ def _with_connections(
     plane: ControlPlane, node: NodeName, connections: FrozenMap[str, Connection]
 ) -> ControlPlane:
     machine = plane.machines[node]
-    machine = evolve(machine, forwarding=evolve(machine.forwarding, connections=connections))
-    return evolve(plane, machines=plane.machines.set(node, machine))
+    forwarding = evolve(machine.forwarding, connections=connections)
+    return with_machine(plane, evolve(machine, forwarding=forwarding))
 
 
 def _restart_count(sandbox: Sandbox) -> int:

@@ -20,7 +20,12 @@ from wavetank.model.cluster.cluster import (
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST
-from wavetank.model.cluster.processes import deliver_api_response, fire_due_timers, with_process
+from wavetank.model.cluster.processes import (
+    deliver_api_response,
+    fire_due_timers,
+    with_machine,
+    with_process,
+)
 from wavetank.model.cluster.programs import OfProgram, describe_request
 from wavetank.model.cluster.request_handling import (
     abandon_request,
@@ -161,13 +166,6 @@ def _why_not_crash(plane: ControlPlane, action: Crash) -> str | None:
     return None if plane.processes[action.process].up else "the process is already down"
 
 
-def _target_program_number(plane: ControlPlane, action: OfProgram) -> int:
-    """Return the number of the program that the action targets, which has a pending request."""
-    number = PROGRAMS_WITH_REQUEST.number(plane, action)
-    assert number is not None
-    return number
-
-
 def _why_not_break_watch(plane: ControlPlane, action: BreakWatch) -> str | None:
     name, stream = split_informer_name(action.informer)
     return None if plane.informers[stream][name].connected else "the watch is already closed"
@@ -220,8 +218,7 @@ def power_off_node(
         plane = terminate_process(cast, plane, process)
     for sandbox in machine.pods.values():
         machine = checkpoint_allocation(machine, sandbox, plane.object("Pod", sandbox.key))
-    machines = plane.machines.set(node, machine.powered_off())
-    return Transition(evolve(plane, machines=machines), observations)
+    return Transition(with_machine(plane, machine.powered_off()), observations)
 
 
 def _disturb_request(
@@ -229,7 +226,7 @@ def _disturb_request(
 ) -> ClusterTransition:
     """Reject a request, or lose or delay its response, as the action's class declares."""
     impact, process = impact_of(action), action.process
-    controller, number = cast[process], _target_program_number(plane, action)
+    controller, number = cast[process], PROGRAMS_WITH_REQUEST.target(plane, action)
     if not impact.takes_effect:
         assert impact.response is not None, "a rejected request needs a response"
         plane = with_request_handler(plane, process, number, None)

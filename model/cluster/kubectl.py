@@ -25,7 +25,7 @@ from wavetank.model.api.pod import MIRROR_ANNOTATION, Pod, is_terminal
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create, Delete, Evict, Get, Request, Response, Update
-from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.controller import Controller, no_keys
 from wavetank.model.client.effects import (
     Effect,
     Recall,
@@ -71,11 +71,7 @@ class DrainKey:
 
 def kubectl_controller() -> Controller:
     """Return the controller for user operations. Only a drain's retry timer wakes it."""
-    return Controller(KUBECTL, ("Node", "Pod"), reconcile=drain, keys=_no_keys)
-
-
-def _no_keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return ()
+    return Controller(KUBECTL, ("Node", "Pod"), reconcile=drain, keys=no_keys)
 
 
 @program
@@ -149,14 +145,14 @@ def is_drainable(pod: Pod) -> bool:
 @program
 def start_drain(key: DrainKey) -> Reconciling:
     """Run ``kubectl drain``: cordon the node, then start evicting its pods."""
-    yield from _set_unschedulable(key.node, True)
+    yield from cordon(key.node, True)
     return Reconciled(requeue_after=0)
 
 
 @program
 def terminate_pods(node: str, pods: tuple[tuple[str, Uid], ...]) -> Reconciling:
     """Cordon a node, then delete these pods (key and UID) without asking their budgets."""
-    yield from _set_unschedulable(node, True)
+    yield from cordon(node, True)
     for key, uid in pods:
         yield Delete(Pod.kind, key, uid)
     return Reconciled()
@@ -165,10 +161,6 @@ def terminate_pods(node: str, pods: tuple[tuple[str, Uid], ...]) -> Reconciling:
 @program
 def cordon(node: str, unschedulable: bool) -> Reconciling:
     """Run ``kubectl cordon`` or ``kubectl uncordon``."""
-    return (yield from _set_unschedulable(node, unschedulable))
-
-
-def _set_unschedulable(node: str, unschedulable: bool) -> Program[Effect, Any, Reconciled]:
     return (
         yield from _update_with_retry(
             Node.kind, node, lambda stored: with_unschedulable(stored, unschedulable)
