@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -20,6 +20,7 @@ from wavetank.manifests.repository.argo_cd import format_parameter_value
 from wavetank.manifests.repository.helm import to_yaml_bytes
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
 from wavetank.manifests.unread import UnreadReason
+from wavetank.model.json_data import map_strings
 
 Parameters = dict[str, Any]
 
@@ -96,14 +97,14 @@ class TemplateEngine:
     def fill(self, template: Any, parameter_sets: Sequence[Parameters]) -> list[Any]:
         """Evaluate all strings of a value, once for each set. Raises ``NotRendered``."""
         found: dict[str, None] = {}
-        _map_strings(template, lambda text: found.setdefault(text) if "{{" in text else None)
+        map_strings(template, lambda text: found.setdefault(text) if "{{" in text else None)
         texts = list(found)
         rows = [[self._substitute(text, each) for text in texts] for each in parameter_sets]
         evaluated: Sequence[Sequence[str | None]] = rows
         if any(None in row for row in rows):
             evaluated = self._evaluate(texts, parameter_sets)
         results = (dict(zip(texts, row, strict=True)) for row in evaluated)
-        return [_map_strings(template, partial(_replaced, each)) for each in results]
+        return [map_strings(template, partial(_replaced, each)) for each in results]
 
     def _substitute(self, text: str, parameters: Parameters) -> str | None:
         """Replace plain references to parameters. Return None if the text needs Helm."""
@@ -211,13 +212,3 @@ def flatten_parameters(value: Any, prefix: str = "") -> dict[str, str]:
 
 def _replaced(results: dict[str, str | None], text: str) -> str | None:
     return results.get(text, text)
-
-
-def _map_strings(value: Any, change: Callable[[str], Any]) -> Any:
-    if isinstance(value, dict):
-        return {
-            _map_strings(key, change): _map_strings(each, change) for key, each in value.items()
-        }
-    if isinstance(value, list):
-        return [_map_strings(each, change) for each in value]
-    return change(value) if isinstance(value, str) else value
