@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from concurrent.futures import Future
 from typing import Any, TypeVar
 
 from hypothesis import HealthCheck, Phase, given, settings
@@ -22,8 +23,7 @@ def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None
     """
     if currently_in_test_context():
         return work()
-    results: list[T] = []
-    errors: list[BaseException] = []
+    outcome: Future[T] = Future()
 
     @settings(
         max_examples=1,
@@ -36,16 +36,14 @@ def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None
     def run_once(_: None) -> None:
         try:
             with local_settings(wanted or settings()):
-                results.append(work())
+                outcome.set_result(work())
         except BaseException as error:  # Hypothesis would run it again
-            errors.append(error)
+            outcome.set_exception(error)
 
     skip_wavetank_constant_scan()
     with without_statistics():
         run_once()
-    if errors:
-        raise errors[0]
-    return results[0]
+    return outcome.result(timeout=0)
 
 
 def has_fixed_choices(data: object) -> bool:

@@ -7,10 +7,10 @@ here runs in a thread of its own while the caller waits.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache
 from queue import SimpleQueue
 from random import Random
-from threading import Thread
 from typing import Any
 
 from hypothesis import HealthCheck, Phase, Verbosity, find, settings
@@ -67,23 +67,19 @@ def _generated_examples(strategy: IdentityKey[st.SearchStrategy[Any]]) -> tuple[
         examples.setdefault(repr(example[0]), example)
         return False
 
-    _find_in_thread(strategy.it.map(with_choices), collect, MAX_EXAMPLES + MAX_EXAMPLES // 2)
+    simplest_value(strategy.it.map(with_choices), collect, MAX_EXAMPLES + MAX_EXAMPLES // 2)
     return tuple(examples.values())[:MAX_EXAMPLES]
 
 
-def simplest_value(strategy: st.SearchStrategy[Any], condition: Callable[[Any], bool]) -> list[Any]:
-    """Return a list with the simplest value that meets the condition; empty if none is found."""
-    return _find_in_thread(strategy, condition, MAX_ATTEMPTS)
-
-
-def _find_in_thread(
-    strategy: st.SearchStrategy[Any], condition: Callable[[Any], bool], attempts: int
+def simplest_value(
+    strategy: st.SearchStrategy[Any], condition: Callable[[Any], bool], attempts: int = MAX_ATTEMPTS
 ) -> list[Any]:
-    """Run ``hypothesis.find`` in another thread, and evaluate the condition in this one."""
+    """Return a list with the simplest value that meets the condition; empty if none is found.
+
+    ``hypothesis.find`` runs in another thread, and the condition is evaluated in this one.
+    """
     questions: SimpleQueue[tuple[Any] | None] = SimpleQueue()
     answers: SimpleQueue[bool | None] = SimpleQueue()
-    found: list[Any] = []
-    errors: list[BaseException] = []
 
     def ask(value: Any) -> bool:
         questions.put((value,))
@@ -91,28 +87,23 @@ def _find_in_thread(
             raise KeyboardInterrupt  # the caller has failed, and Hypothesis does not catch this
         return answer
 
-    def search() -> None:
+    def search() -> list[Any]:
         try:
-            found.append(find(strategy, ask, settings=_find_settings(attempts), random=Random(0)))
+            return [find(strategy, ask, settings=_find_settings(attempts), random=Random(0))]
         except (HypothesisException, KeyboardInterrupt):
-            pass
-        except BaseException as error:
-            errors.append(error)
+            return []
         finally:
             questions.put(None)
 
     skip_wavetank_constant_scan()
-    thread = Thread(target=search, daemon=True)
-    thread.start()
-    try:
-        while question := questions.get():
-            answers.put(condition(question[0]))
-    finally:
-        answers.put(None)
-        thread.join()
-    if errors:
-        raise errors[0]
-    return found
+    with ThreadPoolExecutor(max_workers=1) as executor:
+        try:
+            found = executor.submit(search)
+            while question := questions.get():
+                answers.put(condition(question[0]))
+        finally:
+            answers.put(None)
+    return found.result()
 
 
 def _find_settings(attempts: int) -> settings:
