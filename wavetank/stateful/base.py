@@ -58,30 +58,22 @@ MAX_STEPS_PER_RULE = 12
 """Most actions that one call of ``take_steps`` takes."""
 
 
-class _ExecutionAttribute:
-    """Reads an attribute of a machine's execution, unless the user has assigned its name."""
+def _execution_property(name: str, source: str) -> Any:
+    """Return a property that reads the execution's ``source``, unless the user assigns ``name``."""
 
-    def __init__(self, source: str) -> None:
-        self._source = source
+    def read(machine: ModelMachine[Any]) -> Any:
+        if name in vars(machine):
+            return vars(machine)[name]
+        machine._wavetank.needs_whole_cluster(f"reads self.{name}")
+        return getattr(machine._wavetank, source)
 
-    def __set_name__(self, owner: type, name: str) -> None:
-        self._name = name
+    def assign(machine: object, value: Any) -> None:
+        vars(machine)[name] = value
 
-    def __get__(self, machine: ModelMachine[Any] | None, owner: type) -> Any:
-        if machine is None:
-            return self
-        own = vars(machine)
-        return own[self._name] if self._name in own else self._read(machine._wavetank)
+    def delete(machine: object) -> None:
+        del vars(machine)[name]
 
-    def _read(self, execution: Execution[Any]) -> Any:
-        execution.needs_whole_cluster(f"reads self.{self._name}")
-        return getattr(execution, self._source)
-
-    def __set__(self, machine: object, value: Any) -> None:
-        vars(machine)[self._name] = value
-
-    def __delete__(self, machine: object) -> None:
-        del vars(machine)[self._name]
+    return property(read, assign, delete)
 
 
 class ModelMachine(RuleBasedStateMachine, Generic[W]):
@@ -133,8 +125,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     in the Kubernetes machines.
     """
 
-    current_run = _ExecutionAttribute("run")
-    known = _ExecutionAttribute("step_cache")
+    current_run = _execution_property("current_run", "run")
+    known = _execution_property("known", "step_cache")
 
     _wavetank_kind: ClassVar[MachineKind] = MachineKind.MODEL
     _wavetank_definitions: ClassVar[MachineDefinitions]
