@@ -112,10 +112,11 @@ def search_for_fix(
         announce_interrupt()
         lines = search.describe_interruption("before the search was interrupted")
     except Exception as error:  # the failure itself must still be reported
-        lines = search.describe_unfinished_fix()
-        lines = lines or [f"none found: the search raised {error!r:.200}"]
-    if search.patch is not None:
-        record_fix(search.patch)
+        lines = [f"none found: the search raised {error!r:.200}"]
+    if search.fix is not None:
+        patch, description, diff = search.fix
+        record_fix(patch)
+        lines = [*description, *search.caveat, *diff]
     return [line.replace("\n", "\\n") for line in lines]  # no name can pose as the diff's heading
 
 
@@ -126,9 +127,9 @@ class _Search:
     - ``_unsuggested``: those with a remedy that no cause has suggested.
     - ``_screened``: those that have passed all but the whole test, as far as there was time.
     - ``_progress``: the candidate that has passed the most and is not refuted, and what it passed.
-    - ``_fix``: the lines that describe and give the smallest candidate that has passed the test.
-    - ``patch``: that candidate's patch, or None.
-    - ``_caveat``: what to add to the fix if the search ends now.
+    - ``fix``: the patch of the smallest candidate that has passed the test, with the lines that
+      describe it and those that give it.
+    - ``caveat``: what to add to the fix if the search ends now.
     - ``_left_over``: why a workload or a claim gets no remedy, by its name.
     - ``_is_blocked``: whether the test cannot pass, because of one of these.
     - ``_is_application``: whether the search began with a repair of each failing Service.
@@ -153,9 +154,8 @@ class _Search:
         self._progress: tuple[Candidate, str] | None = None
         self._advice: tuple[str, ...] = ()
         self._original_runs: Sequence[Run[Any]] = ()
-        self._fix: tuple[list[str], list[str]] | None = None
-        self.patch: Patch | None = None
-        self._claims, self._caveat = claims, [_MAY_NOT_BE_SMALLEST]
+        self.fix: tuple[Patch, list[str], list[str]] | None = None
+        self._claims, self.caveat = claims, [_MAY_NOT_BE_SMALLEST]
         self._left_over: dict[str, str] = {}
         self._is_blocked = self._is_application = False
         self._limit = CpuLimit(seconds, self._show_progress)
@@ -164,12 +164,13 @@ class _Search:
         self._stage = "repeating the failure"
 
     def run(self, behaviours: Mapping[str, Behaviour], ranges: DurationRanges) -> list[str]:
+        """Search for a ``fix``. Return the lines to report if there is none."""
         with status_line_of_test() as self._show, cpu_limit(self._limit):
             return self._search(behaviours, ranges)
 
     def _show_progress(self) -> None:
         seconds = f"{self._limit.used:.0f}/{self._limit.seconds:g} CPU-s"
-        state = "fix found, minimising" if self._fix else "finding a fix"
+        state = "fix found, minimising" if self.fix else "finding a fix"
         self._show(f"{state} ({seconds}, Ctrl-C ends it): {self._stage}")
 
     def _search(self, behaviours: Mapping[str, Behaviour], ranges: DurationRanges) -> list[str]:
@@ -198,18 +199,17 @@ class _Search:
                 if not candidate:  # only what was set aside fails
                     break
                 if self._is_application:
-                    if lines := self._verify_application(candidate):
-                        return lines
+                    if self._verify_application(candidate):
+                        return []
                 elif self._passes_test(candidate := self._reduced(candidate)):
-                    return self._minimise(candidate)
+                    self._minimise(candidate)
+                    return []
             failure, tried = self._refuted[candidate], self._edits(candidate)
             has_learnt = self._workloads.learn(failure.behaviours, failure.causes)
             if has_learnt and tried != self._edits(candidate):
                 self._retry(rank, candidate, blamed)
             else:
                 self._extend(candidate, failure, blamed, rank != _SUGGESTED)
-        if self._fix is not None:
-            return self.describe_unfinished_fix()
         self._refuted.pop(frozenset(), None)
         if not self._refuted and self._left_over:
             return ["none found", *self._describe_advice()]
@@ -251,7 +251,7 @@ class _Search:
     def _repair_subjects(self, failures: Sequence[Refutation]) -> Candidate:
         """Return the remedies for all failing subjects, and set aside those that can have none."""
         assert self._claims is not None
-        self._stage, self._is_application, self._caveat = "repairing each Service", True, []
+        self._stage, self._is_application, self.caveat = "repairing each Service", True, []
         seed: Candidate = frozenset()
         for each in failures:
             if (obstacle := self._obstacle_to(each)) and self._claims.set_aside(each.claim):
@@ -266,8 +266,8 @@ class _Search:
         with self._conditions(Overlay()):
             return self._questions.repair(seed, others, may_scale=True).candidate
 
-    def _verify_application(self, candidate: Candidate) -> list[str]:
-        """Return the lines of a fix, or [] if it is refuted. The whole test may be cut short."""
+    def _verify_application(self, candidate: Candidate) -> bool:
+        """Return whether the candidate is recorded as the fix. The whole test may be cut short."""
         if self._passes_questions(candidate):
             self._record(candidate, _PARTLY_TRIED)
             is_large = len(changed_workloads(candidate)) >= LARGE_APPLICATION
@@ -275,8 +275,8 @@ class _Search:
                 self._limit.seconds * (LARGE_APPLICATION_SHARE if is_large else 1)
             ):
                 if not self._passes_test(candidate):
-                    self._fix = self.patch = None
-        return self.describe_unfinished_fix()
+                    self.fix = None
+        return self.fix is not None
 
     def _reduced(self, candidate: Candidate) -> Candidate:
         if self._progress == (candidate, _PASSED_SCREENING):  # it was not cut short
@@ -297,7 +297,7 @@ class _Search:
         others = [each for each in needed if not self._workloads.obstacle_of(each)]
         seed = frozenset(e for e in parent if e.workload not in self._left_over)
         if (others or self._is_application) and (candidate := self._repaired(seed, others)):
-            self._caveat = []
+            self.caveat = []
             self._record(candidate, "the test still fails, for what is left over")
 
     def _is_hopeless(self, candidate: Candidate) -> bool:
@@ -368,8 +368,8 @@ class _Search:
         return harm is None
 
     def _record(self, candidate: Candidate, tried: str) -> None:
-        self.patch = self._workloads.patch(candidate)
-        self._fix = list(self._describe_fix(candidate, tried)), list(self.patch.lines())
+        patch = self._workloads.patch(candidate)
+        self.fix = patch, list(self._describe_fix(candidate, tried)), list(patch.lines())
 
     def _passes_test(self, candidate: Candidate) -> bool:
         if not self._passes_questions(candidate):
@@ -385,18 +385,17 @@ class _Search:
         self._verify_seconds = self._limit.used - began
         return True
 
-    def _minimise(self, verified: Candidate) -> list[str]:
-        """Return the lines of a fix. A smaller one replaces it only by passing the whole test."""
+    def _minimise(self, verified: Candidate) -> None:
+        """Make the fix smaller. A smaller one replaces it only by passing the whole test."""
         while not self._is_minimal(verified):
             found: list[Candidate] = []
             with cut_short_after(self._limit.seconds - self._limit.used - self._verify_seconds):
                 found += [verified, *self._reductions(verified)]
             if not found:  # no time would be left to verify a smaller one
-                return self.describe_unfinished_fix()
+                return
             if found[-1] != verified and self._passes_test(found[-1]):
                 verified = found[-1]
-        assert self._fix is not None
-        return [*self._fix[0], *self._fix[1]]
+        self.caveat = []
 
     def _is_minimal(self, candidate: Candidate) -> bool:
         smaller = (weakened(candidate, each) for each in candidate)
@@ -437,13 +436,7 @@ class _Search:
             *lines, last = self._workloads.describe(frozenset().union(*others))
             yield from _list_item([title, *lines], last)
 
-    def describe_unfinished_fix(self) -> list[str]:
-        """Return the lines of a verified fix that was not minimised, if there is one."""
-        return [*self._fix[0], *self._caveat, *self._fix[1]] if self._fix else []
-
     def describe_interruption(self, when: str) -> list[str]:
-        if self._fix is not None:
-            return self.describe_unfinished_fix()
         lines = [f"none was verified {when}"]
         if self._progress is not None:
             candidate, passed = self._progress
