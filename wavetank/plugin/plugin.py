@@ -43,6 +43,7 @@ from wavetank.plugin.interrupts import (
 from wavetank.plugin.patch_file import FIXES_ATTRIBUTE, PatchFile
 from wavetank.plugin.progress import log_seconds, progress_of
 from wavetank.plugin.safe_reports import SafeReports
+from wavetank.plugin.settings import get_setting
 from wavetank.plugin.trace_files import is_trace_file, trace_folder_of
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
 
@@ -82,6 +83,10 @@ OPTIONS = {
     "real": ("DIR", "Run each KubeMachine with the Kubernetes binaries in this folder"),
     "confirm": ("DIR", "Confirm each counterexample with the Kubernetes binaries in this folder"),
 }
+FLAGS = {
+    "start-converged": "Begin each run of a hunt with all pods ready",
+    "check-model": "Check the built-in invariants of wavetank's model in tests of applications too",
+}
 DEPRECATED_OPTIONS = {"world": "model", "layer": "model", "budget": "timeout or tank_steps"}
 """Hidden options of earlier releases, with their replacements."""
 
@@ -103,12 +108,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     for name, replacement in DEPRECATED_OPTIONS.items():
         group.addoption(f"--tank-{name}", default=None, help=SUPPRESS)
         parser.addini(f"tank_{name}", f"Use tank_{replacement} instead", default="")
-    text = "Begin each run of a hunt with all pods ready"
-    group.addoption("--tank-start-converged", action="store_true", help=text)
-    parser.addini("tank_start_converged", text, type="bool", default=False)
-    text = "Check the built-in invariants of wavetank's model in tests of applications too"
-    group.addoption("--tank-check-model", action="store_true", help=text)
-    parser.addini("tank_check_model", text, type="bool", default=False)
+    for name, text in FLAGS.items():
+        group.addoption(f"--tank-{name}", action="store_true", help=text)
+        parser.addini(f"tank_{name.replace('-', '_')}", text, type="bool", default=False)
     text = (
         "Load your invariants, faults, controllers or models from this file or module (repeatable)"
     )
@@ -159,8 +161,10 @@ def pytest_configure(config: pytest.Config) -> None:
         from wavetank.plugin.profiles import register_profiles
 
         register_profiles()
-    _fix_seconds(config)
-    _job_settings(config)
+    with _as_usage_error():
+        _fix_seconds(config)
+        log_seconds()
+        _job_settings(config)
     config.pluginmanager.register(SafeReports(config))
     if not hasattr(config, "workerinput"):  # not a worker of pytest-xdist
         config.pluginmanager.register(PatchFile(config))
@@ -169,9 +173,7 @@ def pytest_configure(config: pytest.Config) -> None:
     names += [*config.getoption("tank_with"), *config.getoption("tank_invariants")]
     wants_hunt = any(config.getoption(f"tank_{name}") for name in HUNT_OPTIONS)
     config.stash[_HUNTS_KEY] = []
-    if not (
-        names or wants_hunt or _is_option_set(config, "real") or _is_option_set(config, "confirm")
-    ):
+    if not (names or wants_hunt or get_setting(config, "real") or get_setting(config, "confirm")):
         return
     from wavetank.core.extensions import load_extensions
     from wavetank.plugin.options import requested_hunts
@@ -195,26 +197,19 @@ def _as_usage_error() -> Iterator[None]:
 
 def _fix_seconds(config: pytest.Config) -> tuple[float | None, float | None]:
     """Return the limit for fixes on the command line, and that in the configuration file."""
-    with _as_usage_error():
-        return (
-            parse_fix_seconds("--tank-fix-seconds", config.getoption("tank_fix_seconds")),
-            parse_fix_seconds("tank_fix_seconds", config.getini("tank_fix_seconds")),
-        )
+    return (
+        parse_fix_seconds("--tank-fix-seconds", config.getoption("tank_fix_seconds")),
+        parse_fix_seconds("tank_fix_seconds", config.getini("tank_fix_seconds")),
+    )
 
 
 def _job_settings(config: pytest.Config) -> JobSettings:
-    """Return where timelines are played. Also check the setting for their progress."""
-    with _as_usage_error():
-        log_seconds()
-        return JobSettings(
-            parse_jobs("--tank-jobs", config.getoption("tank_jobs")),
-            parse_jobs("tank_jobs", config.getini("tank_jobs")),
-            config.getoption("tank_dask") or config.getini("tank_dask") or None,
-        )
-
-
-def _is_option_set(config: pytest.Config, name: str) -> bool:
-    return bool(config.getoption(f"tank_{name}") or config.getini(f"tank_{name}"))
+    """Return where timelines are played."""
+    return JobSettings(
+        parse_jobs("--tank-jobs", config.getoption("tank_jobs")),
+        parse_jobs("tank_jobs", config.getini("tank_jobs")),
+        get_setting(config, "dask"),
+    )
 
 
 def _resolve_from_rootdir(config: pytest.Config, name: str) -> str:
@@ -353,7 +348,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
     """Fail a test whose machines tested nothing, however it ran them."""
-    if _is_option_set(item.config, "real"):
+    if get_setting(item.config, "real"):
         from wavetank.plugin.real import use_real_components
 
         use_real_components(item)
@@ -379,7 +374,7 @@ def pytest_runtest_makereport(
         for totals in statistics.pop_totals():
             if totals.runs:
                 lines = totals.describe(is_verbose=item.config.get_verbosity() > 0)
-                if _is_option_set(item.config, "real") and not totals.is_real:
+                if get_setting(item.config, "real") and not totals.is_real:
                     lines.append("  no component was real: --tank-real runs KubeMachine.TestCase")
                 item.user_properties.append(("wavetank hunt", "\n".join(lines)))
         report.user_properties = list(item.user_properties)

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from wavetank.plugin.settings import get_setting
+
 TRACE_FORMAT_MARKER = '"format": "wavetank trace"'
 """The field that identifies a trace, as wavetank writes it."""
 
@@ -17,7 +19,7 @@ _TRACE_FILE_NAME = re.compile(r"(?P<model>[\w-]+?)-[\w.-]+-[0-9a-f]{8}(-\d+)?\.j
 
 def trace_folder_of(config: pytest.Config) -> Path | None:
     """Return the directory for saved counterexamples, or None if saving is disabled."""
-    name: str = config.getoption("tank_save") or config.getini("tank_save") or "traces"
+    name = get_setting(config, "save") or "traces"
     return None if name == "no" else config.rootpath / name
 
 
