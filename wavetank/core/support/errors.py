@@ -12,7 +12,7 @@ class BadInput(Exception):
 
 
 @contextmanager
-def errors_at(where: str, *kinds: type[Exception], advice: str = "") -> Iterator[None]:
+def errors_at(where: str, *kinds: type[BaseException], advice: str = "") -> Iterator[None]:
     """Raise an error of these ``kinds`` from the block as ``BadInput``: ``where: reason; advice``.
 
     The reason of an ``OSError`` omits its number and its file, which ``where`` should name.

@@ -14,7 +14,7 @@ from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
 
 from wavetank.core.support.context_variables import setting
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import errors_at
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.execution import Execution, call_without_hypothesis
 from wavetank.stateful.execution.recovery import end_run
@@ -130,11 +130,9 @@ def initialize_without_hypothesis(machine: ModelMachine[Any]) -> None:
     """Prepare an instance that plain code drives: check it, and call its initializers."""
     machine._wavetank.begin_script()
     machine._wavetank.check_invariants()
-    try:
+    with errors_at(type(machine).__name__, InvalidScript):
         for call in _missing_initializers(machine, MachineScript(())):
             call_without_hypothesis(machine, call, {}, {})
-    except InvalidScript as error:
-        raise BadInput(f"{type(machine).__name__}: {error}") from None
 
 
 def _missing_initializers(

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from attrs import field, frozen
 from hypothesis.errors import InvalidDefinition
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.plurals import format_count, join_first, plural_of
 from wavetank.manifests.inventory.service_roles import follows_single_pod, unused_ports
@@ -134,10 +134,8 @@ class Subjects:
 
     def select(self, name: str, plane: ControlPlane) -> Selection:
         """Return the subjects of the invariant ``name``. Raises ``BadInput`` if there is none."""
-        try:
+        with errors_at(name, BadInput):
             return _select(self, plane)
-        except BadInput as error:
-            raise BadInput(f"{name}: {error}") from None
 
 
 def subjects_of(function: Callable[..., Any]) -> Subjects | None:

@@ -16,7 +16,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.digest import make_caching_digest
 from wavetank.stateful.execution.script_replay import new_template_machine
@@ -87,15 +87,14 @@ class RemoteTest:
     def play(self, visits: bytes) -> Iterator[PassReport]:
         """In a new process, play pickled visits until one does not pass. Raises ``BadInput``."""
         sys.path += (each for each in self.path if each not in sys.path)
-        try:
+        with errors_at(
+            f"--tank-dask: a worker cannot import {self.name}",
+            Exception,
+            advice="it needs your files at the same paths, and the same packages",
+        ):
             for each in self.modules:
                 import_module(each)
             test = MachineTest(_find_class(self.modules[-1], self.name))
-        except Exception as error:
-            raise BadInput(
-                f"--tank-dask: a worker cannot import {self.name}: {error}; "
-                "it needs your files at the same paths, and the same packages"
-            ) from None
         with running(test), case_conditions(test.machine.defect):
             return iter(run_in_hypothesis_test(lambda: self._play(test, visits)))
 
