@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged, pending_objects
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.bootstrap import in_cluster_webhook_names
-from wavetank.model.interface import Action, Model
+from wavetank.model.interface import Model
 from wavetank.report.explanation.cascades import with_cascade
 from wavetank.report.explanation.causes import object_named, workload_of
 from wavetank.report.explanation.history import History
@@ -64,10 +66,7 @@ def _cause_lines(history: History, workload: str) -> Iterator[str]:
 
 def _warm_up_history(model: Model[Any], config: Any, rounds: int) -> History:
     """Return the steps of the warm-up, which runs unobserved the first time."""
-    state, actions = model.start(config), list[Action]()
+    run = Run(model, config, Checker.of(model, ()))
     for _ in range(rounds):
-        for action in model.recovery(state):
-            if model.why_not(state, action) is None:
-                state = model.step(state, action).state
-                actions.append(action)
-    return History.of_actions(model, config, actions)
+        run.follow(model.recovery(run.state))
+    return History.of_actions(model, config, run.actions)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from enum import Enum, auto
 from functools import cached_property
@@ -225,9 +225,6 @@ def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:
 @contextmanager
 def case_conditions(defect: str | None) -> Iterator[None]:
     """Inject the machine's bug during the block, watch queries, and collect garbage less often."""
-    with ExitStack() as stack:
-        stack.enter_context(reduced_gc_frequency())
-        stack.enter_context(watching_queries())
-        if defect is not None:
-            stack.enter_context(put_back(defect_named(defect)))
+    bug = None if defect is None else defect_named(defect)
+    with reduced_gc_frequency(), watching_queries(), put_back(bug):
         yield
