@@ -28,7 +28,10 @@ from wavetank.manifests.inventory.placeholders import (
     is_placeholder,
     missing_storage_classes,
 )
-from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    representative_pods,
+)
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import ObjectMeta, key_of, split_namespace_key
 from wavetank.model.api.pod import ResourceRequirements
@@ -96,7 +99,7 @@ def _uses_claims(given: Manifests, config: KubeConfig) -> bool:
 
 
 def _mounted_claim_keys(objects: Sequence[Any]) -> Iterator[str]:
-    for pod in filter(None, map(representative_pod, objects)):
+    for pod in representative_pods(objects):
         yield from pod_claim_keys(pod)
 
 

@@ -14,7 +14,7 @@ from attrs import evolve
 
 from wavetank.manifests.inventory.assumed_storage import assume_storage
 from wavetank.manifests.inventory.cascades import declares_cascades
-from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.manifests.inventory.workloads import representative_pod, representative_pods
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.config import KubeConfig
@@ -46,8 +46,7 @@ def default_cluster_fields(
         return {}
     objects = (*config.objects, *config.edits, *(config.running or ()), *(coming or ()))
     fields = {"default_cluster": True, "assumed_objects": assume_storage(config, coming)}
-    pods = filter(None, map(representative_pod, objects))
-    if any(spread_honours_taints(pod.spec) for pod in pods) or any(
+    if any(spread_honours_taints(pod.spec) for pod in representative_pods(objects)) or any(
         patch.mentions("nodeTaintsPolicy") for patch in config.patches
     ):
         controllers = (*config.extra_controllers, CORDON_TAINT_CONTROLLER.name)

@@ -14,7 +14,10 @@ from attrs import evolve
 
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import all_pod_sources, representative_pod
+from wavetank.manifests.inventory.workloads import (
+    all_pod_sources,
+    representative_pods,
+)
 from wavetank.model.api.devices import (
     DRA_KINDS,
     DeviceClass,
@@ -44,8 +47,9 @@ UNLIMITED_DEVICE_COUNT = 1_000_000
 @memoize_last_call
 def device_claim_references(manifests: Manifests) -> tuple[ClaimReference, ...]:
     """Return the claims and templates that the input's pods refer to."""
-    pods = (pod for pod in map(representative_pod, manifests.objects) if pod is not None)
-    with_claims = (pod for pod in pods if pod.spec.rest.get("resourceClaims"))
+    with_claims = (
+        pod for pod in representative_pods(manifests.objects) if pod.spec.rest.get("resourceClaims")
+    )
     return tuple(sorted({each for pod in with_claims for each in pod_claim_references(pod)}))
 
 

@@ -20,6 +20,7 @@ from wavetank.manifests.inventory.runtime_objects import is_filled_at_runtime
 from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
     representative_pod,
+    representative_pods,
     with_pod_spec,
 )
 from wavetank.manifests.located_yaml import InputErrorType, LocatedError
@@ -120,8 +121,9 @@ def _with_runtime_filled_keys(manifests: Manifests, obj: Any) -> Any:
 
 @memoize_last_call
 def _required_keys(manifests: Manifests) -> RequiredEntries:
-    pods = filter(None, map(representative_pod, manifests.objects))
-    return required_entries_of(each for pod in pods for each in config_references(pod))
+    return required_entries_of(
+        each for pod in representative_pods(manifests.objects) for each in config_references(pod)
+    )
 
 
 def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:

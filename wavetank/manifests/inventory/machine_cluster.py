@@ -30,7 +30,7 @@ from wavetank.manifests.inventory.unread_objects import (
 )
 from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
-    representative_pod,
+    representative_pods,
     resolve_workload_name,
     with_annotation,
 )
@@ -162,7 +162,7 @@ def _selects_pods(config: KubeConfig, service_key: str) -> bool:
     services: list[Any] = [
         each for each in config.objects if each.kind == "Service" and key_of(each) == service_key
     ]
-    pods = filter(None, map(representative_pod, (*config.objects, *(config.running or ()))))
+    pods = representative_pods((*config.objects, *(config.running or ())))
     return any(
         pod.metadata.namespace == service.metadata.namespace
         and matches(LabelSelector(service.spec.selector), pod.metadata.labels)

@@ -8,7 +8,7 @@ from typing import Any
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
-    representative_pod,
+    representative_pods,
     with_annotation,
 )
 from wavetank.model.api.meta import ObjectMeta
@@ -108,7 +108,7 @@ def find_external_dependencies(objects: Sequence[Any]) -> tuple[str, ...]:
     The result is for ``KubeConfig.granted``: in a simulation pods find these objects, and the gates
     are open, as a controller of the real cluster would open them.
     """
-    pods = [pod for pod in map(representative_pod, objects) if pod is not None]
+    pods = list(representative_pods(objects))
     needed = {each.name for pod in pods for each in config_references(pod)}
     needed |= {f"ReadinessGate {each}" for pod in pods for each in readiness_gate_types(pod)}
     return tuple(sorted(needed - set(map(kind_and_key_of, objects))))
@@ -129,7 +129,7 @@ def required_entries_of(references: Iterable[ConfigReference]) -> RequiredEntrie
 
 def generate_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
     """Generate the PriorityClasses and RuntimeClasses that pods name and the input lacks."""
-    pods = (pod for pod in map(representative_pod, manifests.objects) if pod is not None)
+    pods = representative_pods(manifests.objects)
     present = set(map(kind_and_key_of, manifests.objects))
     return tuple(
         PriorityClass(ObjectMeta(each.key, ""))

@@ -13,7 +13,10 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import Document
 from wavetank.manifests.dump_gaps import GAP_FIX_HINT, MASK
-from wavetank.manifests.inventory.workloads import pod_selector_of, representative_pod
+from wavetank.manifests.inventory.workloads import (
+    pod_selector_of,
+    representative_pods,
+)
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import matches
@@ -98,7 +101,7 @@ def gaps_concerning(manifests: Manifests, obj: Any) -> list[UnreadInput]:
     if gaps and selector is not None:
         pods += (
             pod
-            for pod in filter(None, map(representative_pod, manifests.objects))
+            for pod in representative_pods(manifests.objects)
             if pod.metadata.namespace == namespace and matches(selector, pod.metadata.labels)
         )
     wanted = selector.match_labels if selector is not None else None

@@ -7,7 +7,7 @@ Nothing is checked here.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from attrs import evolve
@@ -206,6 +206,11 @@ def representative_pod(obj: Any) -> Pod | None:
         annotations=template.annotations,
     )
     return Pod(meta, template.spec)
+
+
+def representative_pods(objects: Iterable[Any]) -> Iterator[Pod]:
+    """Yield the :func:`representative_pod` of each object that has one."""
+    return filter(None, map(representative_pod, objects))
 
 
 def job_spec_of(obj: Job | CronJob) -> JobSpec:

@@ -10,7 +10,10 @@ from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.manifests.inventory.workloads import POD_SOURCE_KINDS, representative_pod
+from wavetank.manifests.inventory.workloads import (
+    POD_SOURCE_KINDS,
+    representative_pods,
+)
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.machines.behaviour import Behaviour
 
@@ -63,7 +66,6 @@ def warn_of_unused_behaviours(test: str, declared: Iterable[str], used: set[str]
 
 def _containers_in(objects: Iterable[Any]) -> Iterator[tuple[Any, str]]:
     """Yield each container, with the name of the object that declares it."""
-    for obj in objects:
-        if (pod := representative_pod(obj)) is not None:
-            for container in (*pod.spec.init_containers, *pod.spec.containers):
-                yield container, obj.metadata.name
+    for pod in representative_pods(objects):
+        for container in (*pod.spec.init_containers, *pod.spec.containers):
+            yield container, pod.metadata.name

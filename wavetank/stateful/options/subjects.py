@@ -13,7 +13,7 @@ from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.plurals import format_count, join_first, plural_of
 from wavetank.manifests.inventory.service_roles import follows_single_pod, unused_ports
-from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.manifests.inventory.workloads import representative_pods
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
@@ -211,7 +211,7 @@ def unused_ports_by_service(
     objects: Sequence[Any], routes: Sequence[Any]
 ) -> dict[ObjectKey, set[int]]:
     """Return the ports that a pattern leaves out: those that the initial objects do not use."""
-    index = _pods_by_label(tuple(filter(None, map(representative_pod, objects))))
+    index = _pods_by_label(tuple(representative_pods(objects)))
     routed = {
         (r.service, r.port) for e in objects if e.kind == "Ingress" for r in ingress_routes(e)
     }
