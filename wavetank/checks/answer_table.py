@@ -20,6 +20,7 @@ from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
+from wavetank.model.grouping import group_pairs
 from wavetank.search.assumptions.durations import short_name
 
 MAX_ROWS = 12
@@ -117,13 +118,15 @@ class AnswerTable(NamedTuple):
 
     def describe_scope(self) -> Iterator[str]:
         """Yield why cells are undecided, and what all answers have assumed."""
-        undecided: dict[str, dict[str, None]] = {}
-        for row in self.rows:
-            for reason in {each.undecided for each in row.answers} - {"", NO_ZONES}:
-                undecided.setdefault(reason, {})[row.name] = None
+        undecided = group_pairs(
+            (each.undecided, row.name)
+            for row in self.rows
+            for each in row.answers
+            if each.undecided not in ("", NO_ZONES)
+        )
         for reason, names in undecided.items():
             fix = "; raise --steps or --timeout" * (reason == LIMIT_REACHED)
-            yield f"undecided for {abbreviate_names(list(names))}: {reason}{fix}"
+            yield f"undecided for {abbreviate_names(names)}: {reason}{fix}"
         if self.assumed:
             yield (
                 "each cell is the worst of single disturbances, with slow containers and unlucky "

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator
+from itertools import islice
 from math import inf
 
 from attrs import define, evolve, field
@@ -48,6 +49,7 @@ from wavetank.core.extensions import loaded_extensions
 from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.step_failures import hang_watchdog
 from wavetank.core.support.deadlines import time_limit
+from wavetank.core.support.round_robin import interleave
 from wavetank.core.variants.restrictions import UNRESTRICTED
 from wavetank.engine.answers import Answers, Question
 from wavetank.engine.operations.plans import OperationKind
@@ -76,6 +78,7 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.manifests.read import InputCompleteness
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.grouping import group_pairs
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.search.hunts.budget import Budget as HuntBudget
 from wavetank.search.hunts.hunt import HuntProgress, HuntResult
@@ -280,16 +283,17 @@ class _CheckRun:
         """Confirm the suspected findings, and reproduce the first findings of each type."""
         confirmed = adjust_for_generated_nodes(self._simulate_checks(), self.manifests)
         self._collect(confirmed, self._share_of_time(EXPERIMENT_TIME_SHARE))
-        positions: dict[tuple[str, Severity], list[int]] = {}
-        for position, finding in enumerate(self.causes):
-            if self._needs_trace(finding) and self._is_in_focus(finding):
-                severity = downgrade_if_routine(finding, self.manifests).weight
-                positions.setdefault((finding.name, severity), []).append(position)
+        positions = group_pairs(
+            ((finding.name, downgrade_if_routine(finding, self.manifests).weight), position)
+            for position, finding in enumerate(self.causes)
+            if self._needs_trace(finding) and self._is_in_focus(finding)
+        )
         with time_limit(self._share_of_time(EXPERIMENT_TIME_SHARE)), hang_watchdog():
             # The first of every type comes before the second of any, in case time runs out.
-            for nth in range(MAX_REPRODUCED_FINDINGS):
-                for position in (group[nth] for group in positions.values() if nth < len(group)):
-                    self.causes[position] = reproduce_finding(self.causes[position], self.config)
+            for position in interleave(
+                islice(group, MAX_REPRODUCED_FINDINGS) for group in positions.values()
+            ):
+                self.causes[position] = reproduce_finding(self.causes[position], self.config)
 
     def _simulate_checks(self) -> Iterator[ManifestFinding]:
         """Yield the suspected findings that experiments confirm, then the simulated checks."""

@@ -8,6 +8,7 @@ from typing import Any
 from wavetank.model.api.meta import condition, controller_of
 from wavetank.model.api.pod import READY, Container, Pod
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
+from wavetank.model.grouping import group_pairs
 
 MAX_PROBED_SECONDS = 600
 """The longest plausible wait for a readiness probe: the default ``progressDeadlineSeconds``."""
@@ -23,13 +24,12 @@ def observed_startup_seconds(objects: Iterable[Any]) -> dict[tuple[str, str], tu
     its pods has plausible times.
     """
     by_name = {(o.kind, o.metadata.namespace, o.metadata.name): o for o in objects}
-    found: dict[tuple[str, str], tuple[int, int]] = {}
-    for pod in by_name.values():
-        if isinstance(pod, Pod) and (seconds := _startup_seconds(pod)) is not None:
-            key = pod.metadata.namespace, _workload_name(pod, by_name)
-            least, most = found.get(key, (seconds, seconds))
-            found[key] = min(least, seconds), max(most, seconds)
-    return found
+    observed = group_pairs(
+        ((pod.metadata.namespace, _workload_name(pod, by_name)), seconds)
+        for pod in by_name.values()
+        if isinstance(pod, Pod) and (seconds := _startup_seconds(pod)) is not None
+    )
+    return {workload: (min(times), max(times)) for workload, times in observed.items()}
 
 
 def _startup_seconds(pod: Pod) -> int | None:

@@ -12,6 +12,7 @@ from wavetank.manifests.field_table import ignored_fields_of
 from wavetank.manifests.inventory.workloads import representative_pod
 from wavetank.model.api.meta import controller_of
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.kubelet.container_scripts import ignores_sigterm
 from wavetank.model.kubelet.hooks import POST_START, PRE_STOP, read_hook
 from wavetank.model.machines.environment import ConfigMapData
@@ -74,15 +75,13 @@ def _unmodelled_in(obj: Any, config_maps: ConfigMapData) -> tuple[Unmodelled, ..
 
 def describe_unmodelled(found: Iterable[Unmodelled], hook_time: str) -> Iterator[tuple[str, str]]:
     """Yield a label and a list for each topic. Unread hooks are assumed to ``hook_time``."""
-    owners: dict[Topic, dict[str, list[str]]] = {}
-    for each in sorted(found):
-        owners.setdefault(each.topic, {}).setdefault(each.name, []).append(each.owner)
     hooks = f"not read in hooks, and assumed to leave the server running and to {hook_time}"
     labels = {
         Topic.FIELD: "ignored fields",
         Topic.HOOK: hooks,
         Topic.SIGTERM: "assumed to serve until killed, because a shell keeps SIGTERM",
     }
-    for topic, by_name in owners.items():
-        parts = (f"{k} ({join_first(v, MAX_LISTED_OWNERS)})" for k, v in by_name.items())
+    for topic, group in group_by(sorted(found), lambda each: each.topic).items():
+        owners = group_pairs((each.name, each.owner) for each in group)
+        parts = (f"{k} ({join_first(v, MAX_LISTED_OWNERS)})" for k, v in owners.items())
         yield labels[topic], ", ".join(parts)
