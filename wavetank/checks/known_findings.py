@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Sequence
 from fnmatch import fnmatchcase
-from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +19,7 @@ from wavetank.checks.acceptance import Acceptance
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.temporary_files import replace_atomically
 from wavetank.engine.acceptance.config_file import CONFIG_VERSION, read_config
-from wavetank.manifests.fixes.yaml_text import YamlDocument, apply_splices
+from wavetank.manifests.fixes.yaml_text import change_document
 
 
 @frozen
@@ -84,13 +83,9 @@ def _with_entries(text: str, entries: list[dict[str, str]]) -> str:
     old: dict[str, Any] = yaml.safe_load(text) or {}
     wanted = {"version": CONFIG_VERSION} | old
     wanted |= {"version": CONFIG_VERSION, "accept": [*(old.get("accept") or ()), *entries]}
-    if old:
-        root: Any = yaml.compose(text, yaml.SafeLoader)
-        document = YamlDocument(text, root.start_mark.line + 1)
-        changed = apply_splices(text, document.change("", old, wanted))
-    else:
-        comments = "".join(f"{each}\n" for each in re.findall(r"#.*", text))
-        changed = comments + yaml.safe_dump(wanted, sort_keys=False, width=inf, allow_unicode=True)
+    root: Any = yaml.compose(text, yaml.SafeLoader)
+    line = root.start_mark.line + 1 if old else 1
+    changed = change_document(text, line, old, wanted, allow_unicode=True)
     if yaml.safe_load(changed) != wanted:
         raise ValueError("the edit has changed another value")
     if any(each not in changed for each in re.findall(r"(?<!\S)#.*\w", text)):

@@ -43,14 +43,18 @@ def edit_lines(text: str, edit: Callable[[str], str]) -> str:
     return edit(text)
 
 
-def change_document(text: str, line: int, old: Any, new: Any) -> str:
+def change_document(
+    text: str, line: int, old: Any, new: Any, *, allow_unicode: bool = False
+) -> str:
     """Return the text in which the document at this line is ``new``. Raises ``yaml.YAMLError``."""
 
     def change(text: str) -> str:
         if old:
             return apply_splices(text, YamlDocument(text, line).change("", old, new))
         comments = "".join(f"{each}\n" for each in re.findall(r"#.*", text))
-        return comments + yaml.safe_dump(new, sort_keys=False, width=inf)
+        return comments + yaml.safe_dump(
+            new, sort_keys=False, width=inf, allow_unicode=allow_unicode
+        )
 
     return edit_lines(text, change)
 
