@@ -9,7 +9,6 @@ from typing import Any
 from wavetank.engine.fixes.obstacles import find_obstacle
 from wavetank.engine.fixes.proposals import (
     NO_PROPOSAL,
-    REPLICATED_KINDS,
     Proposal,
     Remedy,
     Target,
@@ -23,6 +22,7 @@ from wavetank.manifests.fixes.workload_edits import (
 )
 from wavetank.manifests.inventory.workloads import (
     POD_SOURCE_KINDS,
+    SCALABLE_KINDS,
     all_pod_sources,
 )
 from wavetank.model.api.codec import encode
@@ -211,11 +211,11 @@ def _headroom(target: Target, strength: int) -> Proposal:
     return Proposal(text, edits, "the spare nodes cost money", is_guess=True)
 
 
-NODE_SPREAD = Remedy(lambda of, _: _spread(of, HOSTNAME_LABEL, "nodes"), REPLICATED_KINDS)
-ZONE_SPREAD = Remedy(lambda of, _: _spread(of, ZONE_LABEL, "zones"), REPLICATED_KINDS)
-HONOUR_TAINTS = Remedy(_honour_taints, REPLICATED_KINDS)
-ANTI_AFFINITY = Remedy(_anti_affinity, REPLICATED_KINDS)
+NODE_SPREAD = Remedy(lambda of, _: _spread(of, HOSTNAME_LABEL, "nodes"), SCALABLE_KINDS)
+ZONE_SPREAD = Remedy(lambda of, _: _spread(of, ZONE_LABEL, "zones"), SCALABLE_KINDS)
+HONOUR_TAINTS = Remedy(_honour_taints, SCALABLE_KINDS)
+ANTI_AFFINITY = Remedy(_anti_affinity, SCALABLE_KINDS)
 PRIORITY = Remedy(_priority, POD_SOURCE_KINDS, strengths=2)
-CAPACITY_TYPE_SPREAD = Remedy(_capacity_type_spread, REPLICATED_KINDS)
-OFF_SPOT_NODES = Remedy(_off_spot_nodes, (*REPLICATED_KINDS, "Job", "CronJob", "Pod"))
-HEADROOM = Remedy(_headroom, REPLICATED_KINDS, strengths=2)
+CAPACITY_TYPE_SPREAD = Remedy(_capacity_type_spread, SCALABLE_KINDS)
+OFF_SPOT_NODES = Remedy(_off_spot_nodes, (*SCALABLE_KINDS, "Job", "CronJob", "Pod"))
+HEADROOM = Remedy(_headroom, SCALABLE_KINDS, strengths=2)

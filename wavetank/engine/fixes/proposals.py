@@ -29,7 +29,6 @@ MARGIN_PERCENT = 50
 """What a limit or a timeout allows beyond the memory or the time that was needed."""
 
 _TAG = re.compile(r"(:[^/@]*)?(@.*)?$")
-REPLICATED_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
 
 
 @frozen

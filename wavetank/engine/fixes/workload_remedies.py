@@ -8,7 +8,6 @@ from itertools import pairwise
 from wavetank.engine.fixes.obstacles import find_obstacle
 from wavetank.engine.fixes.proposals import (
     NO_PROPOSAL,
-    REPLICATED_KINDS,
     Proposal,
     Remedy,
     Target,
@@ -26,6 +25,7 @@ from wavetank.manifests.fixes.workload_edits import (
 )
 from wavetank.manifests.inventory.nodes import is_pinned_to_node, one_pod_per_node_reason
 from wavetank.manifests.inventory.workloads import (
+    SCALABLE_KINDS,
     kind_and_key_of,
 )
 from wavetank.model.controllers.cron_job.schedule import parse_schedule
@@ -213,14 +213,14 @@ def _setting(name: str, value: str, caveat: str) -> Callable[[Target, int], Prop
     return lambda of, _: Proposal(f"{name}: {value}", (of.edit(f"spec.{name}", value),), caveat)
 
 
-BUDGET = Remedy(_budget, REPLICATED_KINDS)
-EVICT_UNREADY = Remedy(_evict_unready, REPLICATED_KINDS)
+BUDGET = Remedy(_budget, SCALABLE_KINDS)
+EVICT_UNREADY = Remedy(_evict_unready, SCALABLE_KINDS)
 SURGE = Remedy(_surge, ("Deployment", "DaemonSet"))
 ONE_AT_A_TIME = Remedy(_one_at_a_time, ("Deployment", "StatefulSet", "DaemonSet"))
 ROLLING_UPDATE = Remedy(_rolling_update, ("StatefulSet", "DaemonSet"))
 NO_SURGE = Remedy(_no_surge, ("Deployment", "DaemonSet"), strengths=2)
-WITHOUT_REPLICAS = Remedy(_without_replicas, REPLICATED_KINDS)
-MORE_REPLICAS = Remedy(_more_replicas, REPLICATED_KINDS, strengths=2)
+WITHOUT_REPLICAS = Remedy(_without_replicas, SCALABLE_KINDS)
+MORE_REPLICAS = Remedy(_more_replicas, SCALABLE_KINDS, strengths=2)
 FORBID_OVERLAP = Remedy(
     _setting("concurrencyPolicy", "Forbid", "a run is skipped while the last one is active"),
     ("CronJob",),

@@ -11,6 +11,7 @@ from wavetank.core.extensions.validation import error_location
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.adapters import Adapter, Inputs, Replace, adapter_for
 from wavetank.manifests.documents import copy_line_numbers
+from wavetank.manifests.inventory.workloads import SCALABLE_KINDS
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import Manifests, read_built_in_object
 from wavetank.manifests.resource import AdaptedObject, Problem, Resource
@@ -18,8 +19,6 @@ from wavetank.model.api.object_codec import encode_object
 
 _ObjectKey = tuple[str, str, str]
 _ObjectWithLocation = tuple[Any, SourceLocation]
-
-_SCALABLE_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
 
 
 def with_adapted_objects(manifests: Manifests) -> Manifests:
@@ -78,7 +77,7 @@ def with_adapted_objects(manifests: Manifests) -> Manifests:
             sets_replicas.discard(stand_ins[-1].title)
             if "replicas" in result.get("spec", ()) and not resource.get("metadata.uid"):
                 sets_replicas.add(stand_ins[-1].title)
-    scaled = {each.resource.title: each for each in stand_ins if each.kind in _SCALABLE_KINDS}
+    scaled = {each.resource.title: each for each in stand_ins if each.kind in SCALABLE_KINDS}
     return evolve(
         manifests,
         objects=tuple(_with_adapted_scale_target(obj, scaled) for obj, _ in entries.values()),

@@ -14,7 +14,6 @@ from wavetank.manifests.inventory.workloads import Workload, autoscaler_of, kind
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Probe
-from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 
 SIDE_BY_SIDE_CAVEAT = "if old and new pods can run side by side"
 
@@ -55,12 +54,8 @@ def replica_edits(manifests: Manifests, workload: Workload, replicas: int) -> tu
 
 def max_unavailable_edit(workload: Workload) -> Edit | None:
     """Return the edit that lets a rollout stop an old pod first, or None if it already can."""
-    strategy = getattr(workload.template_of.spec, "strategy", None)
-    if strategy is None or strategy.type != "RollingUpdate":
-        return None
-    if ResolvedStrategy.of(
-        workload.replicas, strategy.max_surge, strategy.max_unavailable
-    ).max_unavailable:
+    limits = workload.rollout_limits
+    if limits is None or limits.max_unavailable:
         return None
     return Edit(workload.kind_and_key, "spec.strategy.rollingUpdate.maxUnavailable", 1)
 

@@ -20,6 +20,7 @@ from wavetank.manifests.inventory.attachments import (
     as_unattached,
     mark_if_unattached,
     needs_attachment,
+    stateful_set_claim_prefixes,
 )
 from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
@@ -42,7 +43,6 @@ from wavetank.model.api.storage import (
     PersistentVolumeSpec,
     StorageClass,
 )
-from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, pod_claim_keys
 from wavetank.model.api.volume_binding import (
     access_modes_of,
@@ -107,16 +107,11 @@ def _missing_claims(
     given: Manifests, objects: Sequence[Any], running: Sequence[Any]
 ) -> Iterator[PersistentVolumeClaim]:
     """Yield a claim for each one that pods mount, unless it exists or a StatefulSet creates it."""
-    prefixes = {
-        f"{owner.metadata.namespace}/{name}-{owner.metadata.name}"
-        for owner in given.of_kind("StatefulSet")
-        for template in owner.spec.volume_claim_templates
-        for name in [string_field(nested_object(template, "metadata"), "name")]
-    }
+    prefixes = stateful_set_claim_prefixes(given)
     keys = {
         key
         for key in _mounted_claim_keys(objects)
-        if not ((numbered := re.fullmatch(r"(.*)-\d+", key)) and numbered[1] in prefixes)
+        if not ((numbered := re.fullmatch(r"(.*-)\d+", key)) and numbered[1] in prefixes)
     }
     keys.update(_mounted_claim_keys(running))
     for key in sorted(keys.difference(map(key_of, given.of_kind(_CLAIM)))):

@@ -24,6 +24,7 @@ from wavetank.model.api.volume_binding import (
     storage_class_name_of,
 )
 from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.json_data import value_at_path
 
 UNATTACHED_STORAGE = re.compile(
     r"^(?!.*(iscsi|nvmeof|longhorn|rbd|profile))"
@@ -168,6 +169,16 @@ def single_node_claims(manifests: Manifests, workload: Workload) -> list[Persist
     single = _single_node_claims_by_key(manifests)
     keys = (f"{workload.namespace}/{name}" for name in claim_names(workload))
     return [single[key] for key in keys if key in single]
+
+
+def stateful_set_claim_prefixes(manifests: Manifests) -> set[str]:
+    """Return the keys of the claims that StatefulSets create, without the ordinal."""
+    return {
+        f"{owner.metadata.namespace}/{name}-{owner.metadata.name}-"
+        for owner in manifests.of_kind("StatefulSet")
+        for template in owner.spec.volume_claim_templates
+        for name in [value_at_path(template, "metadata.name", "")]
+    }
 
 
 def claim_names(workload: Workload | Pod, only: Container[str] | None = None) -> Iterator[str]:

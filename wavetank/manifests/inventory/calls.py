@@ -22,7 +22,11 @@ from wavetank.manifests.inventory.addresses import (
     addresses_in_text,
     split_commands,
 )
-from wavetank.manifests.inventory.container_settings import config_maps_by_key, pod_spec_path
+from wavetank.manifests.inventory.container_settings import (
+    config_maps_by_key,
+    containers_of,
+    pod_spec_path,
+)
 from wavetank.manifests.inventory.workloads import JOB_NAME_LABELS, Workload, all_pod_sources
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import ObjectMeta, key_of
@@ -106,19 +110,17 @@ def all_calls(manifests: Manifests) -> tuple[NetworkCall, ...]:
 
 
 def _workload_calls(manifests: Manifests, workload: Workload) -> Iterator[NetworkCall]:
-    spec = workload.spec
-    for field, group in (("containers", spec.containers), ("initContainers", spec.init_containers)):
-        for number, container in enumerate(group):
-            path = f"{pod_spec_path(workload)}.{field}[{number}]"
-            is_init = field == "initContainers" and container.restart_policy != "Always"
-            yield from _calls_in_container(manifests, workload, container, path, is_init)
+    init_last = sorted(containers_of(workload), key=lambda each: "initContainers" in each[0])
+    for path, container in init_last:
+        is_init = "initContainers" in path and container.restart_policy != "Always"
+        yield from _calls_in_container(manifests, workload, container, path, is_init)
     for name, config_map, text in mounted_files(manifests, workload):
         where, path = f"{name} of {config_map}", f"{pod_spec_path(workload)}.volumes"
         for address in _addresses_in_file(text):
             address = Address(address.host) if address.is_implied else address
             yield NetworkCall(
                 workload,
-                spec.containers[0],
+                workload.spec.containers[0],
                 address,
                 where,
                 path,

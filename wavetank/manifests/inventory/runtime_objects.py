@@ -10,6 +10,7 @@ from attrs import evolve
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.approximations import generated_secret_names
+from wavetank.manifests.inventory.attachments import stateful_set_claim_prefixes
 from wavetank.manifests.inventory.calls import mounted_files
 from wavetank.manifests.inventory.container_settings import (
     command_line_of,
@@ -91,7 +92,7 @@ def has_configured_creator(manifests: Manifests, title: str) -> bool:
     kind, _, key = title.partition(" ")
     name = key.partition("/")[2]
     if kind == "PersistentVolumeClaim":
-        return key.rstrip("0123456789") in _stateful_set_claim_prefixes(manifests)
+        return key.rstrip("0123456789") in stateful_set_claim_prefixes(manifests)
     if kind not in ("Secret", "ConfigMap"):
         return False
     if name in _requested_object_names(manifests) or jobs_that_may_create(manifests, title):
@@ -103,13 +104,6 @@ def has_configured_creator(manifests: Manifests, title: str) -> bool:
 
 def _plural(kind: str) -> str:
     return f"{kind.lower()}s"
-
-
-def _stateful_set_claim_prefixes(manifests: Manifests) -> Iterator[str]:
-    for owner in manifests.of_kind("StatefulSet"):
-        for each in owner.spec.volume_claim_templates:
-            name = (each.get("metadata") or {}).get("name")
-            yield f"{owner.metadata.namespace}/{name}-{owner.metadata.name}-"
 
 
 @memoize_last_call

@@ -36,6 +36,9 @@ from wavetank.model.values import frozen
 REPLICATED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 """The workload kinds that have a replica count. A DaemonSet's pods depend on the nodes."""
 
+SCALABLE_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
+"""The kinds that have a scale subresource."""
+
 ROLLING_UPDATE_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds that replace their pods when the template changes."""
 
