@@ -12,6 +12,7 @@ The built-in adapters in this package use the same interface. ``translation.py``
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import cache
 from importlib import import_module
 from typing import Any, TypeVar
 
@@ -34,14 +35,12 @@ class Inputs:
     """All objects of the input, built-in and custom, for an adapter to look up."""
 
     def __init__(self, load: Callable[[str], Iterable[Resource]]) -> None:
-        self._load = load
-        self._kinds: dict[str, dict[tuple[str, str], Resource]] = {}
+        @cache
+        def of_kind(kind: str) -> dict[tuple[str, str], Resource]:
+            found = {(each.namespace, each.name): each for each in load(kind)}
+            return dict(sorted(found.items(), key=lambda item: item[0]))
 
-    def _of_kind(self, kind: str) -> dict[tuple[str, str], Resource]:
-        if kind not in self._kinds:
-            found = {(each.namespace, each.name): each for each in self._load(kind)}
-            self._kinds[kind] = dict(sorted(found.items(), key=lambda item: item[0]))
-        return self._kinds[kind]
+        self._of_kind = of_kind
 
     def all(self, kind: str, namespace: str | None = None) -> list[Resource]:
         """Return the objects of a kind (``Service``, ``Rollout.argoproj.io``), sorted by name."""
