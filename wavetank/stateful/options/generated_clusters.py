@@ -37,7 +37,12 @@ from wavetank.search.scenarios.shrink import shrink_scenario, simpler_recipes
 from wavetank.stateful.options.screening import BatchedScenarioSearch
 from wavetank.stateful.options.setup import MachineSetup
 from wavetank.stateful.support.overhead import exclude_from_deadline, skip_wavetank_constant_scan
-from wavetank.stateful.support.stored_draws import DrawFunction, read_text_draws, write_text_draws
+from wavetank.stateful.support.stored_draws import (
+    DrawFunction,
+    draw_case_key,
+    read_text_draws,
+    write_text_draws,
+)
 
 SCREENED_STEPS_PER_RULE = 20
 """Steps of scenarios that a test screens for each rule that its settings allow."""
@@ -50,8 +55,6 @@ FAILING_SCENARIO_ATTEMPTS = 3
 
 MAX_CACHED_STARTS = 16
 """Number of recent starts that are cached. Hypothesis repeats the first draws of recent runs."""
-
-_KEY_BYTES = 8
 
 
 @frozen(eq=False)
@@ -135,7 +138,7 @@ class RunStartGenerator:
 
         Hypothesis requires equal draws to have equal effects, so each key keeps its first plan.
         """
-        key = draw(st.binary(min_size=_KEY_BYTES, max_size=_KEY_BYTES))
+        key = draw_case_key(draw)
         if key not in self._plans:
             self._plans[key] = self._screen(key)
         self._steps_due += SCREENED_STEPS_PER_RULE * settings().stateful_step_count

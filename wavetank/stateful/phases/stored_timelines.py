@@ -10,7 +10,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hypothesis import reject
-from hypothesis import strategies as st
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.engine.client import TimelineOutcome
@@ -30,6 +29,7 @@ from wavetank.stateful.support.stored_draws import (
     write_draws,
     write_text_draws,
 )
+from wavetank.stateful.support.stored_draws import draw_case_key as draw_case_key
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 FAILING_TIMELINE_ATTEMPTS = 3
 """Number of cases that are given a failing timeline, because Hypothesis may abandon one."""
 
-_KEY_BYTES = 8
 _ABANDON_CASE, _VARY_CASE = object(), object()
 
 
@@ -46,12 +45,6 @@ class CaseOpening(NamedTuple):
 
     key: bytes
     header: bytes | None = None
-
-
-def draw_case_key(draw: DrawFunction) -> bytes:
-    """Make a test case's first draw."""
-    key: bytes = draw(st.binary(min_size=_KEY_BYTES, max_size=_KEY_BYTES))
-    return key
 
 
 def draw_case_opening(test: MachineTest, data: Any) -> CaseOpening | None:

@@ -21,8 +21,15 @@ _HEADER_TAG = b"scenario"
 VARIED_HEADER = b"varied run"
 """The header of a random run whose next draws are its assumptions. It is as long as a text's."""
 
+_KEY_BYTES = 8
 _LENGTH_BYTES = 2
 _CHUNK_BYTES = 64
+
+
+def draw_case_key(draw: DrawFunction) -> bytes:
+    """Make a test case's first draw."""
+    key: bytes = draw(st.binary(min_size=_KEY_BYTES, max_size=_KEY_BYTES))
+    return key
 
 
 def write_text_draws(draw: DrawFunction, text: str) -> None:
