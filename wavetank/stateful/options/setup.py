@@ -38,7 +38,6 @@ from wavetank.engine.setup import Setup
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
-from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.cascades import (
     check_annotations,
@@ -190,15 +189,14 @@ def _build_machine_setup(machine: Any, for_old_trace: bool) -> MachineSetup:
     if not isinstance(most := getattr(machine, "max_disturbances", 0), int) or most < 0:
         raise BadInput(f"max_disturbances={most!r}: expected a whole number, 0 or more")
     notes: tuple[str, ...] = ()
-    sources: Mapping[str, Any] = {}
-    accepted, read, has_generated_nodes = None, Manifests(()), False
+    loaded, accepted = ManifestModel(KubeConfig()), None
     if (manifests := getattr(machine, "manifests", None)) is not None:
         if not has_cluster:
             raise BadInput(f"the {model.name} model takes no manifests; use KubeMachine")
         config, notes, loaded = _with_manifests(machine, config, manifest_paths(machine, manifests))
-        read = loaded.manifests
-        sources, accepted = loaded.sources, load_accepted_outages(machine, loaded.manifests)
-        has_generated_nodes = not loaded.manifests.of_kind("Node")
+        accepted = load_accepted_outages(machine, loaded.manifests)
+    read = loaded.manifests
+    has_generated_nodes = manifests is not None and not read.of_kind("Node")
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
     config = with_node_pools(config, read_option(machine, "node_pools", {}))
     cluster, quorums = cluster_config(config), read_option(machine, "quorums")
@@ -248,7 +246,7 @@ def _build_machine_setup(machine: Any, for_old_trace: bool) -> MachineSetup:
     return evolve(
         setup_from_run(start),
         notes=(*notes, *doubts, *_check_user_invariants(machine, start)),
-        sources=sources,
+        sources=loaded.sources,
         has_generated_nodes=has_generated_nodes,
         accepted=accepted,
         guard=guard,
