@@ -84,8 +84,8 @@ def with_best_fix(
     tried = " and ".join(dict.fromkeys(map(str, fix.edits)))
     if caused is None:
         text = f"replay the trace to find a further cause: {tried} was tried, and is not enough"
-        return evolve(finding, suggestion=text, remedies=())
-    text = f"none is safe: {tried} was tried, and gives another finding: {caused.type.headline}"
+    else:
+        text = f"none is safe: {tried} was tried, and gives another finding: {caused.type.headline}"
     return evolve(finding, suggestion=text, remedies=())
 
 

@@ -11,6 +11,7 @@ import json
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from math import inf
 from pathlib import Path
@@ -204,7 +205,7 @@ def _diff_file(file: str, objects: Sequence[ChangedObject]) -> _Diff | None:
     """Return a file's old and new text and their hunks, or None if there is no clean diff."""
     if any(each.place.release for each in objects):
         return None
-    try:
+    with suppress(OSError, UnicodeError, BadInput, yaml.YAMLError):
         old = Path(file).read_bytes().decode()
         if old.lstrip().startswith("{") or _OTHER_LINE_BREAK.search(old):
             return None
@@ -214,8 +215,6 @@ def _diff_file(file: str, objects: Sequence[ChangedObject]) -> _Diff | None:
             edit = partial(_edited_text, documents, objects, inserts_early)
             if (new := edit_lines(old, edit)) and (hunks := format_hunks(old, new, secret)):
                 return _Diff(old, new, hunks)
-    except (OSError, UnicodeError, BadInput, yaml.YAMLError):
-        pass
     return None
 
 
