@@ -67,6 +67,7 @@ _SUMMED_FIELDS = (
     "used_images",
     "unrecovered",
     "accepted",
+    "warnings",
 )
 """The sets and counters that each process starts empty, and that are added up afterwards."""
 
@@ -183,7 +184,6 @@ class MachineTotals(Coverage):
         self.requests.add(other.requests)
         self.unevaluated &= other.unevaluated
         add_matches(self.queries, other.queries)
-        self.warnings |= other.warnings
         for key, cause in other.gaps.items():
             note_gap(self.gaps, key, cause)
 
