@@ -12,11 +12,11 @@ from wavetank.core.traces.objects_read import BLOCKED_DRAIN, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.kubectl import WORKLOAD_KINDS, is_drainable, pods_refused_by_drain
 from wavetank.model.cluster.node_operation import AUTOMATIC_STAGES
 from wavetank.model.cluster.users import Drain, DrainOnce, Uncordon, is_draining, is_operation_named
+from wavetank.report.explanation.budgets import budgets_of
 from wavetank.stateful.options.claims import Claim
 from wavetank.stateful.options.own_invariants import deadline_key, within_seconds
 from wavetank.stateful.support.pass_warnings import is_plain_test
@@ -172,12 +172,6 @@ def pods_to_drain(plane: ControlPlane, node: str) -> tuple[Pod, ...]:
 def describe_blockers(plane: ControlPlane, pods: tuple[Pod, ...]) -> str:
     """Return why each of these pods has not left its node."""
     return "; ".join(f"pod {key_of(pod)} {_why_not_evicted(plane, pod)}" for pod in pods)
-
-
-def budgets_of(plane: ControlPlane, pod: Pod) -> list[Any]:
-    """Return the PodDisruptionBudgets that select a pod."""
-    budgets = plane.objects("PodDisruptionBudget", pod.metadata.namespace)
-    return [each for each in budgets if matches(each.spec.selector, pod.metadata.labels)]
 
 
 def may_fail_to_evict(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
