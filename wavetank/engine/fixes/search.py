@@ -437,6 +437,9 @@ class _Search:
             yield from _list_item([title, *lines], last)
 
     def describe_interruption(self, when: str) -> list[str]:
+        """Return how far the search got, unless it has a ``fix`` to report."""
+        if self.fix is not None:
+            return []
         lines = [f"none was verified {when}"]
         if self._progress is not None:
             candidate, passed = self._progress
