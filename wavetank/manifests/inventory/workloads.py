@@ -7,7 +7,7 @@ Nothing is checked here.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from attrs import evolve
@@ -35,6 +35,9 @@ from wavetank.model.values import frozen
 
 REPLICATED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 """The workload kinds that have a replica count. A DaemonSet's pods depend on the nodes."""
+
+SCALABLE_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
+"""The kinds that have a scale subresource."""
 
 ROLLING_UPDATE_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds that replace their pods when the template changes."""
@@ -206,6 +209,11 @@ def representative_pod(obj: Any) -> Pod | None:
         annotations=template.annotations,
     )
     return Pod(meta, template.spec)
+
+
+def representative_pods(objects: Iterable[Any]) -> Iterator[Pod]:
+    """Yield the :func:`representative_pod` of each object that has one."""
+    return filter(None, map(representative_pod, objects))
 
 
 def job_spec_of(obj: Job | CronJob) -> JobSpec:

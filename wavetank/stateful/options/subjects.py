@@ -9,11 +9,11 @@ from typing import Any, TypeVar
 from attrs import field, frozen
 from hypothesis.errors import InvalidDefinition
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.plurals import format_count, join_first, plural_of
 from wavetank.manifests.inventory.service_roles import follows_single_pod, unused_ports
-from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.manifests.inventory.workloads import representative_pods
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
@@ -134,10 +134,8 @@ class Subjects:
 
     def select(self, name: str, plane: ControlPlane) -> Selection:
         """Return the subjects of the invariant ``name``. Raises ``BadInput`` if there is none."""
-        try:
+        with errors_at(name, BadInput):
             return _select(self, plane)
-        except BadInput as error:
-            raise BadInput(f"{name}: {error}") from None
 
 
 def subjects_of(function: Callable[..., Any]) -> Subjects | None:
@@ -213,7 +211,7 @@ def unused_ports_by_service(
     objects: Sequence[Any], routes: Sequence[Any]
 ) -> dict[ObjectKey, set[int]]:
     """Return the ports that a pattern leaves out: those that the initial objects do not use."""
-    index = _pods_by_label(tuple(filter(None, map(representative_pod, objects))))
+    index = _pods_by_label(tuple(representative_pods(objects)))
     routed = {
         (r.service, r.port) for e in objects if e.kind == "Ingress" for r in ingress_routes(e)
     }
