@@ -17,6 +17,7 @@ NEWEST_PYTHON := 3.15
 SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
   tests/compat/test_example_databases.py::test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed \
   tests/packaging/test_dependencies.py tests/invariants/feasibility/test_deciders.py \
+  tests/model/test_values.py \
   traces/kube-B1-* traces/raft-R3-* traces/full-E2-*
 
 .PHONY: hunt test test-slow test-lowest test-newest pins site check-workflows programs \

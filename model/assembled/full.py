@@ -184,6 +184,11 @@ def _apply_control_plane_step(
     )
 
 
+def lift_control_plane_rule(rule: Row[ControlPlane]) -> Row[FullState]:
+    """Adapt a rule of the control plane, or a user's fault of it, to the ``full`` model."""
+    return lift_row(rule, _get_control_plane, _apply_control_plane_step)
+
+
 def _catch_up_and_commit(
     catch_up: Row[ControlPlane], state: FullState, action: WorkOff
 ) -> Steps[FullState]:
@@ -391,7 +396,7 @@ def full_model(
         start=start,
         rules=(
             *full_model_rules(catch_up),
-            *(lift_row(rule, _get_control_plane, _apply_control_plane_step) for rule in rules),
+            *map(lift_control_plane_rule, rules),
             *etcd_rules(),
         ),
         components=(

@@ -1,8 +1,11 @@
 """``model.values.frozen`` behaves like ``attrs.frozen``, and its values cannot be changed."""
 
+from __future__ import annotations
+
 import copy
 import inspect
 import pickle
+from importlib import import_module
 from operator import attrgetter
 from typing import ClassVar
 
@@ -10,6 +13,8 @@ import attrs
 import pytest
 from attrs import field
 
+from wavetank.core.support.relations import reachable
+from wavetank.model.api.json_mapping import ApiStruct
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -123,6 +128,16 @@ def test_a_trailing_field_follows_those_of_subclasses(decorator):
 
     assert [each.name for each in attrs.fields(Grandchild)] == ["size", "rest"]
     assert Grandchild(1, "more") == evolve(Grandchild(1), rest="more")
+
+
+def test_every_api_type_takes_rest_as_its_last_argument():
+    """The order holds only if ``plain_classes`` builds the class, and digests depend on it."""
+    import_module("wavetank.model.api.kind_table")
+    types = reachable([ApiStruct], type.__subclasses__)
+    ours = [e for e in types if "__slots__" in vars(e) and e.__module__.startswith("wavetank.")]
+    assert len(ours) > 100
+    last = {each: attrs.fields(each)[-1] for each in ours}
+    assert not [cls for cls, field in last.items() if field.name != "rest" or field.kw_only]
 
 
 def test_a_required_field_cannot_follow_a_default():

@@ -11,7 +11,6 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.network.network_policy import pod_to_service_calls_succeed
 from wavetank.invariants.statements import (
@@ -30,6 +29,7 @@ from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.service_calls import CallService
 from wavetank.model.controllers import endpoint_slices
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.model.machines.forwarding import format_destination

@@ -26,7 +26,6 @@ from wavetank.checks.upgrade.releases import plan_upgrades_by_release
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.relations import group_pairs
 from wavetank.engine.operations.scope import TimelineScope
 from wavetank.invariants.plurals import abbreviate_names, join_with_others
 from wavetank.manifests import Manifests
@@ -44,6 +43,7 @@ from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.repository import Environment, Renderer
 from wavetank.manifests.repository.discovery import read_repository
 from wavetank.manifests.unread import UnreadInput, UnreadReason, distinct_unread_inputs
+from wavetank.model.grouping import group_pairs
 from wavetank.search.reduction.object_dependencies import dependency_graph_of
 
 MAX_NAMED_ENVIRONMENTS = 3

@@ -12,7 +12,6 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.experiment import ExperimentStep, drain_first_node
-from wavetank.core.support.relations import group_pairs
 from wavetank.engine.operations.plans import OperationKind, RoutineOperation
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
@@ -34,6 +33,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.rare_user_operations import with_cpu_load
 from wavetank.model.cluster.users import Apply
+from wavetank.model.grouping import group_pairs
 from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 from wavetank.search.reduction.small_cluster import build_small_cluster_config
 

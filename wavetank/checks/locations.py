@@ -11,7 +11,6 @@ from attrs import evolve
 
 from wavetank.checks.finding_types import invariant_of_finding
 from wavetank.checks.findings import ManifestFinding
-from wavetank.core.support.relations import group_pairs
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
@@ -26,6 +25,7 @@ from wavetank.manifests.inventory.workloads import (
     selected_workloads,
 )
 from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_recent_calls
 
 _STRATEGY_PATHS = ("spec.strategy", "spec.updateStrategy", "spec.replicas")

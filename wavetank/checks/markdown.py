@@ -18,10 +18,10 @@ from wavetank.checks.scope import (
     pass_verdict_caveats,
 )
 from wavetank.checks.severities import ROUTINE_NOTES
-from wavetank.core.support.relations import group_by
 from wavetank.core.support.safe_text import escape_output
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.origins import format_location
+from wavetank.model.grouping import group_by
 
 MAX_TYPES, MAX_PER_TYPE, MAX_CHARS = 8, 3, 600
 """The most types of finding, findings of each, and characters of one statement."""

@@ -19,10 +19,10 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
 from wavetank.checks.locations import ObjectIndex, object_index
 from wavetank.checks.severities import ROUTINE_NOTES, service_has_one_pod
-from wavetank.core.support.relations import group_pairs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import STDIN_NAME, format_location
+from wavetank.model.grouping import group_pairs
 
 SINGLE_POD_OUTAGE_EVENTS = {
     "drain-outage": "drain",

@@ -7,12 +7,12 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.checks.result import CheckResult
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.custom_pods import find_pod_field
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
 from wavetank.manifests.unread import UnreadInput, UnreadReason
+from wavetank.model.grouping import group_by
 
 
 def format_unread_counts(unread: Iterable[UnreadInput]) -> str:

@@ -37,8 +37,8 @@ from wavetank.core.support.errors import BadInput, did_you_mean, require_known, 
 from wavetank.core.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
-from wavetank.core.support.relations import group_by
 from wavetank.core.support.safe_text import escape_output
+from wavetank.model.grouping import group_by
 from wavetank.version import __version__
 
 DESCRIPTION = "Simulate and model-check Kubernetes, etcd and Raft."

@@ -28,7 +28,6 @@ from wavetank.checks.scope import (
 )
 from wavetank.cli.options import format_skipped
 from wavetank.cli.terminal import is_verbose, print_line, print_lines, print_result, wrap_line
-from wavetank.core.support.relations import group_by
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_limits
 from wavetank.invariants.invariant import Kind
@@ -37,6 +36,7 @@ from wavetank.invariants.statements import facts_of
 from wavetank.manifests.inventory.nodes import describe_generated_nodes
 from wavetank.manifests.origins import format_location
 from wavetank.manifests.unread import UnreadInput, UnreadReason, distinct_unread_inputs
+from wavetank.model.grouping import group_by
 from wavetank.report.hunt_summary import format_hunt_coverage
 from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.search.hunts.hunt import HuntProgress

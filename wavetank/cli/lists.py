@@ -42,7 +42,6 @@ from wavetank.core.models import (
 )
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.core.support.relations import group_pairs
 from wavetank.core.variants.renamed import released_variant
 from wavetank.core.variants.restrictions import (
     UNRESTRICTED,
@@ -56,6 +55,7 @@ from wavetank.invariants.invariant import Invariant, Kind, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.proofs import PROVED_PARTS
 from wavetank.invariants.renamed import name_list_json_keys, present_name, released_name
+from wavetank.model.grouping import group_pairs
 from wavetank.search.explore.bounds import action_labels, default_settings
 
 T = TypeVar("T")

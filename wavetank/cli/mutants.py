@@ -29,8 +29,8 @@ from wavetank.cli.terminal import (
     status_line,
 )
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import first_items, format_count
+from wavetank.model.grouping import group_by
 
 EPILOG = """\
 examples:

@@ -164,7 +164,7 @@ BUILT_IN_MODELS = (
         swarm="wavetank.search.generation.full:random_config",
         summary="The kube model on a replicated etcd cluster",
         faults_of="kube",
-        lift="wavetank.model.assembled.full:_lift_control_plane_rule",
+        lift="wavetank.model.assembled.full:lift_control_plane_rule",
     ),
     ModelEntry(
         "operations",

@@ -20,7 +20,6 @@ from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.fair_schedule import DEFAULT_STEP_ORDER
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.runs.step_failures import small_step_limit
-from wavetank.core.support.relations import group_by
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.core.variants.restrictions import MAX_COUNT, Restrictions
 from wavetank.engine.answers import NO_ZONES, ON_DELETE, Counterexample
@@ -58,6 +57,7 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.kubectl import parse_workload_name
 from wavetank.model.cluster.node_copies import zone_of
+from wavetank.model.grouping import group_by
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.durations import ENDPOINTS

@@ -30,7 +30,6 @@ from wavetank.core.support.fix_limit import (
 )
 from wavetank.core.support.jobs import JobSettings, job_settings, parse_jobs
 from wavetank.core.support.model_checks import check_model_settings
-from wavetank.core.support.relations import group_by
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.status_line import showing_test_progress
 from wavetank.plugin.interrupts import (
@@ -391,6 +390,8 @@ def pytest_runtest_makereport(
 
 def _group_by_assumptions(lines: list[str]) -> list[str]:
     """Merge the summary lines of plain tests that assume the same."""
+    from wavetank.model.grouping import group_by
+
     groups = group_by(lines, lambda line: line.partition("; assumed ")[2])
     return [
         group[0] if len(group) == 1 else f"{len(group)} runs of plain tests; assumed {assumed}"

@@ -14,11 +14,12 @@ from attrs import evolve, frozen
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.scene import Arrow, Event, Fate, MessageKind, Note
-from wavetank.core.support.relations import group_pairs, reachable
+from wavetank.core.support.relations import reachable
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import first_items
+from wavetank.model.grouping import group_pairs
 from wavetank.report.divergence import Divergence, find_divergence
 from wavetank.report.model_views.object_changes import (
     describe_actual_pod_state,

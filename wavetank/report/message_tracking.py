@@ -13,7 +13,7 @@ from typing import Any
 from attrs import define, evolve
 
 from wavetank.core.scene import Arrow, Fate
-from wavetank.core.support.relations import group_by
+from wavetank.model.grouping import group_by
 
 Link = tuple[str, str]
 """The IDs of the source lane and the target lane."""

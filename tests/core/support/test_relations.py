@@ -3,7 +3,8 @@
 import pytest
 
 from wavetank.core.support.bisection import first_where
-from wavetank.core.support.relations import group_by, reachable, shortest_cycle
+from wavetank.core.support.relations import reachable, shortest_cycle
+from wavetank.model.grouping import group_by
 
 EDGES = {"a": ["ab", "ac"], "b": ["bd"], "c": ["ca"], "d": ["da", "de"], "f": ["ff", "fa"]}
 

@@ -10,10 +10,10 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.support.differences import find_differences
-from wavetank.core.support.relations import group_pairs
 from wavetank.manifests.documents import Document
 from wavetank.manifests.inventory.addresses import addresses_in_setting
 from wavetank.manifests.repository import Environment, Release, Repository
+from wavetank.model.grouping import group_pairs
 from wavetank.model.json_data import map_children
 
 MIN_RENAME_SIMILARITY = 0.6

@@ -20,7 +20,6 @@ from wavetank.checks.rules.references import (
     find_closest_workload,
     find_intended_workload,
 )
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.operations.object_intent import (
     pdb_does_not_allow_evicting_all_pods,
     pdb_selects_at_least_one_pod,
@@ -52,6 +51,7 @@ from wavetank.manifests.inventory.workloads import (
     top_level_workloads,
 )
 from wavetank.manifests.resource import Resource
+from wavetank.model.grouping import group_pairs
 from wavetank.report.model_views.objects import brief_name
 
 PDB_SELECTS_NO_PODS = FindingType(

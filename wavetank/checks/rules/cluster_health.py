@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.checks.locations import object_index
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.failing_containers import (
@@ -22,6 +21,7 @@ from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
+from wavetank.model.grouping import group_by
 
 CONTAINERS_FAILING = FindingType(
     "containers-failing", "Containers are not running", "containers do not run", is_blocking=True

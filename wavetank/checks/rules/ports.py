@@ -17,7 +17,6 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, request_service, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     healthy_container_does_not_restart_loop,
@@ -46,6 +45,7 @@ from wavetank.model.api.pod import Container, ContainerPort, Probe
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.kubelet.probes import probes_by_name
 from wavetank.model.kubelet.references import config_references
 from wavetank.model.machines.behaviour import Behaviour

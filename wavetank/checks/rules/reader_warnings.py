@@ -10,10 +10,10 @@ from attrs import evolve
 from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
-from wavetank.core.support.relations import group_pairs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning
+from wavetank.model.grouping import group_pairs
 
 DUPLICATE_KEY = FindingType("duplicate-key", "Field is set twice")
 UNCHECKED_PATTERN = FindingType("pattern-not-understood", "Value is not checked against a pattern")

@@ -13,7 +13,6 @@ from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.cluster_health import workload_of
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
@@ -34,6 +33,7 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.api.meta import condition, is_deleting
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.apiserver.rbac import AccessAttributes
+from wavetank.model.grouping import group_pairs
 from wavetank.model.kubelet.status_manager import readiness_gate_types
 
 READINESS_GATE_CLOSED = FindingType(

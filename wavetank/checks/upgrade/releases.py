@@ -17,10 +17,10 @@ from wavetank.checks.upgrade.plan import (
     manifest_entries,
     plan_release_upgrade,
 )
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.operations.upgrades import depends_on_object
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import ReleaseIndex
+from wavetank.model.grouping import group_by
 from wavetank.search.reduction.object_dependencies import ObjectDependencyGraph, restrict_manifests
 
 

@@ -26,7 +26,6 @@ from wavetank.checks.whatif.planner import (
     PlannedCluster,
 )
 from wavetank.core.models import custom_scheduler_plugins
-from wavetank.core.support.relations import group_pairs
 from wavetank.manifests.inventory.admission import security_annotations
 from wavetank.manifests.inventory.new_pods import admit_replacement_pod, replacement_spec_of
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner
@@ -72,6 +71,7 @@ from wavetank.model.controllers.stateful_set.members import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.kubelet.status import generate_api_pod_status
 from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 from wavetank.model.machines.machine import Machine

@@ -24,7 +24,6 @@ from wavetank.checks.whatif.planner import (
 from wavetank.checks.whatif.result import WhatIfResult
 from wavetank.core.models import custom_scheduler_plugins
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump_gaps import GAP_FIX_HINT
@@ -75,6 +74,7 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.controllers.daemon_set.nodes import target_node_name
+from wavetank.model.grouping import group_by
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.memory import DEFAULT_SCHEDULER_CONFIG

@@ -18,9 +18,9 @@ from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.problems import find_newly_pending_pods, has_succeeded
 from wavetank.checks.whatif.result import ScheduleStep
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.pod_index import Owner
+from wavetank.model.grouping import group_pairs
 from wavetank.model.scheduler.volumes import TOPOLOGY_LABELS
 
 MAX_MOVES_WITHOUT_SOLVER = 10_000

@@ -8,7 +8,6 @@ from typing import Any
 
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.result import Blocker, ScheduleStep
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.invariants.statements import (
     FailureReason,
@@ -24,6 +23,7 @@ from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.api.volume_binding import access_modes_of
 from wavetank.model.cluster.cluster_import import is_node_unreachable
+from wavetank.model.grouping import group_pairs
 from wavetank.model.scheduler.snapshot import pod_requests
 from wavetank.report.explanation.budgets import explain_permanent_block
 from wavetank.report.explanation.scheduling import describe_requests

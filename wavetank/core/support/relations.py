@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
-from wavetank.model.grouping import group_by as group_by
-from wavetank.model.grouping import group_pairs as group_pairs
-
 K = TypeVar("K")
 T = TypeVar("T")
 

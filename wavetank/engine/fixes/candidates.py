@@ -7,7 +7,6 @@ from typing import Any, NamedTuple, TypeAlias
 
 from attrs import evolve
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.engine.fixes.guidance import suggested_remedies
 from wavetank.engine.fixes.obstacles import Obstacle, find_obstacle
 from wavetank.engine.fixes.proposals import Proposal, Remedy, Target
@@ -30,6 +29,7 @@ from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
 )
+from wavetank.model.grouping import group_pairs
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.machine import CpuShortage
 from wavetank.report.explanation.causes import Cause, CauseKind, display_name

@@ -9,7 +9,6 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import group_by, group_pairs
 from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_selector_of
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
@@ -23,6 +22,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.kubectl import WORKLOAD_KINDS
 from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.users import Drain, Scale
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import NodeName
 from wavetank.report.explanation.causes import workload_of

@@ -8,7 +8,6 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.engine.operations.plans import MAX_PEAK_REPLICAS
 from wavetank.manifests import Manifests
 from wavetank.manifests.gated_fields import is_gate_on_in_cluster
@@ -25,6 +24,7 @@ from wavetank.model.client.flags import NO_MAX_UNAVAILABLE_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Scale
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.reduction.object_dependencies import dependency_graph_of
 from wavetank.search.reduction.small_cluster import build_small_cluster_config, estimate_pod_count

@@ -10,7 +10,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.engine.placing.questions import Question, select_rollouts
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.grouping import DEFAULT_MAX_PODS, is_tied_to_node
@@ -37,6 +36,7 @@ from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.devices import claim_references
 from wavetank.model.api.pod import Pod, PodSpec, is_active
 from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.grouping import group_pairs
 
 
 def _format_caveat_lines(caveats: Mapping[str, Iterable[str]]) -> tuple[str, ...]:

@@ -18,7 +18,6 @@ from operator import attrgetter
 from typing import Any, NamedTuple
 
 from wavetank.core.support.deprecation import warn_deprecated
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.statements import (
     FailureReason,
@@ -53,6 +52,7 @@ from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.etcd.requests import KeyValue, RangeReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 
 POLICY_KINDS = ("LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass")
 """Kinds whose objects change or reject pods."""

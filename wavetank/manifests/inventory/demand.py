@@ -14,7 +14,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.feasibility import PlacementStep, PodGroup, StorageIndex, build_problem
 from wavetank.invariants.feasibility.grouping import is_tied_to_node, with_volume_requirements
 from wavetank.invariants.feasibility.messages import format_names
@@ -49,6 +48,7 @@ from wavetank.model.api.resize_resources import with_effective_resources
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.controllers.daemon_set.nodes import DAEMON_POD_TOLERATIONS, target_node_name
+from wavetank.model.grouping import group_by
 
 REVISION_LABELS = {
     "Deployment": "pod-template-hash",

@@ -17,7 +17,6 @@ from typing import Any, Self, TypeAlias
 
 from attrs import frozen
 
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.statements import (
     FailureReason,
     facts_of,
@@ -31,6 +30,7 @@ from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission import config, quota_usage
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 
 QuotaUsage: TypeAlias = Mapping[tuple[str, str], int]
 """Amounts by quota key and resource name, such as ``("default/team", "limits.cpu")``."""

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_last_call
 
 

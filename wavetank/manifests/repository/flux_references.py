@@ -9,12 +9,13 @@ from operator import attrgetter
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import group_pairs, shortest_cycle
+from wavetank.core.support.relations import shortest_cycle
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document
 from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.repository.contents import PLACEHOLDER, Environment, Release
 from wavetank.manifests.unread import UnreadInput
+from wavetank.model.grouping import group_pairs
 
 REFERENCE_MISSING_ID = "flux-reference-missing"
 SETTINGS_KINDS = ("ConfigMap", "Secret")

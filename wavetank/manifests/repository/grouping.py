@@ -14,9 +14,9 @@ from itertools import takewhile
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import group_by
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.contents import WORKLOAD_KINDS, Environment, Release
+from wavetank.model.grouping import group_by
 
 _SHARED_KINDS = ("Namespace", "CustomResourceDefinition")
 

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from attrs import frozen
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.grouping import group_pairs
 from wavetank.programs.operators.finding_ids import target_of
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.oracle import FinalStateOracle

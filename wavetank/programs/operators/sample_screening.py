@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.grouping import group_pairs
 from wavetank.programs.operators.interface import OperatorExitError, OperatorRun
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.request_text import describe_remedies

@@ -14,7 +14,6 @@ from typing import Any, Protocol
 from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.relations import group_pairs
 from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
@@ -27,6 +26,7 @@ from wavetank.model.api.object_codec import encode_object
 from wavetank.model.apiserver.patch import MERGE_PATCH as MERGE_PATCH
 from wavetank.model.apiserver.patch import apply_merge_patch
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.grouping import group_pairs
 from wavetank.programs.operators.spec_edits import (
     SpecEdit,
     patched_values,

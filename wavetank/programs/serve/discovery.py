@@ -12,10 +12,10 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind_table import KIND_TABLE, Kind
 from wavetank.model.api.kinds import kinds_from_crd
+from wavetank.model.grouping import group_pairs
 
 BINDINGS_RESOURCE = "bindings"
 """The resource to which older schedulers post pod bindings. It is not a stored kind."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.operations.diagnosis import explain_unbound_claim
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.batch import CronJob
@@ -15,6 +14,7 @@ from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.api.volume_binding import volume_affinity_matches, volume_affinity_terms
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
+from wavetank.model.grouping import group_pairs
 from wavetank.model.scheduler.cache import build_cycle_snapshot
 from wavetank.model.scheduler.memory import SchedulerMemory
 from wavetank.model.scheduler.node_selection import select_node

@@ -12,7 +12,6 @@ from typing import Any, TypeGuard
 from attrs import evolve
 
 from wavetank.core.scene import Arrow, Event, Fate, MessageKind, Note
-from wavetank.core.support.relations import group_pairs
 from wavetank.model.apiserver.requests import Request, describe_request, request_target
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCacheEvent, split_stream_key
 from wavetank.model.client.observed import (
@@ -31,6 +30,7 @@ from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST, Relist
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.fault_impact import impact_of, stops
+from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.caches import (

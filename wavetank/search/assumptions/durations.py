@@ -12,7 +12,6 @@ from typing import Any, NamedTuple, TypeVar
 from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.manifests.inventory.workloads import (
     POD_SOURCE_KINDS,
@@ -25,6 +24,7 @@ from wavetank.model.cluster.config import MAX_ENDPOINT_LAG, KubeConfig
 from wavetank.model.cluster.containers import PODS_NEEDED_ANNOTATION
 from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.model.kubelet.container_scripts import ignores_sigterm
 from wavetank.model.kubelet.durations import (
     MAX_CREATION_SECONDS,

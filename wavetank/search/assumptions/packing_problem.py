@@ -14,7 +14,6 @@ from typing import Any, TypeAlias
 
 from attrs import evolve
 
-from wavetank.core.support.relations import group_by
 from wavetank.invariants.feasibility import (
     Feasible,
     PlacementProblem,
@@ -37,6 +36,7 @@ from wavetank.model.api.volume_binding import waits_for_first_consumer
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_by
 from wavetank.model.scheduler.config import PlannedPods
 from wavetank.search.assumptions.layouts import (
     NODE,

@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 from attrs import define, field
 
-from wavetank.core.support.relations import group_pairs, reachable
+from wavetank.core.support.relations import reachable
 from wavetank.invariants.feasibility.problem import anti_affinity_of
 from wavetank.manifests.inventory.attachments import claim_names
 from wavetank.manifests.inventory.cascades import declared_needs
@@ -32,6 +32,7 @@ from wavetank.model.apiserver.admission.limit_ranger import (
 )
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.probe_needs import needable_objects
+from wavetank.model.grouping import group_pairs
 from wavetank.model.scheduler.snapshot import host_ports
 
 WORKLOAD_KINDS = (*WORKLOAD_DEPENDENTS, Pod.kind)

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.relations import group_pairs, reachable
+from wavetank.core.support.relations import reachable
 from wavetank.invariants.feasibility.problem import affinity_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import with_needed_workloads
@@ -21,6 +21,7 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.kubelet.references import config_references
 

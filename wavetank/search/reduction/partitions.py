@@ -12,7 +12,6 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import group_by, group_pairs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import has_load_or_need
 from wavetank.manifests.inventory.workloads import (
@@ -26,6 +25,7 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.search.reduction.object_dependencies import dependency_graph_of
 from wavetank.search.reduction.small_cluster import build_small_cluster_config, estimate_pod_count
 

@@ -13,7 +13,7 @@ from random import Random
 
 from attrs import frozen
 
-from wavetank.core.support.relations import group_pairs
+from wavetank.model.grouping import group_pairs
 from wavetank.search.generation.choices import Scalar
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.generation.subjects import all_subjects

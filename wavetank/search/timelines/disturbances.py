@@ -8,7 +8,6 @@ from typing import Any
 from attrs import astuple
 
 from wavetank.core.runs.run import Run
-from wavetank.core.support.relations import group_by
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.placeholders import next_rollout_image
@@ -19,6 +18,7 @@ from wavetank.model.cluster.kubectl import parse_workload_name
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.fault_impact import stops
+from wavetank.model.grouping import group_by
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Row
 from wavetank.model.kubelet.kubelet import kubelet_process_name

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import EndpointSlice
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.grouping import group_pairs
 from wavetank.model.semantic_types import NodeName, ObjectKey
 from wavetank.model.services.proxy import slice_service_key
 

@@ -13,12 +13,12 @@ from typing import Any, cast
 
 from attrs import astuple
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.core.variants.convergence import pending_work
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import ZONE_LABEL, Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Action
 from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 

@@ -25,7 +25,7 @@ from zlib import crc32
 from attrs import frozen
 
 from wavetank.core.runs.run import clear_initial_state_cache
-from wavetank.core.support.relations import group_by, group_pairs
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.selftest.mutants.import_hook import rewrite_imports
 from wavetank.selftest.mutants.mutations import Mutation, generate_mutations
 from wavetank.selftest.mutants.requests import MutationTestRequest

@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.relations import group_by
+from wavetank.model.grouping import group_by
 from wavetank.selftest.mutants.mutations import Mutation, SourceText
 
 ACTIVE_MUTANT_VARIABLE = "_the_mistake"

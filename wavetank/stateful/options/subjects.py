@@ -10,7 +10,6 @@ from attrs import field, frozen
 from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.plurals import format_count, join_first, plural_of
 from wavetank.manifests.inventory.service_roles import follows_single_pod, unused_ports
 from wavetank.manifests.inventory.workloads import representative_pods
@@ -20,6 +19,7 @@ from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS, valid_names_hint
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.services.gateway import route_service_ports

@@ -17,6 +17,7 @@ READS_A_FIELD = {
     "condition",
     "controller_of",
     "decode",
+    "deep_copy_json",
     "encode",
     "encode_object",
     "enumerate_list_field",
@@ -26,6 +27,8 @@ READS_A_FIELD = {
     "format_time",
     "freeze",
     "frozen",
+    "group_by",
+    "group_pairs",
     "is_deleting",
     "key_of",
     "kind_by_name",
@@ -45,6 +48,9 @@ READS_A_FIELD = {
     "struct_fields",
     "struct_name_of",
     "thaw",
+    "try_parse_quantity",
+    "value_at_path",
+    "without_keys",
 }
 """Functions that find, name, copy or remember something, and decide nothing."""
 

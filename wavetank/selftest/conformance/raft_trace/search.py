@@ -18,8 +18,8 @@ from enum import IntEnum
 
 from attrs import define, field, frozen
 
-from wavetank.core.support.relations import group_by
 from wavetank.model.evolve import evolve
+from wavetank.model.grouping import group_by
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.semantic_types import Index

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import group_by
+from wavetank.model.grouping import group_by
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft_trace import MAX_CANDIDATE_STATES

@@ -12,10 +12,10 @@ from functools import cache
 from random import Random
 from typing import Any, TypeAlias
 
-from wavetank.core.support.relations import group_pairs
 from wavetank.manifests.field_values import FieldPath
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, is_disabled_field
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
+from wavetank.model.grouping import group_pairs
 from wavetank.model.json_data import deep_copy_json
 from wavetank.search.generation.api.samples import load_sample_file
 from wavetank.selftest.conformance.kubernetes.record.sample_objects import (

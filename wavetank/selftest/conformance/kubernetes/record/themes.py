@@ -16,10 +16,10 @@ from random import Random
 from typing import Any
 from uuid import uuid4
 
-from wavetank.core.support.relations import group_by
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
+from wavetank.model.grouping import group_by
 from wavetank.model.stored_names import stored_name
 from wavetank.selftest.conformance.kubernetes.record.client import (
     RandomClient,
