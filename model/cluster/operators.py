@@ -23,8 +23,8 @@ USER_CLIENT_NAME = "user"
 
 
 @frozen
-class QuietPeriod:
-    """A period with no faults and no user requests, and what the operator did in it.
+class LeaveAlone(Action):
+    """A period has passed with no faults and no user requests.
 
     - ``seconds``: the length of the period.
     - ``writes``: the number of changes that the operator made at the end of the period; 0 once it
@@ -45,18 +45,21 @@ class QuietPeriod:
     expired: tuple[str, ...] = ()
     election_errors: tuple[str, ...] = ()
 
-
-@frozen
-class LeaveAlone(QuietPeriod, Action):
-    """A period has passed with no faults and no user requests."""
-
     def sentence(self) -> str:
         return f"{self.seconds} seconds pass without faults or user operations"
 
 
 @frozen
-class LeftAlone(QuietPeriod, Observation):
-    """An operator was left undisturbed."""
+class LeftAlone(Observation):
+    """An operator was left undisturbed. The fields are those of :class:`LeaveAlone`."""
+
+    seconds: int
+    writes: int
+    undisturbed: str
+    fresh: str = ""
+    rejected: tuple[str, ...] = ()
+    expired: tuple[str, ...] = ()
+    election_errors: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         times = "once" if self.writes == 1 else f"{self.writes} times"
