@@ -410,7 +410,7 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
     ]
     lines = [value for name, value in properties if name == "wavetank hunt"]
     plain = [value for name, value in properties if name == "wavetank plain test"]
-    lines += plain if terminalreporter.verbosity > 0 else _group_by_assumptions(plain)
+    lines += _group_by_assumptions(plain) if plain and terminalreporter.verbosity <= 0 else plain
     for path, command in sorted({value for name, value in properties if name == "wavetank trace"}):
         lines += [f"saved {path}", f"  replay: {command}"]
         lines.append(f"  view:   {command.replace(' replay ', ' show ', 1)}")

@@ -181,7 +181,7 @@ def _record_scene_steps(programs: Path, scene: Any) -> TimedCoroutine:
 def _read_scheduler_metrics(
     port: int, folder: str, evaluated: set[tuple[str, ...]]
 ) -> dict[str, Any]:
-    """Return the pods in each of the ``queues``, and the plugins run (``plugins_run``) since the
+    """Return the pods in each of the ``queues``, and the plugins run (``asked``) since the
     previous
     call.
     """
