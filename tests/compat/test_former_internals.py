@@ -2,6 +2,7 @@
 
 import pickle
 from importlib import import_module
+from inspect import signature
 from pathlib import Path
 from unittest import mock
 
@@ -96,3 +97,26 @@ def test_former_model_paths_select_the_moved_files():
     files = find_model_files(["model/controllers/budget.py"])
     assert files == (Path("model/controllers/pdb_status.py"),)
     assert Path("model/assembled/network.py") in find_model_files(["model/worlds"])
+
+
+def test_the_search_loop_can_be_told_known_causes():
+    loop = former("search.hunts.loop:SearchLoop")(former("search.hunts.budget:Budget")())
+    cause = Cause("inv", Symptom("missing"))
+    assert not loop.is_known(cause)
+    loop.add_known([cause])
+    assert loop.is_known(cause)
+
+
+def test_a_machine_test_reaches_its_reductions_by_the_former_names():
+    test = former("stateful.phases.context:MachineTest")(former("stateful:RaftMachine"))
+    with test.reduced(reduction := object()):
+        assert test.setups.reduction is reduction
+    assert test.setups.reduction is None
+    test.setups.slices = slices = object()
+    assert test.reduced_setups is slices
+
+
+def test_play_to_peak_needs_no_run_times_under_its_former_path():
+    parameters = signature(former("checks.timelines.cron_jobs:play_to_peak")).parameters
+    required = [name for name, each in parameters.items() if each.default is each.empty]
+    assert required == ["target", "cron_jobs"]

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 from attrs import evolve
 
 from wavetank.checks.capacity_shortages import format_infeasibility_reasons
 from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.overlap_findings import run_times_of
 from wavetank.checks.rules import (
     collect_rule_declarations,
     containers,
@@ -15,6 +17,7 @@ from wavetank.checks.rules import (
     missing_pods,
     rollouts,
 )
+from wavetank.engine.operations import cron_jobs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory import custom_pods
 from wavetank.manifests.inventory.runtime_objects import has_configured_creator
@@ -24,6 +27,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.scheduler.config import SchedulerConfig
 
 REPLACEMENTS = {
+    "play_to_peak": "wavetank.engine.operations.cron_jobs:play_to_peak",
     "": "wavetank.checks.rules:collect_rule_declarations",
     "with_default_spreading": "wavetank.manifests.inventory.default_cluster:as_default_cluster",
 }
@@ -33,6 +37,11 @@ STATIC_CHECKS = collect_rule_declarations("STATIC_CHECKS")
 
 MAX_TRIAL_OBJECTS, TRIAL_SECONDS = 500, 5.0
 """Former limits on the trial of a fix. Nothing reads them."""
+
+MAX_OVERLAPPING_JOBS = 16
+"""The former number of Jobs that a CronJob was taken to run at once. Nothing reads it."""
+
+play_to_peak = partial(cron_jobs.play_to_peak, run_times=run_times_of)
 
 REQUESTS_PER_TARGET = 4
 """The former number of requests per round in the ``traffic`` model. Nothing reads it."""

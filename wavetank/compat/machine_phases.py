@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
+from operator import attrgetter
 from typing import Any
 
 from hypothesis import settings
 
 from wavetank.engine import lineage, reduction, thresholds, timelines
+from wavetank.engine.slices import Reduction
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.options.setup import MachineSetup
+from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.timelines import MachineClient
 
 REPLACEMENTS = {"": "wavetank.engine.search:search"}
@@ -54,3 +58,10 @@ def search_deeper(machine: Any, wanted: settings) -> Any:
 def search_reduced(machine: Any, wanted: settings, search: Callable[[Any, settings], Any]) -> Any:
     client = MachineClient(machine, wanted)
     return reduction.search_reduced(client, client.totals, lambda *_: search(machine, wanted))
+
+
+def reduced(test: MachineTest, reduction: Reduction) -> AbstractContextManager[None]:
+    return test.setups.reduced(reduction)
+
+
+reduced_setups = property(attrgetter("setups.slices"))
