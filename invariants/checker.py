@@ -84,12 +84,18 @@ class Checker(Generic[W]):
     - ``invariants``: the invariants on its components.
     - ``_turns``: selects the invariants and ghost variables that a step affects.
     - ``_stopwatch``: times the invariants that have a deadline; None if there are none.
+    - ``_held``: for each ``eventually`` invariant, its status when it holds, built once for reuse.
     """
 
     model: Model[W]
     invariants: tuple[Invariant, ...]
     _turns: Dispatcher = field(init=False, repr=False, eq=False)
     _stopwatch: DeadlineTracker | None = field(init=False, repr=False, eq=False)
+    _held: tuple[LivenessStatus, ...] = field(init=False, repr=False, eq=False)
+
+    @_held.default
+    def _statuses_when_held(self) -> tuple[LivenessStatus, ...]:
+        return tuple([LivenessStatus(i, ()) for i in self.invariants if i.kind is Kind.EVENTUALLY])
 
     @_turns.default
     def _build_dispatcher(self) -> Dispatcher:
@@ -188,28 +194,34 @@ class Checker(Generic[W]):
                     changed_ghosts |= bit
         # 2. Update the ghost variables that follow changes of the state.
         due_ghosts, due = dispatcher.due(changed, unmet, type(action))
-        for name, fold, view, bit in due_ghosts:
-            previous = ghosts.get(name)
-            if (value := fold(previous, was[view], None, now[view])) is not previous:
-                ghosts = ghosts.set(name, value)
-                changed_ghosts |= bit
+        if due_ghosts:
+            for name, fold, view, bit in due_ghosts:
+                previous = ghosts.get(name)
+                if (value := fold(previous, was[view], None, now[view])) is not previous:
+                    ghosts = ghosts.set(name, value)
+                    changed_ghosts |= bit
         if ghosts is not old_ghosts:
             dispatcher.last_moved = old_ghosts, ghosts, changed_ghosts
             if changed_ghosts:
                 due = dispatcher.asked(changed | changed_ghosts, unmet, type(action))
         # 3. Evaluate the invariants whose view or ghost variables changed.
         evidence: EvidenceList = []
-        evaluate_groups(due, diff, action, ghosts, evidence)
+        if due:
+            evaluate_groups(due, diff, action, ghosts, evidence)
         # 4. Evaluate the transition invariants that receive observations, each with its selection
         # of them.
         selections = [observed]
-        for select in subscribers.shown:
-            selections.append(select(observed))
+        if subscribers.shown:
+            for select in subscribers.shown:
+                selections.append(select(observed))
         for inv, check, view, index, ghost, ghost_names in subscribers.seeing:
             if ghost is not None:
                 messages = check(was[view], action, now[view], selections[index], ghosts.get(ghost))
-            elif not ghost_names:  # a call that unpacks its arguments is much slower
+            elif not ghost_names:
                 messages = check(was[view], action, now[view], selections[index])
+            elif len(ghost_names) == 2:  # a call that unpacks its arguments is much slower
+                first, second = ghosts.get(ghost_names[0]), ghosts.get(ghost_names[1])
+                messages = check(was[view], action, now[view], selections[index], first, second)
             else:
                 values = map(ghosts.get, ghost_names)
                 messages = check(was[view], action, now[view], selections[index], *values)
@@ -272,16 +284,20 @@ class Checker(Generic[W]):
         ``readings`` supplies the values for invariants that read ghost variables.
         """
         statuses, parts = [], self._component_states(state)
-        for inv in self.of_kind(Kind.EVENTUALLY):
+        for held_status in self._held:
+            inv = held_status.invariant
             if only is not None and inv.name not in only:
                 continue
-            part, value = parts[inv.component], None
+            part = parts[inv.component]
+            if inv.needs is not None and not inv.needs(part):
+                statuses.append(held_status)
+                continue
             missing: list[str] = []
-            if inv.needs is None or inv.needs(part):
-                ghost_values = (
-                    ghost_arguments(inv, readings.ghosts) if readings and inv.ghosts else ()
-                )
-                value = run_monitor_step(inv.check(part, *ghost_values), missing)
+            ghost_values = ghost_arguments(inv, readings.ghosts) if readings and inv.ghosts else ()
+            value = run_monitor_step(inv.check(part, *ghost_values), missing)
+            if not missing and value is None:
+                statuses.append(held_status)
+                continue
             if missing and readings is not None:
                 unmet = unexcused_evidence([(inv, each) for each in missing], readings.ghosts)
                 missing = [message for _, message in unmet]

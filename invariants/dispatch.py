@@ -298,9 +298,10 @@ class Dispatcher:
         last_had, last_ghosts, bits = self.last_moved
         if last_had is had and last_ghosts is ghosts:
             return bits
-        bits = 0
-        for name, bit in self._ghost_bits.items():
-            if had is None or had[name] is not ghosts[name]:
+        bits, changed = 0, None if had is None else ghosts.keys_changed(had)
+        for name in self._ghost_bits if changed is None else changed:
+            bit = self._ghost_bits.get(name)
+            if bit and (had is None or had[name] is not ghosts[name]):
                 bits |= bit
         self.last_moved = had, ghosts, bits
         return bits

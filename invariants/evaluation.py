@@ -174,38 +174,42 @@ def evaluate_groups(
     """
     for group in turns:
         view_index = group.place
-        before = sides.was[view_index]
         after = sides.now[view_index]
         changed_entries = sides.moved(view_index) if group.each or group.each_transition else ()
-        for inv in group.whole:
-            if inv.ghosts:
-                messages = inv.check(after, *ghost_arguments(inv, ghosts))
-            else:
-                messages = inv.check(after)
-            for message in messages:
-                said.append((inv, message))
-        for inv in group.each:
-            if inv.ghosts:
-                evaluate_whole_view(inv, after, ghosts, said)
-                continue
-            for key, _, new in changed_entries:
-                for message in () if new is None else inv.check(key, new):
-                    said.append((inv, message))
-        for inv in group.transitions:
-            if inv.ghosts:
-                messages = inv.check(before, action, after, *ghost_arguments(inv, ghosts))
-            else:
-                messages = inv.check(before, action, after)
-            for message in messages:
-                said.append((inv, message))
-        for inv in group.each_transition:
-            for key, old, new in changed_entries:
+        if group.whole:  # most of these are empty, and a test is cheaper than a loop
+            for inv in group.whole:
                 if inv.ghosts:
-                    messages = inv.check(key, old, action, new, *ghost_arguments(inv, ghosts))
+                    messages = inv.check(after, *ghost_arguments(inv, ghosts))
                 else:
-                    messages = inv.check(key, old, action, new)
+                    messages = inv.check(after)
                 for message in messages:
                     said.append((inv, message))
+        if group.each:
+            for inv in group.each:
+                if inv.ghosts:
+                    evaluate_whole_view(inv, after, ghosts, said)
+                    continue
+                for key, _, new in changed_entries:
+                    for message in () if new is None else inv.check(key, new):
+                        said.append((inv, message))
+        if group.transitions:
+            before = sides.was[view_index]
+            for inv in group.transitions:
+                if inv.ghosts:
+                    messages = inv.check(before, action, after, *ghost_arguments(inv, ghosts))
+                else:
+                    messages = inv.check(before, action, after)
+                for message in messages:
+                    said.append((inv, message))
+        if group.each_transition:
+            for inv in group.each_transition:
+                for key, old, new in changed_entries:
+                    if inv.ghosts:
+                        messages = inv.check(key, old, action, new, *ghost_arguments(inv, ghosts))
+                    else:
+                        messages = inv.check(key, old, action, new)
+                    for message in messages:
+                        said.append((inv, message))
 
 
 def run_monitors(

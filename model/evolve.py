@@ -2,15 +2,18 @@
 
 ``attrs.evolve`` inspects the class on every call and reads the fields one by one. This module
 inspects each class once. Most model values have a generated function that copies their slots
-(``values.py``). Values without slots are copied through their ``__dict__``. If neither would give
-the same result, ``attrs.evolve`` is used.
+(``values.py``). Values without slots are copied through their ``__dict__``, and others are
+constructed from a tuple of their fields. If none of these would give the same result,
+``attrs.evolve`` is used.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import cache
+from operator import attrgetter
 from types import MemberDescriptorType
-from typing import Any, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 import attrs
 
@@ -37,7 +40,7 @@ def evolve(value: T, /, **changes: Any) -> T:
             raise TypeError(f"{cls.__name__} has no field {name!r}") from None
         copy.__class__ = cls
         return copy
-    field_count = _count_dict_fields(cls)
+    field_count, positions, read_fields = _copy_strategy_for(cls)
     if field_count:
         fields = value.__dict__ | changes  # copies all fields at once
         if len(fields) != field_count:
@@ -49,17 +52,33 @@ def evolve(value: T, /, **changes: Any) -> T:
             changed: T = _new(cls)
             _set(changed, "__dict__", fields)
             return changed
+    elif read_fields is not None and changes.keys() <= positions.keys():
+        values = list(read_fields(value))
+        for name, new in changes.items():
+            values[positions[name]] = new
+        constructed: T = cls(*values)
+        return constructed
     return attrs.evolve(value, **changes)  # type: ignore[misc]
 
 
+_CopyStrategy: TypeAlias = tuple[int, dict[str, int], Callable[[Any], tuple[Any, ...]] | None]
+"""A class's copy strategy.
+
+It holds the field count if ``__dict__`` is copied; otherwise the position of each field and a
+getter that returns all fields as a tuple.
+"""
+
+
 @cache
-def _count_dict_fields(cls: Any) -> int:
-    """Return the number of fields, or 0 if copying ``__dict__`` differs from constructing."""
+def _copy_strategy_for(cls: Any) -> _CopyStrategy:
     fields = attrs.fields(cls)
     if hasattr(cls, "__attrs_post_init__") or not all(f.init and not f.kw_only for f in fields):
-        return 0
+        return 0, {}, None
     has_slots = any(type(getattr(cls, f.name, None)) is MemberDescriptorType for f in fields)
     has_aliases = any(f.alias != f.name and f.alias not in stored_fields(cls) for f in fields)
-    if has_slots or has_aliases or any(f.converter or f.validator for f in fields):
-        return 0
-    return len(fields)
+    if not (has_slots or has_aliases or any(f.converter or f.validator for f in fields)):
+        return len(fields), {}, None
+    if len(fields) < 2:  # attrgetter does not return a tuple for a single field
+        return 0, {}, None
+    positions = {f.alias: position for position, f in enumerate(fields)}
+    return 0, positions, attrgetter(*(f.name for f in fields))

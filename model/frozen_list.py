@@ -47,8 +47,11 @@ class FrozenList(Sequence[T], Generic[T]):
     _hash: int | None
 
     def __init__(self, items: Iterable[T] = ()) -> None:
-        given = tuple(items)
-        self._chunks, self._dropped, self._size = _split_into_chunks(given), 0, len(given)
+        if isinstance(items, FrozenList):
+            self._chunks, self._dropped, self._size = items._chunks, items._dropped, items._size
+        else:
+            given = tuple(items)
+            self._chunks, self._dropped, self._size = _split_into_chunks(given), 0, len(given)
         self._hash = None
 
     @classmethod
@@ -65,10 +68,18 @@ class FrozenList(Sequence[T], Generic[T]):
         """Return the list with the items appended."""
         if not items:
             return self
-        chunks, size = self._chunks, self._size + len(items)
+        chunks = self._chunks
+        if chunks and len(chunks[-1].items) + len(items) <= _CHUNK_SIZE:
+            last = _Chunk(chunks[-1].items + items)
+            return self._from_chunks((*chunks[:-1], last), self._dropped, self._size + len(items))
         if chunks and len(chunks[-1].items) < _CHUNK_SIZE:
             chunks, items = chunks[:-1], chunks[-1].items + items
-        return self._from_chunks(chunks + _split_into_chunks(items), self._dropped, size)
+            added = len(items) - len(self._chunks[-1].items)
+        else:
+            added = len(items)
+        return self._from_chunks(
+            chunks + _split_into_chunks(items), self._dropped, self._size + added
+        )
 
     def drop(self, count: int) -> FrozenList[T]:
         """Return the list without its first ``count`` items."""
@@ -103,7 +114,14 @@ class FrozenList(Sequence[T], Generic[T]):
             return (
                 last[-1:] if newest_key > value and (until is None or newest_key <= until) else ()
             )
-        first = bisect_right(chunks, value, key=lambda chunk: key(chunk.items[-1]))
+        if len(chunks) == 1:
+            items = chunks[0].items
+            start = bisect_right(items, value, self._dropped, key=key)
+            end = len(items) if until is None else bisect_right(items, until, start, key=key)
+            return items[start:end]
+        first = max(len(chunks) - 1, 0)
+        if first and key(chunks[first].items[0]) > value:
+            first = bisect_right(chunks, value, key=lambda chunk: key(chunk.items[-1]))
         found: list[T] = []
         for chunk_index in range(first, len(chunks)):
             items = chunks[chunk_index].items
@@ -137,6 +155,8 @@ class FrozenList(Sequence[T], Generic[T]):
         return self._size
 
     def __eq__(self, other: object) -> bool:
+        if self is other:
+            return True
         if not isinstance(other, FrozenList):
             return NotImplemented
         if self._size != other._size:

@@ -101,8 +101,13 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         changed = _writable()
         changed |= self
         changed[key] = value
+        # _record_update(), inlined: this is the most frequent update in a model.
+        history = self._way
+        if history is None or history[2] == _MAX_HISTORY_LENGTH:
+            history = self._way = (None, key, 0)
+        changed._way = (history, key, history[2] + 1)
         changed.__class__ = FrozenMap
-        return _record_update(self, key, changed)
+        return changed  # type: ignore[no-any-return]
 
     def update(self, changes: Mapping[K, V]) -> FrozenMap[K, V]:
         """Return a copy with all entries of ``changes`` set."""

@@ -62,6 +62,13 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
             last_args = one, two
         return last_result
 
+    def call_3(one: Any, two: Any, three: Any) -> Any:
+        nonlocal last_args, last_result
+        if last_args[0] is not one or last_args[1] is not two or last_args[2] is not three:
+            last_result = function(one, two, three)  # type: ignore[call-arg]
+            last_args = one, two, three
+        return last_result
+
     def call_n(*args: P.args, **named: P.kwargs) -> T:
         nonlocal last_args, last_result
         if len(last_args) == len(args) and not named:
@@ -78,7 +85,7 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
         nonlocal last_args, last_result
         last_args, last_result = no_args, None
 
-    wrapper_by_count: dict[int, Any] = {1: call_1, 2: call_2}  # faster than ``*args``
+    wrapper_by_count: dict[int, Any] = {1: call_1, 2: call_2, 3: call_3}  # faster than ``*args``
     memoized: Any = wraps(function)(wrapper_by_count.get(count, call_n))
     if count in wrapper_by_count:  # so that arguments can be passed by name
         names = function.__code__.co_varnames[:count]

@@ -219,9 +219,15 @@ class _GeneratorCache:
 _generator_cache = _GeneratorCache()
 
 
+@cache
+def _split_program_name(name: str) -> tuple[str, ...]:
+    """Split a program's name. Interned strings are faster to look up."""
+    return tuple(map(sys.intern, name.partition(":")))
+
+
 def _resolve_function(name: str) -> Any:
     """Return the function that currently has this ``module:function`` name."""
-    module_name, _, function_name = name.partition(":")
+    module_name, _, function_name = _split_program_name(name)
     module = sys.modules.get(module_name)
     if module is None:
         module = import_module(module_name)
