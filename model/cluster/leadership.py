@@ -44,7 +44,7 @@ class Campaign(OfProcess):
 
 @frozen
 class StopLeader(OfProcess):
-    """A leader shuts down for an upgrade: it stops, releases its lease and restarts."""
+    """A leader stops gracefully, as in an upgrade: it releases its lease and restarts."""
 
     affects = Impact("process", is_opt_in=True)
 
