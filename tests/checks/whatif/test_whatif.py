@@ -24,6 +24,7 @@ from tests.checks.whatif.dumps import (
 )
 from wavetank.checks.whatif import node_loss
 from wavetank.cli import main
+from wavetank.core.support.errors import BadInput
 
 TWO = node("n1"), node("n2")
 ZONES = node("n1", zone="a"), node("n2", zone="b"), node("n3", zone="c")
@@ -166,6 +167,13 @@ def test_new_nodes_run_daemon_set_pods() -> None:
     )
     assert run_whatif("add", base).figures.startswith("2 nodes like n1 added, 0 pods pending")
     assert run_whatif("add 1", base).remedies == ["2 nodes like n1"]
+
+
+def test_new_nodes_copy_one_node_and_no_second_name_is_ignored() -> None:
+    base = cluster(*TWO)
+    with pytest.raises(BadInput, match="expected a single node to copy"):
+        run_whatif("add 1 n1", base, like="n2")
+    assert run_whatif("add 1", base, like="n*").figures.startswith("1 node like n1 added")
 
 
 def test_feasibility_finds_a_failing_loss_beyond_the_fullest_nodes(monkeypatch: Any) -> None:

@@ -94,7 +94,10 @@ def resolve_question(
             [w for w in words if w.isdecimal()],
             [w for w in words if not w.isdecimal()],
         )
-        likes = _select_nodes(cluster, [*likes, question.like] if question.like else likes, "")
+        likes = [*likes, question.like] if question.like else likes
+        if len(set(likes)) > 1:
+            raise BadInput(f"{question}: expected a single node to copy")
+        likes = _select_nodes(cluster, likes, "")
         if len(numbers) > 1:
             raise BadInput(f"add {' '.join(words)}: expected a single number of nodes")
         number = _parse_number("add", numbers[0], MAX_NODES) if numbers else None
