@@ -1,7 +1,7 @@
 """Endpoints type and validation: the legacy list of a Service's addresses in one object.
 
-Models ``Endpoints`` (core/v1) and ``ValidateEndpoints``. The objects are only stored; proxies read
-EndpointSlices.
+Models ``Endpoints`` (core/v1) and ``ValidateEndpoints``. The endpoints controller maintains the
+objects, but proxies read only EndpointSlices.
 """
 
 from __future__ import annotations

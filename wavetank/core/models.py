@@ -1,8 +1,8 @@
 """Registry of the models that the simulator can run.
 
-Each entry gives a model's ``Model``, its view, its invariants, and whether it runs controllers. No
-other part of the simulator refers to a model by name. Users add models, and add rules and
-controllers to existing ones, through ``wavetank.core.registration``.
+Each entry gives a model's ``Model``, its view, its invariants, and whether it runs controllers.
+Users add models, and add rules and controllers to existing ones, through
+``wavetank.core.registration``.
 """
 
 from __future__ import annotations

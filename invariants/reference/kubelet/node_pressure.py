@@ -112,7 +112,7 @@ def last_pressure_times(
     A kubelet checks for pressure when it renews its Lease, after it has cleaned up deleted pods.
     """
     # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
-    node = event.process[8:]
+    node = event.process.removeprefix(KUBELET_PREFIX)
     if isinstance(event, ReconcileBegan):
         for name in () if event.memory.has_begun else PRESSURE_CONDITIONS:
             log = log.discard(f"{node} {name}")  # a restarted kubelet has forgotten it
@@ -149,9 +149,9 @@ def node_pressure_condition_matches_pressure(
     """
     has_failed = any(isinstance(each, Answered) and not each.response.ok for each in observed)
     for event in observed:
-        if event.process[:8] != KUBELET_PREFIX or isinstance(event, Answered):
+        if not event.process.startswith(KUBELET_PREFIX) or isinstance(event, Answered):
             continue
-        name = event.process[8:]
+        name = event.process.removeprefix(KUBELET_PREFIX)
         if isinstance(event, Asked):
             node = event.request.obj if isinstance(event.request, UpdateStatus) else None
         else:
@@ -252,7 +252,7 @@ def kubelet_evicts_under_node_pressure(
             continue
         if not is_current_sync(look, after, event.process, HEARTBEAT_KEY):
             continue
-        node = NodeName(event.process[8:])
+        node = NodeName(event.process.removeprefix(KUBELET_PREFIX))
         machine, now = after.machines[node], process_clock(after, event.process)
         if machine.attaches or any(each.evicted for each in machine.pods.values()):
             continue

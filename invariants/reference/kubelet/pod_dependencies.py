@@ -238,7 +238,7 @@ def kubelet_makes_no_needless_delete_or_refresh(
         request = event.request
         if isinstance(request, Delete):
             pod = event.view.get(Pod, request.key)
-            static_pods = after.machines[event.process[8:]].static
+            static_pods = after.machines[event.process.removeprefix(KUBELET_PREFIX)].static
             uid = next(
                 (each.metadata.uid for each in static_pods if key_of(each) == request.key), None
             )

@@ -173,7 +173,7 @@ def _live_and_deleted_pod_syncs(
     for event in observed:
         if not is_current_sync(sync_start, plane, event.process, event.key):
             continue
-        node = event.process[8:]
+        node = event.process.removeprefix(KUBELET_PREFIX)
         process, machine = plane.processes[event.process], plane.machines[node]
         pod = pod_to_run(machine, str(event.key), cached_pod(plane, node, str(event.key)))
         if pod is None:

@@ -136,7 +136,7 @@ def small_steps_checked() -> int:
 
 
 def small_step_limit(steps: float) -> Callable[..., bool]:
-    """Return a function that tells whether that many small steps have been checked since now.
+    """Return a function that checks whether that many small steps have been checked since now.
 
     It ignores its arguments, so that it can be the ``is_too_long`` of a timeline's target.
     """

@@ -30,7 +30,7 @@ class IdleMeter:
     longest_pause: float = 0.0
 
     def note_activity(self, now: float) -> None:
-        """Begin to measure anew."""
+        """Restart the measurement."""
         self.idle = self.idle_at_request = 0.0
         self.active_at = self.asked_at = now
         self.activities += 1
