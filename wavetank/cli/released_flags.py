@@ -126,11 +126,18 @@ _ADDED_IN_FIFTH = {  # 30674355
     "show": "get step",
 }
 _FIFTH = {name: f"{(_THIRD | _FOURTH)[name]} {added}" for name, added in _ADDED_IN_FIFTH.items()}
+_ADDED_IN_SIXTH = {  # 0.5.0
+    "check": "no-questions write-test",
+    "hunt": "values",
+    "serve": "shutdown-seconds",
+}
+_SIXTH = {name: f"{(_FOURTH | _FIFTH)[name]} {added}" for name, added in _ADDED_IN_SIXTH.items()}
 
 
 def released_flag(command: str, prefix: str) -> str | None:
     """Return the flag that ``prefix`` abbreviated in an earlier release of ``command``, if any."""
-    for release in (_SECOND, _FIRST, _THIRD, _FOURTH, _FIFTH):  # later ones kept earlier meanings
+    # Later releases kept the meanings of earlier ones.
+    for release in (_SECOND, _FIRST, _THIRD, _FOURTH, _FIFTH, _SIXTH):
         flags = (f"--{name}" for name in ("help", *release.get(command, "").split()))
         matches = [flag for flag in flags if flag.startswith(prefix)]
         if len(matches) == 1:
