@@ -106,11 +106,10 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
         *("core", "core.support", "core.support.context_variables", "core.support.deprecation"),
         *("core.support.errors", "core.support.failure_listener", "core.support.fix_limit"),
         *("core.support.interrupts", "core.support.jobs", "core.support.log_commands"),
-        *("core.support.model_checks", "core.support.relations"),
-        *("core.support.safe_text", "core.support.status_line"),
+        *("core.support.model_checks", "core.support.safe_text", "core.support.status_line"),
         *("plugin", "plugin.interrupts", "plugin.patch_file", "plugin.plugin", "plugin.progress"),
-        *("plugin.safe_reports", "plugin.trace_files", "report", "report.patch_file"),
-        *("search", "search.hunts", "version"),
+        *("plugin.safe_reports", "plugin.settings", "plugin.trace_files"),
+        *("report", "report.patch_file", "search", "search.hunts", "version"),
     )
     ours = ["wavetank", *(f"wavetank.{each}" for each in modules)]
     assert f"OURS: {ours}" in done.stdout, done.stdout

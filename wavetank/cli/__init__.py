@@ -38,7 +38,6 @@ from wavetank.core.support.garbage_collection import GC_THRESHOLD as GC_THRESHOL
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.support.safe_text import escape_output
-from wavetank.model.grouping import group_by
 from wavetank.version import __version__
 
 DESCRIPTION = "Simulate and model-check Kubernetes, etcd and Raft."
@@ -166,11 +165,13 @@ def command_group_of(command: str) -> str:
 
 def _format_command_groups() -> list[str]:
     """Return one paragraph of ``--help`` for each group of commands."""
+    groups: dict[str, str] = {}
     width = max(map(len, COMMANDS)) + 2
-    return [
-        f"{group}:" + "".join(f"\n  {name:<{width}}{COMMANDS[name].help}" for name in names)
-        for group, names in group_by(COMMANDS, command_group_of).items()
-    ]
+    for name, command in COMMANDS.items():
+        group = command_group_of(name)
+        heading = groups.get(group, f"{group}:")
+        groups[group] = f"{heading}\n  {name:<{width}}{command.help}"
+    return list(groups.values())
 
 
 def check_command_name(name: str) -> None:

@@ -69,8 +69,9 @@ def parse_trace(
 
 def _extract_event_json(line: str) -> Any:
     """Return the event in a line as JSON data, or None if the line has none."""
-    with errors_at(
-        "invalid JSON", ValueError, RecursionError, advice="expected one object per line"
+    with (
+        errors_at("nested too deeply", RecursionError, advice="expected an event"),
+        errors_at("invalid JSON", ValueError, advice="expected one object per line"),
     ):
         value = json.loads(line)
     if not isinstance(value, dict):
