@@ -9,7 +9,8 @@ SECOND = Path(__file__).parent / "releases" / "c07ea808"
 THIRD = Path(__file__).parent / "releases" / "3644b9e3"
 FOURTH = Path(__file__).parent / "releases" / "caa8cdb3"
 FIFTH = Path(__file__).parent / "releases" / "30674355"
-RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH)
+SIXTH = Path(__file__).parent / "releases" / "383a31e5"
+RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH)
 
 EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 """Whether to run every case of the slow tests instead of a sample."""

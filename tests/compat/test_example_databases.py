@@ -13,12 +13,12 @@ from hypothesis.errors import Unsatisfiable
 from hypothesis.internal.reflection import function_digest
 from hypothesis.stateful import get_state_machine_test, run_state_machine_as_test
 
-from tests.compat.fixtures import FIFTH, FOURTH, frozen
+from tests.compat.fixtures import FIFTH, FOURTH, SIXTH, frozen
 from wavetank.stateful.runner import run_machine_test
 
 STORED = [
     pytest.param(release, name, id=f"{release.name}-{name}")
-    for release in (FOURTH, FIFTH)
+    for release in (FOURTH, FIFTH, SIXTH)
     for name in frozen(release / "example_database", "keys")
     if name != "Shop"
 ]

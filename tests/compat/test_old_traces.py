@@ -30,7 +30,7 @@ def only(release, pattern):
 
 @pytest.mark.slow
 def test_every_shipped_trace_opens():
-    assert len(SHIPPED) == 35 + 161 + 163 + 189 + 189
+    assert len(SHIPPED) == 35 + 161 + 163 + 189 + 189 + 189
     named_alike = 0
     for path in SHIPPED:
         trace = read_trace(path)

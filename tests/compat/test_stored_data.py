@@ -7,12 +7,13 @@ import zlib
 
 import pytest
 
-from tests.compat.fixtures import EXHAUSTIVE, RELEASES, SECOND, frozen, label
+from tests.compat.fixtures import EXHAUSTIVE, RELEASES, SECOND, SIXTH, frozen, label
 from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks.corpus import corpus_key, decode_actions, encode_actions, read_corpus
+from wavetank.version import __version__
 
 CHECKPOINTS = frozen(SECOND, "checkpoints")
 COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
@@ -54,7 +55,11 @@ def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path
     (code, result), old = resume(name, release=release), frozen(release, "checkpoints")[name]
     assert code == old["exit_code"], result
     assert {count: result[count] for count in COUNTS} == old["final"]
-    (backup,) = (tmp_path / name).glob("wavetank-0.*")
+    backups = list((tmp_path / name).glob("wavetank-0.*"))
+    if (release, __version__) == (SIXTH, "0.5.0"):  # the present version migrates nothing
+        assert not backups
+        return
+    (backup,) = backups
     for path in (release / "checkpoints" / name).iterdir():
         assert (backup / path.name).read_bytes() == path.read_bytes()
 

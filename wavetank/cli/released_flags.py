@@ -126,7 +126,7 @@ _ADDED_IN_FIFTH = {  # 30674355
     "show": "get step",
 }
 _FIFTH = {name: f"{(_THIRD | _FOURTH)[name]} {added}" for name, added in _ADDED_IN_FIFTH.items()}
-_ADDED_IN_SIXTH = {  # 0.5.0
+_ADDED_IN_SIXTH = {  # 383a31e5
     "check": "no-questions write-test",
     "hunt": "values",
     "serve": "shutdown-seconds",
