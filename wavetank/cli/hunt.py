@@ -51,7 +51,6 @@ from wavetank.cli.terminal import (
     is_quiet,
 )
 from wavetank.core.models import DEFAULT_MODEL, huntable_model_names, model_entry_named
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.bundled_files import is_existing_path
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.input_warnings import report_warning
@@ -254,8 +253,10 @@ def run(options: argparse.Namespace) -> int:
 
 def _hunt_real_components(options: argparse.Namespace) -> int:
     _check_option_combinations(options)
-    hunt = offered("hunt_real_components")
-    return int(hunt(options, _hunt_request_kwargs(options), lambda: _create_worker_pool(options)))
+    from wavetank.cli.real_hunt import hunt_real_components
+
+    request = _hunt_request_kwargs(options)
+    return hunt_real_components(options, request, lambda: _create_worker_pool(options))
 
 
 def _hunt_operator(options: argparse.Namespace, *, is_process: bool) -> int:
@@ -269,8 +270,12 @@ def _hunt_operator(options: argparse.Namespace, *, is_process: bool) -> int:
     if settings:
         raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
     if is_process:
-        return int(offered("hunt_operator_process")(options, may_fork=_is_main_program()))
-    return int(offered("hunt_operator")(options))
+        from wavetank.cli.operator_process import hunt_operator_process
+
+        return hunt_operator_process(options, may_fork=_is_main_program())
+    from wavetank.cli.operator import hunt_operator
+
+    return hunt_operator(options)
 
 
 def _run_tour(options: argparse.Namespace) -> int:
@@ -279,9 +284,9 @@ def _run_tour(options: argparse.Namespace) -> int:
     if options.words or options.format != "text":
         given = options.words[0] if options.words else f"--format {options.format}"
         raise BadInput(f"--tour cannot be combined with {given}; leave out one of them")
-    return int(
-        offered("run_tour")(options.seed, trace_folder_of(options, offered("TOUR_TRACE_DIR")))
-    )
+    from wavetank.cli.tour import TOUR_TRACE_DIR, run_tour
+
+    return run_tour(options.seed, trace_folder_of(options, TOUR_TRACE_DIR))
 
 
 def _hunt_model(options: argparse.Namespace) -> int:

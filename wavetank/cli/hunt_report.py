@@ -30,7 +30,6 @@ from wavetank.core.proofs.refinement import (
     is_refinement,
     summarize_refinement_coverage,
 )
-from wavetank.core.support.add_ons import offered
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.variants.renamed import released_variant
@@ -116,16 +115,20 @@ def _combination_coverage(result: HuntResult) -> tuple[list[dict[str, Any]], lis
     """Return the coverage of combinations, as JSON data and as the lines of a table."""
     if result.scenarios is None:
         return [], []
-    rows = offered("combination_report")(result.scenarios.combinations)
-    return [asdict(row) for row in rows], offered("format_combinations")(rows)
+    from wavetank.search.scenarios.combination_report import combination_report, format_combinations
+
+    rows = combination_report(result.scenarios.combinations)
+    return [asdict(row) for row in rows], format_combinations(rows)
 
 
 def _print_coverage(coverage: ConditionReport) -> None:
     """Print the table, and the unreached conditions if they were asked for or are few."""
+    from wavetank.core.conditions.report import format_components, format_gaps
+
     lists_gaps = is_verbose() or len(coverage.components) <= MAX_LISTED_COMPONENTS
     hint = "`--coverage COMPONENT` lists the conditions that were not reached."
-    gaps = offered("format_gaps")(coverage) if lists_gaps else hint
-    print_lines(f"{offered('format_components')(coverage)}\n{gaps}".splitlines())
+    gaps = format_gaps(coverage) if lists_gaps else hint
+    print_lines(f"{format_components(coverage)}\n{gaps}".splitlines())
 
 
 def format_no_findings(result: HuntResult) -> list[str]:

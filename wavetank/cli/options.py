@@ -14,7 +14,6 @@ from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.script_words import Notation, standard_word
@@ -362,8 +361,11 @@ def warn_of_unused_extensions(options: argparse.Namespace, model: Model[Any]) ->
     defect = getattr(options, "defect", None)
     if has_user_adapters() or (defect and is_user_defect(defect_named(defect))):
         return  # these may come from any of the files
-    if model.name == "served" and offered("has_mocks")():
-        return
+    if model.name == "served":
+        from wavetank.programs.operators.mocks import has_mocks
+
+        if has_mocks():
+            return
     unused = [
         f"--with {name}: nothing in it applies to the {model.name} model: {why}"
         for name in options.extensions

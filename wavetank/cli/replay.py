@@ -27,7 +27,6 @@ from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.scene import diff_cards
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.bundled_files import is_bundled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
@@ -130,9 +129,13 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     if options.rebase:
         return _rebase_trace(trace, path)
     if has_operator_command(options):
-        return int(offered("replay_operator_process")(trace, path, options))
+        from wavetank.cli.operator_process import replay_operator_process
+
+        return replay_operator_process(trace, path, options)
     if options.operator:
-        return int(offered("replay_operator")(trace, path, options.operator, options.old_operator))
+        from wavetank.cli.operator import replay_operator
+
+        return replay_operator(trace, path, options.operator, options.old_operator)
     outcome = replay(trace)
     trace = outcome.explained(trace)
     if options.format == "json":

@@ -301,11 +301,11 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     The cluster starts with three empty nodes, or with the manifests given by
     ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]], indirect=True)``.
     """
-    from wavetank.core.support.add_ons import offered
     from wavetank.core.support.extras import require_package
 
     require_package("tank_cluster", "h11")
-    serving = offered("serving")
+    from wavetank.programs.serve.cluster import serving
+
     with serving(*getattr(request, "param", ()), save=trace_folder_of(request.config)) as cluster:
         yield cluster
         cluster.rest()

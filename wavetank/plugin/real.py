@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.extras import require_package
 from wavetank.plugin.options import get_int_setting, get_setting
@@ -31,7 +30,9 @@ def find_releases(config: pytest.Config) -> None:
         if not config.getoption(f"tank_{name}") and not folder.startswith("~"):
             folder = config.rootpath / folder
         with errors_at(f"--tank-{name}", BadInput):
-            releases[name] = offered("find_release")(folder)
+            from wavetank.programs.kubernetes.releases import find_release
+
+            releases[name] = find_release(folder)
         require_package(f"--tank-{name}", "h11")
     get_int_setting(config, "seed")
 
@@ -49,9 +50,11 @@ def use_real_components(item: Any) -> None:
     for option in ("defect", "clusters"):
         if getattr(machine, option) is not None:
             pytest.skip(f"--tank-real cannot run a machine that sets `{option}`")
+    from wavetank.programs.kubernetes.machine_test import run_machine
+
     runs = ceil(item.cls.settings.max_examples / EXAMPLES_PER_REAL_RUN)
     item.obj = partial(
-        offered("run_machine"), machine, release, get_int_setting(item.config, "seed") or 0, runs
+        run_machine, machine, release, get_int_setting(item.config, "seed") or 0, runs
     )
 
 
@@ -59,7 +62,9 @@ def format_real_confirmation(config: pytest.Config, trace: Trace) -> list[str]:
     """Return the lines of a counterexample's verdict, or none without ``--tank-confirm``."""
     if (release := config.stash.get(_RELEASES_KEY, {}).get("confirm")) is None:
         return []
+    from wavetank.programs.kubernetes.confirm import confirm
+
     try:
-        return list(offered("confirm")(trace, release).describe())
+        return list(confirm(trace, release).describe())
     except BadInput as error:
         return [f"cannot be judged on Kubernetes {release.version}: {error}"]

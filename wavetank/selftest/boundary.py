@@ -5,19 +5,26 @@ The table is the only list of the parts, so ``pyproject.toml`` names this class 
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from grimp import ImportGraph, build_graph
 from importlinter import Contract, ContractCheck, output
 
-from wavetank.core.support.add_ons import ADD_ONS, add_on_of, is_among
+from wavetank.core.support.add_ons import ADD_ONS, AddOn, add_on_of, is_among
+
+_ROOT = Path(__file__).parents[2]
 
 
-def boundary_violations(at_run_time: ImportGraph, with_annotations: ImportGraph) -> Iterator[str]:
+def boundary_violations(
+    at_run_time: ImportGraph, with_annotations: ImportGraph, root: Path = _ROOT
+) -> Iterator[str]:
     """Yield each import that crosses the boundary. Both graphs have the imports in functions.
 
     ``wavetank`` itself only lists the public names, and ``compat`` stands above all parts.
+    ``root`` is the folder that contains the package.
     """
     for importer in sorted(with_annotations.modules - {"wavetank"}):
         source = add_on_of(importer)
@@ -25,17 +32,45 @@ def boundary_violations(at_run_time: ImportGraph, with_annotations: ImportGraph)
             target = add_on_of(imported)
             if target is source or imported == "wavetank" or is_among(importer, "compat"):
                 continue
-            is_executed = at_run_time.direct_import_exists(importer=importer, imported=imported)
             if source is not None:
                 is_later = target is not None and ADD_ONS.index(target) > ADD_ONS.index(source)
                 if is_later or not is_among(imported, source.uses):
                     yield f"{importer} -> {imported}: not listed for the add-on '{source.name}'"
-            elif target and (is_executed or not is_among(imported, " ".join(target.offers))):
-                yield f"{importer} -> {imported}: the core must ask for it with offered()"
+            elif target and not is_among(imported, " ".join(target.offers)):
+                yield f"{importer} -> {imported}: not offered by the add-on '{target.name}'"
+            elif target:
+                for each in at_run_time.get_import_details(importer=importer, imported=imported):
+                    statement = _late_import_at(root, importer, each["line_number"])
+                    if reason := _why_not_allowed(statement, target):
+                        yield f"{importer} -> {imported} (l.{each['line_number']}): {reason}"
+
+
+def _late_import_at(root: Path, module: str, line: int) -> ast.ImportFrom | None:
+    """Return the ``from`` import on a line of a module, if a function contains it."""
+    path = root.joinpath(*module.split("."))
+    file = path / "__init__.py" if path.is_dir() else path.with_suffix(".py")
+    for function in ast.walk(ast.parse(file.read_bytes())):
+        if isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef):
+            for node in ast.walk(function):
+                if isinstance(node, ast.ImportFrom) and node.lineno == line:
+                    return node
+    return None
+
+
+def _why_not_allowed(statement: ast.ImportFrom | None, add_on: AddOn) -> str | None:
+    """Return why the core may not execute an import of an add-on, or None if it may."""
+    if statement is None:
+        return "the core may use an add-on only with `from MODULE import NAME` inside a function"
+    module = (statement.module or "").removeprefix("wavetank.")
+    offered = add_on.offers.get(module, "").split()
+    for each in statement.names:
+        if each.name not in offered:
+            return f"{each.name} is not offered by the add-on '{add_on.name}'"
+    return None
 
 
 class Boundary(Contract):
-    """The core imports no add-on, and an add-on imports only what its row lists."""
+    """The core imports only offered names, late. An add-on imports only what its row lists."""
 
     def check(self, graph: ImportGraph, verbose: bool, **kwargs: Any) -> ContractCheck:
         """Check the given graph, which lacks the imports under ``TYPE_CHECKING``, and those too."""

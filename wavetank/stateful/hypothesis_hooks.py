@@ -19,7 +19,6 @@ from hypothesis import reject, settings
 from hypothesis.control import cleanup, current_build_context, currently_in_test_context
 from hypothesis.errors import InvalidDefinition
 
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.cpu_limit import check_cpu_limit
@@ -180,7 +179,8 @@ def _resume_start(machine: ModelMachine[Any], start: Any) -> tuple[MachineSetup,
 
 def _start_generator(machine: ModelMachine[Any]) -> RunStartGenerator:
     """Return the source of the test's generated clusters."""
-    generator: type[RunStartGenerator] = offered("RunStartGenerator")
+    from wavetank.stateful.options.generated_clusters import RunStartGenerator
+
     test, definitions = machine._wavetank_test, definitions_of(type(machine))
 
     def fails_own_checks(start: RunStart) -> bool:
@@ -191,7 +191,7 @@ def _start_generator(machine: ModelMachine[Any]) -> RunStartGenerator:
     if test.starts is None:
         setup = test.setup()
         assert setup.generates is not None
-        test.starts = generator(
+        test.starts = RunStartGenerator(
             setup,
             setup.generates,
             getattr(machine, "clusters", None),

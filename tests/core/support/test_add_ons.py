@@ -1,10 +1,13 @@
 """The table of add-ons matches the source, and the import contract enforces it."""
 
+import sys
+from importlib import import_module
+
 import pytest
-from grimp import ImportGraph
+from grimp import ImportGraph, build_graph
 
 from tests.conventions.sources import TEXTS
-from wavetank.core.support.add_ons import ADD_ONS, add_on_of, is_among, offered
+from wavetank.core.support.add_ons import ADD_ONS, add_on_of, is_among
 from wavetank.selftest.boundary import boundary_violations
 
 MODULES = [
@@ -24,7 +27,15 @@ def test_every_pattern_matches_a_module(add_on):
 def test_an_add_on_has_what_it_offers(add_on):
     for module, names in add_on.offers.items():
         assert add_on_of(f"wavetank.{module}") is add_on
-        assert all(map(offered, names.split()))
+        assert set(names.split()) <= vars(import_module(f"wavetank.{module}")).keys()
+
+
+def test_the_released_lookup_still_returns_an_offered_name():
+    from wavetank.invariants.proofs.refinement.mapping import NotCovered
+
+    with pytest.warns(DeprecationWarning, match="offered"):
+        from wavetank.core.support.add_ons import offered
+    assert offered("NotCovered") is NotCovered
 
 
 @pytest.mark.parametrize(
@@ -48,7 +59,62 @@ def test_the_contract_judges_an_import(importer, imported, is_annotation, is_all
     edge = {"importer": f"wavetank.{importer}", "imported": f"wavetank.{imported}"}
     at_run_time, with_annotations = ImportGraph(), ImportGraph()
     for graph in (at_run_time, with_annotations):
-        graph.add_import(**edge)
+        graph.add_import(**edge, line_number=1, line_contents=f"import wavetank.{imported}")
     if is_annotation:
         at_run_time.remove_import(**edge)
     assert len(list(boundary_violations(at_run_time, with_annotations))) == (not is_allowed)
+
+
+def violations_by_core_module(source, root, monkeypatch):
+    """Return what the contract reports for a package whose ``cli/hunt.py`` has this source."""
+    for name in ("__init__", "cli/__init__", "cli/tour", "cli/bench", "cli/hunt"):
+        file = root / "wavetank" / f"{name}.py"
+        file.parent.mkdir(exist_ok=True)
+        file.write_text(source if name == "cli/hunt" else "")
+    with monkeypatch.context() as patch:  # grimp looks for the package as an import would
+        patch.syspath_prepend(root)
+        patch.delitem(sys.modules, "wavetank")
+        at_run_time = build_graph("wavetank", exclude_type_checking_imports=True, cache_dir=None)
+        with_annotations = build_graph("wavetank", cache_dir=None)
+    assert with_annotations.count_imports() > 0
+    assert len(with_annotations.modules) == 5
+    return list(boundary_violations(at_run_time, with_annotations, root))
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "def f():\n from wavetank.cli.tour import run_tour",
+        "async def f():\n from wavetank.cli.tour import run_tour as tour",
+        "class A:\n def f(self):\n  if self:\n   from wavetank.cli.tour import run_tour",
+        "def f():\n from wavetank.cli.tour import (\n  TOUR_TRACE_DIR,\n  run_tour,\n )",
+        "if TYPE_CHECKING:\n from wavetank.cli.tour import run_tour",
+    ],
+)
+def test_the_core_may_import_an_offered_name_late(source, tmp_path, monkeypatch):
+    assert violations_by_core_module(source, tmp_path, monkeypatch) == []
+
+
+@pytest.mark.parametrize(
+    ("source", "reason"),
+    [
+        ("from wavetank.cli.tour import run_tour", "inside a function"),
+        ("if True:\n from wavetank.cli.tour import run_tour", "inside a function"),
+        ("class A:\n from wavetank.cli.tour import run_tour", "inside a function"),
+        (
+            "def f():\n from wavetank.cli.tour import run_tour\n"
+            "from wavetank.cli.tour import run_tour",
+            "(l.3): the core may use an add-on only with",
+        ),
+        ("def f():\n import wavetank.cli.tour", "`from MODULE import NAME`"),
+        ("def f():\n from wavetank.cli import tour", "tour is not offered"),
+        ("def f():\n from wavetank.cli.tour import run_tour, other", "other is not offered"),
+        ("def f():\n from wavetank.cli.tour import NotCovered", "NotCovered is not offered"),
+        ("def f():\n from wavetank.cli.bench import run", "bench: not offered by the add-on"),
+    ],
+)
+def test_the_core_may_not_import_early_or_what_is_not_offered(
+    source, reason, tmp_path, monkeypatch
+):
+    (violation,) = violations_by_core_module(source, tmp_path, monkeypatch)
+    assert reason in violation

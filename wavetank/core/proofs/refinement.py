@@ -12,7 +12,6 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
@@ -95,14 +94,15 @@ def refinement_invariant(name: str) -> Invariant:
 def _build_ghost_variable(
     name: str, component: str, mapping: Refinement
 ) -> Ghost[RefinementGhostState]:
-    not_covered, not_a_step = offered("NotCovered"), offered("NotAStep")
+    from wavetank.invariants.proofs.language.interpreter import NotAStep
+    from wavetank.invariants.proofs.refinement.mapping import NotCovered
 
     def advance(old: RefinementGhostState, function: Any, *arguments: Any) -> RefinementGhostState:
         try:
             state = function(*arguments)
-        except not_covered as reason:
+        except NotCovered as reason:
             return RefinementGhostState(None, str(reason), old.first_gap or str(reason))
-        except not_a_step as failure:
+        except NotAStep as failure:
             return RefinementGhostState(None, failure=str(failure))
         if state is old.state:
             return old

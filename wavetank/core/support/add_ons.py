@@ -1,17 +1,19 @@
 """The add-ons, and their interfaces to the core. Every module that is not listed here is core.
 
-The core never imports an add-on. It asks for a name with :func:`offered`, and it discovers
-reference checks and defects by folder. The import contract (``selftest/boundary.py``) and the test
-of a copy without the add-ons both read this table. Module names in it omit ``wavetank.``.
+The core imports only the names that an add-on offers, and only inside a function or for
+annotations. If the add-on is missing, the finder in ``compat/imports.py`` makes that import raise
+:class:`MissingAddOn`. The core discovers reference checks and defects by folder.
+
+The import contract (``selftest/boundary.py``) and the test of a copy without the add-ons both read
+this table. Module names in it omit ``wavetank.``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from fnmatch import fnmatchcase
-from importlib import import_module
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from wavetank.core.support.errors import BadInput
 
@@ -21,7 +23,7 @@ class AddOn(NamedTuple):
 
     - ``modules``: patterns for its modules and packages. The first is its main folder.
     - ``uses``: the packages that it may import, of the core and of the add-ons listed before it.
-    - ``offers``: by module, the names that the core may ask for, or use in annotations.
+    - ``offers``: by module, the names that the core may import in a function, or for annotations.
     """
 
     name: str
@@ -138,10 +140,3 @@ def require_add_on(add_on: AddOn | None, feature: str) -> None:
             f"{feature} is in the add-on '{add_on.name}', which this copy of wavetank lacks; "
             "install the complete package"
         )
-
-
-def offered(name: str) -> Any:
-    """Import and return what an add-on offers under this name. Raises :class:`MissingAddOn`."""
-    offers = (offer for add_on in ADD_ONS for offer in add_on.offers.items())
-    (module,) = (module for module, names in offers if name in names.split())
-    return getattr(import_module(f"wavetank.{module}"), name)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import count, product
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import attrs
 
@@ -16,7 +16,9 @@ from wavetank.search.explore.explore import explore
 from wavetank.search.explore.search import SearchLimits
 from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem
 from wavetank.search.hunts.fault_filter import fault_names
-from wavetank.search.hunts.other_drivers import BudgetMeter
+
+if TYPE_CHECKING:
+    from wavetank.search.hunts.other_drivers import BudgetMeter
 
 RAFT_REQUEST_BOUNDS = ("proposals", "reads", "changes", "transfers", "snapshots", "forgets")
 CLIENT_REQUEST_BOUNDS = ("requests", "watches", "wishes")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection, Iterable
 from contextlib import AbstractContextManager
 from operator import add
 from typing import TYPE_CHECKING, Any
@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 from attrs import field
 
 from wavetank.core.runs.run import clear_initial_state_cache
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
@@ -72,8 +71,10 @@ class ScenarioCoverage:
 
 def record_coverage(model: Model[Any]) -> AbstractContextManager[CoverageRecording]:
     """Record the conditions of a model's components. Raises ``BadInput`` for a user's model."""
+    from wavetank.core.conditions.recording import KUBERNETES_PACKAGES, record_condition_coverage
+
     by_component = {
-        "kube": offered("KUBERNETES_PACKAGES"),
+        "kube": KUBERNETES_PACKAGES,
         "network": ("wavetank.model.services",),
         "etcd": ("wavetank.model.etcd",),
         "raft": ("wavetank.model.raft",),
@@ -82,16 +83,14 @@ def record_coverage(model: Model[Any]) -> AbstractContextManager[CoverageRecordi
     if not packages:
         raise BadInput(f"--coverage measures the built-in models, and {model.name} contains none")
     clear_initial_state_cache()
-    record: Callable[..., AbstractContextManager[CoverageRecording]] = offered(
-        "record_condition_coverage"
-    )
-    return record(thorough=True, packages=packages)
+    return record_condition_coverage(thorough=True, packages=packages)
 
 
 def report_coverage(
     model: Model[Any], conditions: ReachedCoverageGoals, only: Collection[str] = ()
 ) -> ConditionReport:
     """Return the report, for ``only`` these components or paths if given. Raises ``BadInput``."""
-    report: Callable[..., ConditionReport] = offered("condition_report")
+    from wavetank.core.conditions.report import condition_report
+
     with record_coverage(model) as probes:
-        return report(probes.goals, conditions.reached, conditions.inapplicable, only)
+        return condition_report(probes.goals, conditions.reached, conditions.inapplicable, only)

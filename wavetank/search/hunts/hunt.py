@@ -37,7 +37,6 @@ from wavetank.core.runs.step_failures import (
     hang_watchdog,
     small_steps_checked,
 )
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.shrinking import mark_cut_short
@@ -271,7 +270,9 @@ def hunt(
         if options.coverage:
             runs.probes = stack.enter_context(record_coverage(model))
         if options.scenarios is not None:
-            runs.scenarios = offered("ScenarioRuns")(options.scenarios, stack, runs.probes)
+            from wavetank.search.hunts.scenario_runs import ScenarioRuns
+
+            runs.scenarios = ScenarioRuns(options.scenarios, stack, runs.probes)
             checker = _shared_checker(IdentityKey(model), tuple(map(IdentityKey, invariants)))
         else:
             checker = Checker.of(model, invariants)

@@ -11,7 +11,6 @@ from typing import Any, Protocol
 
 from wavetank.core.models import import_object
 from wavetank.core.runs.run import Run
-from wavetank.core.support.add_ons import offered
 from wavetank.invariants.checker import Checker
 from wavetank.search.hunts.budget import Budget
 
@@ -51,6 +50,14 @@ class ScenarioInterleaver:
             yield played
 
 
+def _run_bounded_searches(
+    checker: Checker[Any], config: Any, number: int, meter: BudgetMeter
+) -> Run[Any] | None:
+    from wavetank.search.hunts.bounded_searches import run_bounded_searches
+
+    return run_bounded_searches(checker, config, number, meter)
+
+
 def _run_machine(
     checker: Checker[Any],
     config: Any,
@@ -67,7 +74,7 @@ MACHINE_DRIVERS = dict.fromkeys(("machine", "backend", "binary"), _run_machine)
 """The driver that runs the machine, also under its former names. It also takes ``turns``."""
 
 DRIVERS: dict[str, Driver] = {
-    "explore": lambda *arguments: offered("run_bounded_searches")(*arguments),
+    "explore": _run_bounded_searches,
     **MACHINE_DRIVERS,
 }
 """The drivers, by name."""

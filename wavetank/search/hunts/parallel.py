@@ -21,7 +21,6 @@ from typing import TYPE_CHECKING, Any, Protocol
 from attrs import evolve, field, frozen
 
 from wavetank.core.extensions import load_extensions
-from wavetank.core.support.add_ons import offered
 from wavetank.core.traces.shrinking import is_cut_short
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.search.hunts import RANDOM_WALK_DRIVER
@@ -228,9 +227,11 @@ def _task_step_budget(order: HuntRequest, number: int) -> int:
     """Return the steps of a task. Those that play the shipped seeds are short."""
     if order.scenarios is None:
         return MAX_TASK_STEPS
+    from wavetank.search.hunts.scenario_runs import task_seed_budget
+
     opening = 0 if number else 2 * INITIAL_WALK_STEPS
     plan = evolve(order.scenarios, hunt_seed=order.seed)
-    return opening + int(offered("task_seed_budget")(plan, number) or MAX_TASK_STEPS)
+    return opening + (task_seed_budget(plan, number) or MAX_TASK_STEPS)
 
 
 @frozen

@@ -24,7 +24,6 @@ from wavetank.core.models import (
 )
 from wavetank.core.proofs.refinement import refinement_invariants
 from wavetank.core.runs.run import Run
-from wavetank.core.support.add_ons import offered
 from wavetank.core.support.bundled_files import is_existing_path
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.namespaces import use_default_namespace
@@ -368,10 +367,10 @@ def _plan_scenarios(model: Model[Any], constraints: ConfigConstraints) -> Scenar
     if model.name != MANIFESTS_MODEL:
         return None
     from wavetank.model.assembled.kube import KUBE
+    from wavetank.search.hunts.scenario_runs import ScenarioPlan
 
-    plan: type[ScenarioPlan] = offered("ScenarioPlan")
     has_own_rules = len(model.rules) > len(KUBE.rules)
-    return plan(
+    return ScenarioPlan(
         constraints.try_apply,
         WALK_SHARE_WITH_OWN_RULES if has_own_rules else WALK_SHARE,
         postpones_walks=not has_own_rules,
