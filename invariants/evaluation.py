@@ -95,9 +95,13 @@ class InvariantGroup:
     def of(cls, place: int, group: Iterable[Invariant]) -> InvariantGroup:
         """Build the group for the view at index ``place``."""
         buckets: tuple[list[Invariant], ...] = [], [], [], []
+        whole, each, transitions, each_transition = buckets
         for inv in group:
-            # The index follows the order of the fields: whole, each, transitions, each_transition.
-            buckets[2 * (inv.kind is Kind.TRANSITION) + (inv.each is not None)].append(inv)
+            if inv.kind is Kind.TRANSITION:
+                bucket = transitions if inv.each is None else each_transition
+            else:
+                bucket = whole if inv.each is None else each
+            bucket.append(inv)
         return cls(place, *map(tuple, buckets))
 
 

@@ -43,11 +43,9 @@ class FairTimeTracker:
 
     def after(self, model: Model[Any], before: Any, action: Action, after: Any) -> FairTimeTracker:
         """Return the tracker updated for one small (atomic) step."""
-        old_plane, plane, rule = (
-            control_plane_of(before),
-            control_plane_of(after),
-            model.rule_of(action),
-        )
+        old_plane = control_plane_of(before)
+        plane = control_plane_of(after)
+        rule = model.rule_of(action)
         withheld, unready, polls_in = self.held, self.unready, self.polls_in
         is_fault = rule is not None and bool(rule.fault)
         if is_fault or withheld:

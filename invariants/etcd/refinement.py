@@ -106,10 +106,8 @@ def etcd_store_matches_atomic_specification(
 def _describe_difference(store: Store, expected: KeySpace) -> str:
     """Describe how a store differs from the expected state, or return "" if it does not."""
     if store.revision != expected.revision or store.keys != expected.keys:
-        actual_text, expected_text = (
-            describe_store(store, expected),
-            describe_store(expected, store),
-        )
+        actual_text = describe_store(store, expected)
+        expected_text = describe_store(expected, store)
         # The summaries hide the difference, so show the first differing key, cut to 200 characters.
         if actual_text == expected_text:
             key = next(key for key, kv in store.keys.items() if kv != expected.keys[key])

@@ -105,11 +105,9 @@ def find_auth_mismatches(old: AuthStore, done: Request | None, new: AuthStore) -
     ``done`` is the applied request, or None if it was rejected. If a role has several permissions
     that start at the same key, a grant need not replace any of them.
     """
-    old_facts, new_facts, removed = (
-        _auth_facts(old),
-        _auth_facts(new),
-        _removed_fact_prefixes(old, done),
-    )
+    old_facts = _auth_facts(old)
+    new_facts = _auth_facts(new)
+    removed = _removed_fact_prefixes(old, done)
     expected = {
         fact for fact in old_facts if all(fact[: len(prefix)] != prefix for prefix in removed)
     } | _added_facts(done)

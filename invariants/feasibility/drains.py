@@ -111,10 +111,8 @@ def _decide_drain(
     # Unready pods that their budget lets go regardless of its allowance.
     exempt = [step for step in evictions if any(step.pod in b.free for b in budgets_of[step.group])]
     for step in evictions:
-        selecting, demand = (
-            budgets_of[step.group],
-            f"pod {step.pod} must be evicted from {step.node}",
-        )
+        selecting = budgets_of[step.group]
+        demand = f"pod {step.pod} must be evicted from {step.node}"
         if len(selecting) > 1 and step.pod not in selecting[0].unstarted:
             overlap = (
                 f"{selecting[0].name} and {selecting[1].name} "

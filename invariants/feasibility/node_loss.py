@@ -76,10 +76,8 @@ def check_node_loss(
         scenario, cases = f"after losing any one {lose}", len(zones)
     else:
         lose = min(lose, len(problem.nodes))
-        scenario, cases = (
-            f"after losing any {format_count(lose, 'node')}",
-            comb(len(problem.nodes), lose),
-        )
+        scenario = f"after losing any {format_count(lose, 'node')}"
+        cases = comb(len(problem.nodes), lose)
     try:
         repair = (
             None if isinstance(lose, str) else _FirstFitRepair.of(problem, lose, not_ready, left)

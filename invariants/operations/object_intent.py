@@ -95,10 +95,8 @@ def webhook_service_has_ready_pod(plane: ControlPlane) -> Iterator[str]:
             if obj.metadata.annotations.get(f"webhook.wavetank/{hook['name']}") != "in-cluster":
                 continue
             reference = hook["clientConfig"]["service"]
-            key, port_number = (
-                f"{reference['namespace']}/{reference['name']}",
-                reference.get("port", 443),
-            )
+            key = f"{reference['namespace']}/{reference['name']}"
+            port_number = reference.get("port", 443)
             service = plane.object("Service", key)
             ports = [p.name for p in service.spec.ports if p.port == port_number] if service else []
             if not any(

@@ -243,10 +243,8 @@ def upgrade_hook_dependencies_already_exist(
         if exchange.process != KUBECTL or hook is None or hook.kind not in ("Job", Pod.kind):
             continue
         for reference in _required_references(_pod_from_template(hook)):
-            prefix, stored = (
-                f"{hook.kind} {key_of(hook)} needs",
-                after.stored_object(reference.kind, reference.key),
-            )
+            prefix = f"{hook.kind} {key_of(hook)} needs"
+            stored = after.stored_object(reference.kind, reference.key)
             if stored is None and reference.name in applied_later:
                 text = f"{prefix} {reference.name}, which does not exist yet"
                 yield attach_facts(text, objects=[reference.name])

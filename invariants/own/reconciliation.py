@@ -184,10 +184,8 @@ def controller_reconcile_is_idempotent(
 def _idempotence_advice(
     controller: Controller, plane: ControlPlane, changes: Iterable[ApiEvent]
 ) -> str:
-    kind, advice = (
-        controller.reconciles,
-        "read the current state first, and write only if it differs",
-    )
+    kind = controller.reconciles
+    advice = "read the current state first, and write only if it differs"
     if (
         not kind
         or len(plane.stored_objects(kind)) < 2
@@ -320,10 +318,8 @@ def _trial_from_scratch(
 ) -> TrialResult:
     """Run a trial restart after removing everything that the controller has created."""
     own_objects = [obj for _, obj in _existing_objects(controller, plane, created)]
-    removed_uids, keys = (
-        {obj.metadata.uid for obj in own_objects},
-        {*map(store_key_of, own_objects)},
-    )
+    removed_uids = {obj.metadata.uid for obj in own_objects}
+    keys = {*map(store_key_of, own_objects)}
     objects = [kv.value for kv in plane.store.keys.values()]
     found_more = True
     while found_more:  # remove their dependents too

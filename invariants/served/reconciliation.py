@@ -171,10 +171,8 @@ def _may_be_protected(obj: Any, resources: list[CustomResource]) -> bool:
     if not isinstance(obj, CustomResource):
         return bool(resources)
     spec = obj.spec if isinstance(obj.spec, Mapping) else {}
-    name, owners = (
-        to_canonical_json(obj.metadata.name),
-        {o.uid for o in obj.metadata.owner_references},
-    )
+    name = to_canonical_json(obj.metadata.name)
+    owners = {o.uid for o in obj.metadata.owner_references}
     return (
         is_paused(obj)
         or any(value is True and _PROTECTION_FIELD.search(key) for key, value in spec.items())

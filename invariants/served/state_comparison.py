@@ -53,12 +53,10 @@ def describe_final_differences(
     for name in {**absent, **surplus}:
         if paired[name]:  # objects with generated names share one name here
             actual, wanted = paired[name] + surplus[name], paired[name] + absent[name]
-            problem, line = (
-                "count",
-                (
-                    f"{name} exists {_format_occurrences(actual)}, but "
-                    f"{_format_occurrences(wanted)} in {other_run}"
-                ),
+            problem = "count"
+            line = (
+                f"{name} exists {_format_occurrences(actual)}, but "
+                f"{_format_occurrences(wanted)} in {other_run}"
             )
         elif name in absent:
             problem, line = "missing", f"{name} is missing, but exists in {other_run}"
@@ -103,7 +101,9 @@ def _excerpt_at_difference(value: Any, other: Any) -> Any:
         return value
     start = max(0, len(shared_prefix(value, other)) - _EXCERPT_LENGTH // 2)
     end = start + _EXCERPT_LENGTH
-    return "..." * (start > 0) + value[start:end] + "..." * (end < len(value))
+    prefix = "..." if start > 0 else ""
+    suffix = "..." if end < len(value) else ""
+    return prefix + value[start:end] + suffix
 
 
 def _format_value(value: Any) -> str:

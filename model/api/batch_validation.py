@@ -134,12 +134,10 @@ def _validate_success_policy(policy: UntypedFields, spec: JobSpec, path: str) ->
 
 def _validate_succeeded_indexes(rule: UntypedFields, completions: int, path: str) -> Causes:
     """Validate ascending intervals such as ``0,2-4``, which must be below ``completions``."""
-    text, field_path, last_index, index_count = (
-        string_field(rule, "succeededIndexes"),
-        f"{path}.succeededIndexes",
-        -1,
-        0,
-    )
+    text = string_field(rule, "succeededIndexes")
+    field_path = f"{path}.succeededIndexes"
+    last_index = -1
+    index_count = 0
     for interval in text.split(",") if text else ():
         # A malformed or overlong number becomes -1, which fails the order check below.
         bounds = [int(e) if e.isdecimal() and len(e) < 10 else -1 for e in interval.split("-")]
@@ -266,10 +264,8 @@ def _is_scheduling_only_update(old: Job, new_template: PodTemplate) -> bool:
     if not old.spec.suspend or old.status.start_time is not None:
         return False
     old_template = old.spec.template
-    old_template, new_template = (
-        _without_scheduling_gates(old_template),
-        _without_scheduling_gates(new_template),
-    )
+    old_template = _without_scheduling_gates(old_template)
+    new_template = _without_scheduling_gates(new_template)
     before, after = (each.spec.affinity or Affinity() for each in (old_template, new_template))
     if evolve(before, node_affinity=after.node_affinity) != after:
         return False

@@ -103,11 +103,9 @@ def _validate_volume_mounts(
 ) -> Causes:
     mount_paths: set[str] = set()
     for number, mount in enumerate_list_field(container.rest, "volumeMounts"):
-        field_path, name, mount_path = (
-            f"{path}[{number}]",
-            string_field(mount, "name"),
-            string_field(mount, "mountPath"),
-        )
+        field_path = f"{path}[{number}]"
+        name = string_field(mount, "name")
+        mount_path = string_field(mount, "mountPath")
         if volumes is not None and name not in volumes:
             yield Cause(f"{field_path}.name", NOT_FOUND, f"the pod has no volume {name!r}")
         if mount_path in mount_paths:
@@ -156,10 +154,8 @@ def _validate_resources(container: Container, path: str) -> Causes:
             message = f"must be equal to {name} limit of {format_resource_quantity(name, limit)}"
             yield Cause(f"{path}.requests", INVALID, message)
         elif amount > limit:
-            request_text, limit_text = (
-                format_resource_quantity(name, amount),
-                format_resource_quantity(name, limit),
-            )
+            request_text = format_resource_quantity(name, amount)
+            limit_text = format_resource_quantity(name, limit)
             message = f"requests more {name} ({request_text}) than its limit of {limit_text}"
             yield Cause(f"{path}.requests", INVALID, message)
     names = {*limits, *requests}

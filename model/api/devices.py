@@ -123,10 +123,8 @@ def validate_resource_claim(obj: Any) -> Iterator[Cause]:
     for number, request in enumerate_list_field(
         nested_object(resource_claim_spec(obj), "devices"), "requests"
     ):
-        request_path, is_exact = (
-            f"{path}.devices.requests[{number}]",
-            request.get("exactly") is not None,
-        )
+        request_path = f"{path}.devices.requests[{number}]"
+        is_exact = request.get("exactly") is not None
         yield from validate_required(string_field(request, "name"), f"{request_path}.name")
         if is_exact == bool(request.get("firstAvailable")):
             message = "exactly one of `exactly` or `firstAvailable` is required"

@@ -40,11 +40,9 @@ def validate_ephemeral_containers(spec: PodSpec, path: str) -> Causes:
         string_field(each, "name") for _, each in enumerate_list_field(spec.rest, "volumes")
     )
     for number, container in enumerate_list_field(spec.rest, EPHEMERAL_CONTAINERS_FIELD):
-        field_path, name, target_field = (
-            f"{path}[{number}]",
-            string_field(container, "name"),
-            "targetContainerName",
-        )
+        field_path = f"{path}[{number}]"
+        name = string_field(container, "name")
+        target_field = "targetContainerName"
         forbidden = [
             key
             for key in FORBIDDEN_EPHEMERAL_FIELDS

@@ -159,8 +159,10 @@ def validate_ingress_class(obj: IngressClass) -> Causes:
 
     parameters = obj.spec.rest.get("parameters")
     if parameters is not None:
-        # The namespace is required only if the scope is Namespace.
-        for key in ("kind", "name", *["namespace"] * (parameters.get("scope") == "Namespace")):
+        required = ["kind", "name"]
+        if parameters.get("scope") == "Namespace":
+            required.append("namespace")
+        for key in required:
             yield from validate_required(string_field(parameters, key), f"spec.parameters.{key}")
         yield from validate_one_of(
             parameters.get("scope"), ("Cluster", "Namespace"), "spec.parameters.scope"

@@ -105,11 +105,9 @@ def _validate_ingress_backend(backend: UntypedFields, path: str) -> Causes:
     if backend.get("resource") is not None:
         yield Cause(path, INVALID, "cannot set both resource and service backends")
         return
-    name, number, port_name = (
-        string_field(service, "name"),
-        port.get("number"),
-        string_field(port, "name"),
-    )
+    name = string_field(service, "name")
+    number = port.get("number")
+    port_name = string_field(port, "name")
     yield from validate_required(name, f"{path}.service.name", dns_label_error)
     if port_name and number:
         yield Cause(path, INVALID, "cannot set both port name & port number")
@@ -150,10 +148,8 @@ def validate_endpoint_slice(obj: EndpointSlice) -> Causes:
         if any(each.name == port.name for each in obj.ports[:number]):
             yield Cause(f"ports[{number}].name", DUPLICATE, f"{port.name!r} is given twice")
     for number, endpoint in enumerate(obj.endpoints):
-        item_path, node = (
-            f"endpoints[{number}]",
-            endpoint.node_name or endpoint.rest.get("nodeName"),
-        )
+        item_path = f"endpoints[{number}]"
+        node = endpoint.node_name or endpoint.rest.get("nodeName")
         yield from validate_format(node, dns_subdomain_error, f"{item_path}.nodeName")
         yield from validate_format(
             endpoint.rest.get("hostname"), dns_label_error, f"{item_path}.hostname"

@@ -139,10 +139,8 @@ def validate_role(obj: AnyRole) -> Causes:
 
 def validate_role_binding(obj: AnyRoleBinding) -> Causes:
     """Validate a RoleBinding or a ClusterRoleBinding."""
-    role_ref, name = (
-        nested_object(obj.rest, "roleRef"),
-        string_field(nested_object(obj.rest, "roleRef"), "name"),
-    )
+    role_ref = nested_object(obj.rest, "roleRef")
+    name = string_field(role_ref, "name")
     yield from validate_one_of(
         string_field(role_ref, "apiGroup"), (RBAC_GROUP,), "roleRef.apiGroup"
     )

@@ -88,10 +88,8 @@ def _parse_integer(text: str) -> int | None:
 
 def _matches_gt_or_lt(requirement: Requirement, value: str) -> bool:
     """Evaluate Gt or Lt. The result is false unless both operands are integers."""
-    left, right = (
-        _parse_integer(value),
-        _parse_integer(requirement.values[0]) if requirement.values else None,
-    )
+    left = _parse_integer(value)
+    right = _parse_integer(requirement.values[0]) if requirement.values else None
     if left is None or right is None:
         return False
     return left > right if requirement.operator == "Gt" else left < right

@@ -152,11 +152,9 @@ def _validate_external_name(spec: ServiceSpec) -> Causes:
 
 def validate_cluster_ips(spec: ServiceSpec) -> Causes:
     """Validate the cluster IPs: at most one per IP family, matching ``ipFamilies``."""
-    path, addresses, families = (
-        "spec.clusterIPs",
-        cluster_ips_of(spec),
-        spec.rest.get("ipFamilies") or (),
-    )
+    path = "spec.clusterIPs"
+    addresses = cluster_ips_of(spec)
+    families = spec.rest.get("ipFamilies") or ()
     if spec.cluster_ip and addresses[0] != spec.cluster_ip:
         yield Cause(path, INVALID, "first value must match `clusterIP`")
     elif addresses and not spec.cluster_ip:

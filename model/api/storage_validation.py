@@ -86,11 +86,9 @@ def validate_pv_update(old: PersistentVolume, new: PersistentVolume) -> Causes:
 
     A CSI volume may still get its first controllerExpandSecretRef.
     """
-    allowed, csi, secret_field = (
-        old.spec.rest,
-        nested_object(old.spec.rest, "csi"),
-        "controllerExpandSecretRef",
-    )
+    allowed = old.spec.rest
+    csi = nested_object(old.spec.rest, "csi")
+    secret_field = "controllerExpandSecretRef"
     if (
         csi
         and not csi.get(secret_field)

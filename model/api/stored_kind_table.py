@@ -40,7 +40,7 @@ def _stored_kind_entry(
 ) -> Kind:
     """Return the table entry of a kind in ``stored_kinds``."""
     settings: dict[str, Any] = {
-        "subresources": "status" * ("status" in fields_dict(cls)),
+        "subresources": "status" if "status" in fields_dict(cls) else "",
         "defaults": stored_kinds.with_spec_defaults,
         "validate": stored_kinds.validate_stored_kind,
         "validate_change": stored_kinds.validate_stored_kind_update,
@@ -221,11 +221,11 @@ STORE_ONLY_KINDS = (
             devices.DRA_GROUP,
             plural,
             cls,
-            subresources="status" * (cls is devices.ResourceClaim),
+            subresources="status" if cls is devices.ResourceClaim else "",
             defaults=devices.set_dra_defaults,
             validate=validate,
             validate_change=stored_kinds.validate_stored_kind_update,
-            immutable="spec" * (cls.kind in devices.CLAIM_KINDS),
+            immutable="spec" if cls.kind in devices.CLAIM_KINDS else "",
             namespaced=cls.kind in devices.CLAIM_KINDS,
             has_generation=cls.kind not in devices.CLAIM_KINDS,
             acted_on=True,

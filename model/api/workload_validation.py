@@ -170,10 +170,8 @@ def validate_stateful_set(obj: StatefulSet) -> Causes:
     yield from validate_non_negative_fields(spec, "spec", "replicas", "min_ready_seconds")
     yield from validate_non_negative(spec.start, "spec.ordinals.start")
     for number, each in enumerate(spec.volume_claim_templates):  # validated as pod volumes
-        path, name = (
-            f"spec.template.spec.volumes[{number}]",
-            string_field(nested_object(each, "metadata"), "name"),
-        )
+        path = f"spec.template.spec.volumes[{number}]"
+        name = string_field(nested_object(each, "metadata"), "name")
         yield from validate_required(name, f"{path}.name", dns_label_error)
         yield from validate_required(name, f"{path}.persistentVolumeClaim.claimName")
     yield from _validate_workload(obj)

@@ -58,10 +58,8 @@ def check_authorization(
     allowed, reason = policy.authorize(user, access)
     if allowed:
         return None
-    cannot, reason_suffix = (
-        f'User "{user.name}" cannot {access.verb}',
-        f": {reason}" if reason else "",
-    )
+    cannot = f'User "{user.name}" cannot {access.verb}'
+    reason_suffix = f": {reason}" if reason else ""
     if access.path:
         return failure_response(
             403, f'forbidden: {cannot} path "{access.path}"{reason_suffix}', "Forbidden"

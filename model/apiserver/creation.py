@@ -215,11 +215,12 @@ def prepare_for_create(
     """Return the new object with the fields that the server sets on creation."""
     kind_info = kind_by_name(obj.kind)
     has_generation = kind_info.has_generation and obj.kind not in terms.release.uncounted
+    # For a kind without generations, a real client's value is kept; otherwise it is 0.
+    kept_generation = obj.metadata.generation if terms.in_full else 0
     metadata = evolve(
         obj.metadata,
         uid=uid,
-        # For a kind without generations, a real client's value is kept; otherwise it is 0.
-        generation=1 if has_generation else obj.metadata.generation * terms.in_full,
+        generation=1 if has_generation else kept_generation,
         creation_timestamp=now,
         deletion_timestamp=None,
         deletion_grace_period_seconds=None,

@@ -99,10 +99,8 @@ def _add_lease_times(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:
 
 def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
     """Add each container's ``started`` and the kubelet's standard pod conditions, in place."""
-    init_statuses, app_statuses = (
-        value_at_path(status, "initContainerStatuses", ()),
-        status["containerStatuses"],
-    )
+    init_statuses = value_at_path(status, "initContainerStatuses", ())
+    app_statuses = status["containerStatuses"]
     for each in (*init_statuses, *app_statuses):
         each.setdefault("started", "running" in each.get("state", {}))
     start_time, phase = status["startTime"], status.get("phase")

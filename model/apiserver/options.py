@@ -280,19 +280,13 @@ def parse_delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
             body["orphanDependents"] = bool_query_param(query, "orphanDependents")
     if not isinstance(body, dict) or body.get("kind", "DeleteOptions") != "DeleteOptions":
         raise Unreadable("expected DeleteOptions", 500)
-    grace, policy = (
-        _typed_field_value(body, "gracePeriodSeconds", int),
-        _typed_field_value(body, "propagationPolicy", str),
-    )
-    orphan, dry_run = (
-        _typed_field_value(body, "orphanDependents", bool),
-        _typed_field_value(body, "dryRun", list) or (),
-    )
+    grace = _typed_field_value(body, "gracePeriodSeconds", int)
+    policy = _typed_field_value(body, "propagationPolicy", str)
+    orphan = _typed_field_value(body, "orphanDependents", bool)
+    dry_run = _typed_field_value(body, "dryRun", list) or ()
     preconditions = _typed_field_value(body, "preconditions", dict) or {}
-    uid, version = (
-        _typed_field_value(preconditions, "uid", str),
-        _typed_field_value(preconditions, "resourceVersion", str),
-    )
+    uid = _typed_field_value(preconditions, "uid", str)
+    version = _typed_field_value(preconditions, "resourceVersion", str)
     field, known = "propagationPolicy", ", ".join(_PROPAGATION_POLICIES)
     # Each error, with the condition under which it applies.
     checks = {

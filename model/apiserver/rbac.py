@@ -181,11 +181,9 @@ def _aggregation_selectors(role: AnyRole) -> Iterator[LabelSelector | None]:
 
 
 def _describe_grant(binding: AnyRoleBinding, subject: UntypedFields) -> str:
-    meta, (kind, role), subject_name = (
-        binding.metadata,
-        role_ref_of(binding),
-        string_field(subject, "name"),
-    )
+    meta = binding.metadata
+    kind, role = role_ref_of(binding)
+    subject_name = string_field(subject, "name")
     if subject.get("kind") == "ServiceAccount":
         subject_name += f"/{namespace_of_subject(subject, binding)}"
     name = f"{meta.name}/{meta.namespace}".removesuffix("/")

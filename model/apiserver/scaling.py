@@ -133,10 +133,8 @@ def with_scale_managed_fields(
     scale: dict[str, Any], live: dict[str, Any], schema: StructuralSchema | None
 ) -> dict[str, Any]:
     """Return the Scale with those managers of the live object that own the replicas field."""
-    owned, path = (
-        VersionedFieldSet(frozenset({_SCALE_REPLICAS_PATH}), scale["apiVersion"], ""),
-        _object_replicas_path(schema),
-    )
+    owned = VersionedFieldSet(frozenset({_SCALE_REPLICAS_PATH}), scale["apiVersion"], "")
+    path = _object_replicas_path(schema)
     managed = decode_managed_fields(live)
     return with_managed_fields(
         scale, {owner: owned for owner in managed if path in managed[owner].fields}

@@ -119,10 +119,8 @@ def handle_with_field_manager(
 @program
 def handle_subresource_webhooks(request: Bind | Evict, now: Moment) -> Handler:
     """Handle a binding or an eviction in a cluster that has webhooks for subresources."""
-    options, subresource = (
-        HandlerOptions(admission=POLICY_ENFORCING_ADMISSION),
-        "binding" if isinstance(request, Bind) else "eviction",
-    )
+    options = HandlerOptions(admission=POLICY_ENFORCING_ADMISSION)
+    subresource = "binding" if isinstance(request, Bind) else "eviction"
     rejection: Response | None = yield from admit_binding_or_eviction(
         request.key, subresource, options
     )
@@ -216,12 +214,9 @@ def start_handler(
             if has_admission_config or needs_account
             else LIFECYCLE_ONLY_ADMISSION
         ).plugins
-        return start_program(
-            handle_with_pod_security,
-            request,
-            now,
-            plugins + (SERVICE_ACCOUNT_PLUGIN,) * needs_account,
-        )
+        if needs_account:
+            plugins += (SERVICE_ACCOUNT_PLUGIN,)
+        return start_program(handle_with_pod_security, request, now, plugins)
     if needs_account:
         return start_program(handle_with_service_account, request, now)
     if (

@@ -65,10 +65,8 @@ def apply_status_strategy(stored: Any, obj: Any, now: int) -> Any:
         return evolve(obj, status=evolve(obj.status, rest=rest))
     if obj.kind != "PersistentVolume":
         return apply_update_strategy(stored, obj)
-    old_time, new_time = (
-        stored.status.rest.get(_PHASE_TRANSITION_TIME),
-        obj.status.rest.get(_PHASE_TRANSITION_TIME),
-    )
+    old_time = stored.status.rest.get(_PHASE_TRANSITION_TIME)
+    new_time = obj.status.rest.get(_PHASE_TRANSITION_TIME)
     if obj.status.phase != stored.status.phase and new_time in (None, old_time):
         return _with_phase_transition_time(obj, format_time(now))
     return _with_phase_transition_time(obj, old_time) if old_time and not new_time else obj

@@ -159,10 +159,8 @@ def _diff_paths(
 
 def merge_applied(live: Any, applied: Any, shape: MergeType) -> Any:
     """Return the live value with the applied value merged into it."""
-    live_parts, applied_parts = (
-        children_by_path_element(live, shape),
-        children_by_path_element(applied, shape),
-    )
+    live_parts = children_by_path_element(live, shape)
+    applied_parts = children_by_path_element(applied, shape)
     if applied is None and live_parts:
         return live
     if live_parts is None or applied_parts is None or type(live) is not type(applied):

@@ -131,10 +131,8 @@ def update_scale(call: RoutedRequest) -> Subroutine:
         elif is_patch:
             data = apply_patch_by_type(before, body, call.content_type, SCALE_TYPE)
         data = validate_subresource_body(data, "Scale", route)
-        metadata, replicas = (
-            nested_object(data, "metadata"),
-            nested_object(data, "spec").get("replicas") or 0,
-        )
+        metadata = nested_object(data, "metadata")
+        replicas = nested_object(data, "spec").get("replicas") or 0
         if type(replicas) is not int:
             message = "spec.replicas: expected a whole number"
             raise invalid_patch_result_error(message) if is_patch else Unreadable(message)

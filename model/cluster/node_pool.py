@@ -146,7 +146,9 @@ _REQUESTS = (ReplaceNode, UpgradeNodes, DeleteNode)
 
 def _describe_settings(request: PoolRequest) -> str:
     timeout = request.drain_timeout
-    settings = [f"drain timeout {timeout} s" if timeout else "no drain"] * (timeout is not None)
+    settings = []
+    if timeout is not None:
+        settings.append(f"drain timeout {timeout} s" if timeout else "no drain")
     if not isinstance(request, DeleteNode):
         settings += ["with surge" if request.surge else "without surge", *request.labels]
         settings += (f"{k} {format_resource_quantity(k, v)}" for k, v in request.allocatable)

@@ -144,10 +144,9 @@ class PutLoad(Action):
     pods: int
 
     def sentence(self) -> str:
-        return (
-            f"the load on {workload_display_name(self.workload)} changes to need {self.pods} "
-            f"pod{'s' * (self.pods != 1)}"
-        )
+        workload = workload_display_name(self.workload)
+        noun = "pod" if self.pods == 1 else "pods"
+        return f"the load on {workload} changes to need {self.pods} {noun}"
 
 
 def _taint_operation(

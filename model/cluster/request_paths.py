@@ -303,7 +303,7 @@ class Router:
             # of its own: it shares that of the cluster IP, if their policies agree.
             is_shared = is_local == _is_local(service, _EXTERNAL)
             is_local = _is_local(service, _EXTERNAL)
-            destination = node_port_destination(port) or destination * is_shared
+            destination = node_port_destination(port) or (destination if is_shared else "")
         chains: dict[NodeName, ServiceChain | None] = {}
         shared = _endpoints(self.shared_view, service, port)
         for node in nodes:

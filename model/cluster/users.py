@@ -68,10 +68,8 @@ class Scale(Action):
     replicas: int
 
     def sentence(self) -> str:
-        return (
-            f"a user scales {workload_display_name(self.deployment)} to {self.replicas} "
-            f"replica{'s' * (self.replicas != 1)}"
-        )
+        noun = "replica" if self.replicas == 1 else "replicas"
+        return f"a user scales {workload_display_name(self.deployment)} to {self.replicas} {noun}"
 
 
 @frozen

@@ -55,10 +55,8 @@ def _requested_volume(view: View, key: str) -> PersistentVolume | None:
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None or claim.spec.rest.get("volumeName"):
         return None
-    storage_class, annotations = (
-        storage_class_of(claim, view.list(StorageClass)),
-        claim.metadata.annotations,
-    )
+    storage_class = storage_class_of(claim, view.list(StorageClass))
+    annotations = claim.metadata.annotations
     if (
         storage_class is None
         or storage_class.provisioner == NO_PROVISIONER
@@ -78,7 +76,9 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     Enqueuing all the claims stands for the periodic resync.
     """
     claims = (e for e in view.list(PersistentVolumeClaim) if not e.spec.rest.get("volumeName"))
-    return (*(event.key,) * (event.kind == PersistentVolume.kind), *map(key_of, claims))
+    if event.kind == PersistentVolume.kind:
+        return (event.key, *map(key_of, claims))
+    return tuple(map(key_of, claims))
 
 
 @program

@@ -148,10 +148,8 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 def planned_writes(view: View, it: CustomResource) -> Iterator[Request]:
     """Yield the writes in order: the size in the status first, then claims and pods."""
-    claims, pods = (
-        _objects_with_database_label(view, PersistentVolumeClaim, it),
-        _objects_with_database_label(view, Pod, it),
-    )
+    claims = _objects_with_database_label(view, PersistentVolumeClaim, it)
+    pods = _objects_with_database_label(view, Pod, it)
     members = database_member_names(it)
     undersized = [each for each in claims.values() if is_claim_undersized(it, each)]
     status = FrozenMap({"gigabytes": it.spec["gigabytes"]})

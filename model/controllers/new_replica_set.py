@@ -198,10 +198,8 @@ def apply_rollback_annotation(deployment: Deployment, owned: list[ReplicaSet]) -
     requested = int_annotation(deployment, ROLLBACK_TO_ANNOTATION)
     # At most one revision: the requested one if it exists, or by default the second newest.
     target_revisions = {requested} & by_revision.keys() if requested else sorted(by_revision)[-2:-1]
-    annotations, template = (
-        deployment.metadata.annotations.discard(ROLLBACK_TO_ANNOTATION),
-        deployment.spec.template,
-    )
+    annotations = deployment.metadata.annotations.discard(ROLLBACK_TO_ANNOTATION)
+    template = deployment.spec.template
     for rs in map(by_revision.__getitem__, target_revisions):
         if not has_same_template(rs, deployment):
             template = with_template_labels(

@@ -71,10 +71,8 @@ def reconcile(view: View, key: str) -> Reconciling:
         return None
     if claim.status.phase == BOUND:
         return (yield from _restore_bind_annotation(view, claim))
-    storage_class, named = (
-        storage_class_of(claim, view.list(StorageClass)),
-        claim.spec.rest.get("volumeName"),
-    )
+    storage_class = storage_class_of(claim, view.list(StorageClass))
+    named = claim.spec.rest.get("volumeName")
     if (
         view.flag(FULL_STATUS_FLAG)
         and storage_class

@@ -54,10 +54,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     if namespace is None or is_deleting(namespace):
         return None
     # ``Recall`` returns the controller's memory: here, the configured root CA.
-    wanted, existing = (
-        root_ca_config_map(key, (yield Recall())),
-        view.get(ConfigMap, f"{key}/{ROOT_CA_CONFIG_MAP}"),
-    )
+    wanted = root_ca_config_map(key, (yield Recall()))
+    existing = view.get(ConfigMap, f"{key}/{ROOT_CA_CONFIG_MAP}")
     if existing is None:
         created: Response = yield Create(wanted)
         if created.reason == "AlreadyExists":

@@ -51,9 +51,9 @@ def with_topology_hints(
     node = nodes.get(endpoint.node_name)
     if node is None:
         return endpoint
-    zone, distribution = (
-        node.metadata.labels.get(ZONE_LABEL),
-        None if has_automatic_hints(service) else service.spec.rest.get("trafficDistribution"),
+    zone = node.metadata.labels.get(ZONE_LABEL)
+    distribution = (
+        None if has_automatic_hints(service) else service.spec.rest.get("trafficDistribution")
     )
     hints = {}
     if zone and distribution in SAME_ZONE_DISTRIBUTIONS:
@@ -111,10 +111,8 @@ def _moves_between_zones(present: Counter[Any], desired: dict[str, float]) -> di
     surplus = {zone: present[zone] - share for zone, share in desired.items()}
     moves: dict[str, list[str]] = {}
     while True:
-        giver, receiver = (
-            max(surplus, key=surplus.__getitem__),
-            min(surplus, key=surplus.__getitem__),
-        )
+        giver = max(surplus, key=surplus.__getitem__)
+        receiver = min(surplus, key=surplus.__getitem__)
         amounts = surplus[giver], -surplus[receiver]
         if max(amounts) < 1 or min(amounts) < 0.5:
             return moves

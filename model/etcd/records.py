@@ -101,5 +101,5 @@ def _crc32c(data: bytes) -> int:
     for byte in data:
         rest ^= byte
         for _ in range(8):
-            rest = rest >> 1 ^ 0x82F63B78 * (rest & 1)
+            rest = (rest >> 1) ^ 0x82F63B78 if rest & 1 else rest >> 1
     return rest ^ 0xFFFFFFFF

@@ -38,9 +38,8 @@ class OpenWatch(OfClient):
 
     def sentence(self) -> str:
         keys = f"for prefix {self.prefix} " if self.prefix else ""
-        options = (
-            f", starting {self.ahead} revision{'s' * (self.ahead != 1)} ahead" if self.ahead else ""
-        )
+        noun = "revision" if self.ahead == 1 else "revisions"
+        options = f", starting {self.ahead} {noun} ahead" if self.ahead else ""
         options += f", without {self.without} events" if self.without else ""
         return f"{self.client} opens a watch {keys}on server {self.server}{options}"
 

@@ -114,11 +114,9 @@ def startup_rejection_reason(view: View, pod: Pod) -> Program[Effect, Any, str |
 def admit_pods_on_startup(view: View, memory: KubeletMemory) -> Program[Effect, Any, None]:
     """Run admission for all of the node's pods, once per kubelet start."""
     machine: Machine = yield InspectMachine()
-    node, admitted, rejected = (
-        cached_or_initial_node(view, machine),
-        evolve(machine, pods=FrozenMap()),
-        {},
-    )
+    node = cached_or_initial_node(view, machine)
+    admitted = evolve(machine, pods=FrozenMap())
+    rejected = {}
     for static_pod in machine.static:
         admitted = admitted.with_pod(_placeholder_sandbox(static_pod))
     for pod in sorted(view.list(Pod), key=_creation_sort_key):

@@ -61,12 +61,12 @@ def terminate_removed_pod(sandbox: Sandbox, now: int) -> Program[Effect, Any, Re
     """Stop a pod whose object is gone, as after a forced deletion."""
     uid, grace = sandbox.uid, REMOVED_POD_GRACE_SECONDS
     running = [run for run in sandbox.containers if run.state == "running"]
-    hook = grace * any(run.has_pre_stop for run in running)
+    hook = grace if any(run.has_pre_stop for run in running) else 0
     if sandbox.is_precise and sandbox.state != "stopped" and (hook or sandbox.is_known):
         since = now if sandbox.removed_at is None else sandbox.removed_at
         yield UpdateSandbox(evolve(sandbox, removed_at=since))
         for run in running if sandbox.is_known and sandbox.removed_at is None else ():
-            yield StopContainer(uid, run.name, grace * run.has_pre_stop, grace, now)
+            yield StopContainer(uid, run.name, grace if run.has_pre_stop else 0, grace, now)
         if not sandbox.is_known and now < since + hook:
             return Reconciled(since + hook - now)
         yield StopPod(uid)

@@ -78,7 +78,9 @@ def command_time(arguments: tuple[str, ...], environment: FrozenMap[str, str]) -
         except (_TooLong, RecursionError):
             times.append((trial.now, True))
     milliseconds, was_cut_off = min(times)
-    unread = (*trial.unread, *["a long loop"] * was_cut_off)
+    unread = tuple(trial.unread)
+    if was_cut_off:
+        unread += ("a long loop",)
     seconds = min(milliseconds // 1000, FOREVER_SECONDS)
     return CommandTime(seconds, unread, trial.only_sleeps and not unread, status > 0 and not unread)
 
@@ -318,7 +320,8 @@ class _Shell:
             letters, operands = child._set_options(rest)
             if "c" in letters or not operands:
                 child.parameters, child.is_bash = operands[1:], name in ("bash", "zsh")
-                return child._run_script("".join(operands[:1]) * ("n" not in letters), context)
+                script = "" if "n" in letters else "".join(operands[:1])
+                return child._run_script(script, context)
             name = operands[0]
         elif name in _WRAPPERS and not re.match(r"-(?!-$)", "".join(rest[:1])):
             child, rest = self._fork(), rest[rest[:1] == ["--"] :]
@@ -337,7 +340,10 @@ class _Shell:
             self.output += map(str, range(int(rest[0]) if rest[1:] else 1, int(rest[-1]) + 1))
             return 0
         elif name in ("echo", "false", *_WITHOUT_EFFECT):
-            self.output.append(" ".join(rest) if name == "echo" else UNKNOWN * (name != "false"))
+            if name == "echo":
+                self.output.append(" ".join(rest))
+            else:
+                self.output.append("" if name == "false" else UNKNOWN)
             self.trial.only_sleeps = False
             return int(name == "false")
         elif starts := [n for n, each in enumerate(rest) if _READABLE_RE.fullmatch(each)]:

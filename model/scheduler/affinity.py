@@ -132,10 +132,8 @@ def _existing_terms_matching(pod: Pod, snapshot: Snapshot) -> list[ResolvedAffin
     """Return the distinct terms of existing pods that match this pod."""
     if not snapshot.has_affinity:
         return []
-    terms, values = (
-        sum_over_nodes(_term_counts_on_node, None, snapshot.nodes),
-        set(pod.metadata.labels.values()),
-    )
+    terms = sum_over_nodes(_term_counts_on_node, None, snapshot.nodes)
+    values = set(pod.metadata.labels.values())
     return [t for t in terms if t.values <= values and t.is_about(pod, snapshot.namespaces)]
 
 

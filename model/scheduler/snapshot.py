@@ -93,10 +93,8 @@ def _non_zero_requests(
     if resources is not None and resources.requests:
         actual = _requests_of_spec(spec)
         defaults = FrozenMap({name: each for name, each in defaults.items() if name not in actual})
-    containers, init_containers = (
-        _with_default_requests(IdentityKey(pod_spec.containers), defaults),
-        _with_default_requests(IdentityKey(pod_spec.init_containers), defaults),
-    )
+    containers = _with_default_requests(IdentityKey(pod_spec.containers), defaults)
+    init_containers = _with_default_requests(IdentityKey(pod_spec.init_containers), defaults)
     return _requests_of_containers(containers, init_containers, resources, pod_spec.overhead)
 
 

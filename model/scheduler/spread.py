@@ -270,17 +270,13 @@ def raw_spread_scores(
     raw = [0.0 if needed <= each.keys() else -1.0 for each in labels]
     scored = [index for index, score in enumerate(raw) if score == 0]
     for spread in soft:
-        key, selector, namespace = (
-            spread.topology_key,
-            spread.label_selector,
-            pod.metadata.namespace,
-        )
+        key = spread.topology_key
+        selector = spread.label_selector
+        namespace = pod.metadata.namespace
         with_key = [index for index in scored if key in labels[index]]
         if key == HOSTNAME_LABEL:
-            domains, counts = (
-                len(scored),
-                [_count_matching_pods(namespace, selector, nodes[index]) for index in with_key],
-            )
+            domains = len(scored)
+            counts = [_count_matching_pods(namespace, selector, nodes[index]) for index in with_key]
         else:
             pods = sum_over_nodes(
                 _domain_count_for_node,

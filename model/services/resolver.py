@@ -24,8 +24,9 @@ def why_not_cluster_dns(pod: Pod) -> str:
     policy = fields.get("dnsPolicy") or "ClusterFirst"
     servers: Any = nested_object(fields, "dnsConfig").get("nameservers") or ()
     if policy == "None":
-        is_external = not any(map(_may_be_cluster_dns, servers))
-        return f"with dnsPolicy None the pod queries only {', '.join(servers)}" * is_external
+        if any(map(_may_be_cluster_dns, servers)):
+            return ""
+        return f"with dnsPolicy None the pod queries only {', '.join(servers)}"
     if policy == "Default":
         return "with dnsPolicy Default the pod uses its node's resolver"
     if policy == "ClusterFirst" and fields.get("hostNetwork"):

@@ -105,10 +105,8 @@ def run_deciders(
     instance: ProblemInstance, left: TimeLeft
 ) -> tuple[PlacementPlan | Refutation | None, str]:
     """Return the first verdict of any decider, and that decider's name."""
-    pairs, has_rules = (
-        count_kind_node_pairs(instance),
-        not all(map(is_per_node_limit, instance.rules)),
-    )
+    pairs = count_kind_node_pairs(instance)
+    has_rules = not all(map(is_per_node_limit, instance.rules))
     # With too many pods to place, only the first stage (counting) runs.
     for stage in DECIDER_CHAIN if sum(instance.counts) <= MAX_PLACED_PODS else DECIDER_CHAIN[:1]:
         if (

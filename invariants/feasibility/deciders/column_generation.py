@@ -139,10 +139,8 @@ def pack_by_patterns(
                 break
             kept = master.promising()
             patterns = np.zeros((len(kept), len(unplaced)), np.int64)
-            patterns[:, kinds], class_ids = (
-                master.patterns[kept],
-                master.names[master.pattern_classes[kept]],
-            )
+            patterns[:, kinds] = master.patterns[kept]
+            class_ids = master.names[master.pattern_classes[kept]]
     return best
 
 
@@ -257,11 +255,9 @@ class _MasterProblem:
         class_ids = np.append(self.pattern_classes[used], all_classes)
         partial = np.vstack([remove_random_pods(self.patterns[used], self.rng), self.most * 0])
         prices = self.prices + 1e-7 * self.packing.sizes
-        capacity, max_pods, weights = (
-            self.room[class_ids],
-            self.most[class_ids],
-            self.packing.weights,
-        )
+        capacity = self.room[class_ids]
+        max_pods = self.most[class_ids]
+        weights = self.packing.weights
         candidates = fill_patterns(
             partial, capacity, max_pods, weights, prices, self.rng, self.time_left
         )

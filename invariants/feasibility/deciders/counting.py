@@ -131,10 +131,8 @@ def _refute_limit(
     pods_by_size: Counter[int] = Counter()
     for kind, weight in weights.items():
         pods_by_size[weight] += instance.needed[kind]
-    requested, free = (
-        sum(size * number for size, number in pods_by_size.items()),
-        int(capacity.sum()),
-    )
+    requested = sum(size * number for size, number in pods_by_size.items())
+    free = int(capacity.sum())
     if requested > free and (resource or free < UNLIMITED_PODS // 2):
         summary = (
             f"{format_resource_quantity(resource, requested)} requested, "

@@ -319,17 +319,13 @@ class FilterConstraints:
         for (term, namespace), members in owners.items():
             topology = self.nodes.topology(term.topology_key)
             selected, running = self._matching_terms((term,), namespace)
-            roles, allowed = (
-                _build_role_masks(members, selected),
-                _nodes_outside_domains(running, topology),
-            )
+            roles = _build_role_masks(members, selected)
+            allowed = _nodes_outside_domains(running, topology)
             self_matching = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
             phrase = "no two matching pods" if self_matching else "no matching pod"
             taken, key = np.count_nonzero(topology.sums(running)[:-1]), term.topology_key
-            remark, names = (
-                f", with {taken:,} already occupied" if taken else "",
-                self._names(members),
-            )
+            remark = f", with {taken:,} already occupied" if taken else ""
+            names = self._names(members)
             reason = attach_facts(
                 f"anti-affinity of {names}: {phrase} in the same {key} "
                 f"({format_count(topology.size, 'domain')}){remark}",

@@ -109,7 +109,7 @@ class ProblemInstance:
             self.groups[kind].append(g)
         self.kinds = range(len(kinds))
         self.counts = [sum(self.problem.groups[g].count for g in own) for own in self.groups]
-        self.needed = [self.counts[k] * (self.groups[k][0] in required) for k in self.kinds]
+        self.needed = [self.counts[k] if self.groups[k][0] in required else 0 for k in self.kinds]
         self.rules = [_reindex_by_kind(rule, own, kind_of) for rule, own in roles.items()]
         self.limits = [rule for rule in self.rules if isinstance(rule, CapacityLimit)]
         self.rules_of: list[list[PlacementRule]] = [[] for _ in self.kinds]

@@ -49,10 +49,8 @@ def solve_integer_program(instance: ProblemInstance, left: TimeLeft) -> Placemen
     """Improve the best plan so far until all pods are placed."""
     if any(limit.room.dtype == object for limit in instance.limits):
         return None
-    program, rng = (
-        _IntegerProgram(PairVariables(instance, np.arange(instance.nodes), left), left),
-        np.random.default_rng(0),
-    )
+    program = _IntegerProgram(PairVariables(instance, np.arange(instance.nodes), left), left)
+    rng = np.random.default_rng(0)
     kinds, nodes = np.array(list(program.column)).T
     placed = np.zeros((len(instance.kinds), instance.nodes), np.int64)
     for kind, plan_nodes, counts in instance.best:
@@ -114,10 +112,8 @@ class _IntegerProgram:
     def solved(self, now: Array, is_open: Array, worth: Array, left: TimeLeft) -> Array | None:
         """Re-optimise the open pairs and return all values, verified in integers, or None."""
         padding = (0, len(self.most) - len(now))
-        values, is_open = (
-            np.pad(now * ~is_open, padding),
-            np.pad(is_open, padding, constant_values=True),
-        )
+        values = np.pad(now * ~is_open, padding)
+        is_open = np.pad(is_open, padding, constant_values=True)
         kept = is_open[self.columns]
         row_ids, rows = np.unique(self.rows[kept], return_inverse=True)
         # Scale large rows down to a bound of 10,000, to keep the solver numerically stable.

@@ -67,19 +67,15 @@ def fill_patterns(
         for resource, requests in enumerate(weights.T):
             fits &= requests <= free[:, resource, None]
         is_open = fits.any(axis=1)
-        rows, free, fits, noisy_prices = (
-            rows[is_open],
-            free[is_open],
-            fits[is_open],
-            noisy_prices[is_open],
-        )
+        rows = rows[is_open]
+        free = free[is_open]
+        fits = fits[is_open]
+        noisy_prices = noisy_prices[is_open]
         last_kind = (fits * prices32).argmax(axis=1)
         improves = current_value[rows] + prices[last_kind] > best_value[rows]
         better, last_kind = rows[improves], last_kind[improves]
-        best[better], best_value[better] = (
-            current[better],
-            current_value[better] + prices[last_kind],
-        )
+        best[better] = current[better]
+        best_value[better] = current_value[better] + prices[last_kind]
         best[better, last_kind] += 1
         # The squared size of each kind, relative to the remaining capacity of each pattern.
         shares = np.einsum("nr,rk->nk", np.maximum(free, 0.5) ** -2.0, squares).astype(np.float32)

@@ -182,8 +182,9 @@ def patch_changes_only_named_fields(
             named_paths.append(("spec",))
         if event.kind == "Secret":  # the server merges stringData into data
             named_paths += [("data", *e[1:]) for e in named_paths if e[:1] == ("stringData",)]
-        if (event.kind, request.type) == ("PodDisruptionBudget", "strategic"):
-            named_paths += [("spec", "selector")] * ("selector" in (request.body.get("spec") or ()))
+        is_budget_merge = (event.kind, request.type) == ("PodDisruptionBudget", "strategic")
+        if is_budget_merge and "selector" in (request.body.get("spec") or ()):
+            named_paths.append(("spec", "selector"))
         for path, old, new in _changed_paths(encode_object(event.before), encode_object(event.obj)):
             # True if either path is a prefix of the other.
             is_named = any(path[: len(each)] == each[: len(path)] for each in named_paths)
@@ -220,10 +221,8 @@ def patch_applies_labels_and_annotations(
         metadata = request.body.get("metadata") or {}
         # For a Job or Namespace, only the annotations are checked.
         for field in ("annotations", "labels")[: 1 if request.kind in ("Job", "Namespace") else 2]:
-            wanted, actual = (
-                metadata.get(field) or {},
-                getattr(answered.response.obj.metadata, field),
-            )
+            wanted = metadata.get(field) or {}
+            actual = getattr(answered.response.obj.metadata, field)
             for key in () if "$patch" in wanted else wanted:
                 if request.type == "apply" and key.endswith("/last-applied-configuration"):
                     continue  # the server keeps it up to date for kubectl

@@ -65,17 +65,17 @@ def generation_increments_on_spec_change(
             may_increment |= was.metadata.labels != now.metadata.labels
         if event.kind == "Deployment":
             may_increment |= was.metadata.annotations != now.metadata.annotations
-        # A spec change must add one. Otherwise the generation stays, or adds one where that is
-        # allowed.
-        if (
-            new != old + 1
-            if spec_changed
-            else new != old and not (may_increment and new == old + 1)
-        ):
+        if spec_changed:
+            allowed = {old + 1}
+        elif may_increment:
+            allowed = {old, old + 1}
+        else:
+            allowed = {old}
+        if new not in allowed:
             cause = "its spec changed" if spec_changed else "its spec did not change"
             yield (
                 f"{event.kind} {event.key} went from generation {old} to {new}; expected "
-                f"{old + spec_changed}, because {cause}"
+                f"{min(allowed)}, because {cause}"
             )
 
 

@@ -28,11 +28,9 @@ from wavetank.model.cluster.cluster import ControlPlane
 CREATED, CREATE_FAILED = "NewReplicaSetCreated", "ReplicaSetCreateError"
 
 
-COMPLETE, DEADLINE_EXCEEDED, PAUSED = (
-    "NewReplicaSetAvailable",
-    "ProgressDeadlineExceeded",
-    "DeploymentPaused",
-)
+COMPLETE = "NewReplicaSetAvailable"
+DEADLINE_EXCEEDED = "ProgressDeadlineExceeded"
+PAUSED = "DeploymentPaused"
 
 
 def progressing_condition(status: DeploymentStatus) -> Condition | None:

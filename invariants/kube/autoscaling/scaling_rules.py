@@ -70,7 +70,8 @@ def usage_limit(pod: Pod, resource: str, container: str | None = None) -> int | 
         if container in (None, each.name)
     ]
     of_pod = spec.resources.limits.get(resource, 0) if spec.resources else 0
-    least = min(filter(None, (of_pod, sum(limits) * all(limits))), default=None)
+    of_containers = sum(limits) if all(limits) else 0
+    least = min(filter(None, (of_pod, of_containers)), default=None)
     return least and least * (1 if resource == "cpu" else 1000)
 
 

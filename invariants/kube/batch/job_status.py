@@ -48,10 +48,8 @@ def job_succeeded_and_failed_never_decrease(
     scaled down forgets the successes of the indexes that it drops.
     """
     for name, job, old_status in updated_jobs(observed):
-        new_status, last_index = (
-            job.status,
-            max(parse_indexes(old_status.completed_indexes), default=-1),
-        )
+        new_status = job.status
+        last_index = max(parse_indexes(old_status.completed_indexes), default=-1)
         was_scaled_down = job.spec.is_indexed and last_index >= (job.spec.completions or 0)
         for outcome, old, new in zip(
             ("succeeded", "failed"),

@@ -175,10 +175,8 @@ def controller_does_not_repeat_doomed_request(
     object holds. The pod of anomaly C9 and the Job of T22 are exempt.
     """
     for answered in observed if rejections else ():
-        request, is_real = (
-            answered.request,
-            component_name_of(answered.process) in after.config.real_components,
-        )
+        request = answered.request
+        is_real = component_name_of(answered.process) in after.config.real_components
         owner = controller_of(request.obj) if isinstance(request, Create) else None
         # A DaemonSet with so long a name may have no valid name for its ControllerRevisions.
         if owner and owner.kind == "DaemonSet" and len(owner.name) > MAX_DAEMON_SET_NAME_LENGTH:

@@ -72,10 +72,8 @@ def unprompted_writes(
     """What the reactive controllers have written since the last fault or write by anything else."""
     if event.kind in BOOKKEEPING_KINDS:
         return writes
-    writer, is_deletion = (
-        component_name_of(ProcessName(event.by)),
-        isinstance(event.request, Delete),
-    )
+    writer = component_name_of(ProcessName(event.by))
+    is_deletion = isinstance(event.request, Delete)
     if writer not in REACTIVE_CONTROLLERS or (is_deletion and writer in EVICTING_CONTROLLERS):
         if not writes.deletions or not _is_routine_pod_update(event):
             return NO_WRITES

@@ -177,10 +177,8 @@ def _has_service_account(plane: ControlPlane, spec: PodSpec, namespace: str) -> 
 
 def _fits_quota(quota: ResourceQuota, spec: PodSpec) -> bool:
     """Return whether the pod fits the quota's status. Other invariants check that status."""
-    used, containers = (
-        quota.status.rest.get("used") or {},
-        all_containers(spec),
-    )
+    used = quota.status.rest.get("used") or {}
+    containers = all_containers(spec)
     for name, hard in (quota.status.rest.get("hard") or {}).items():
         resource = name.removeprefix("requests.").removeprefix("limits.")
         # A missing request defaults to the limit.

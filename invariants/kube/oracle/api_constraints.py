@@ -12,10 +12,8 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.api_objects import parse_milli_quantity
 
-_DNS_LABEL_PATTERN, _LABEL_NAME_PATTERN = (
-    "[a-z0-9]([-a-z0-9]*[a-z0-9])?",
-    r"[^\W_]([-\w.]{0,61}[^\W_])?",
-)
+_DNS_LABEL_PATTERN = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
+_LABEL_NAME_PATTERN = r"[^\W_]([-\w.]{0,61}[^\W_])?"
 _DNS_SUBDOMAIN_PATTERN = rf"{_DNS_LABEL_PATTERN}(\.{_DNS_LABEL_PATTERN})*"
 _IP_ADDRESS_PATTERN = r"(0|[1-9]\d{0,2})(\.(0|[1-9]\d{0,2})){3}|[0-9a-f]*:[0-9a-f:]+"
 FORMAT_PATTERNS = {

@@ -118,7 +118,7 @@ _DEFAULTS_TABLE: Mapping[str, Mapping[str, Any]] = {
     "NamespaceSpec": {"finalizers": ["kubernetes"]},
     "HorizontalPodAutoscalerSpec": {"minReplicas": 1},
     "NetworkPolicySpec": {
-        "policyTypes": lambda it: ["Ingress"] + ["Egress"] * bool(it.get("egress"))
+        "policyTypes": lambda it: ["Ingress", "Egress"] if it.get("egress") else ["Ingress"]
     },
     "IngressClassParametersReference": {"scope": "Cluster"},
     "RoleRef": {"apiGroup": _RBAC_GROUP},
@@ -231,10 +231,8 @@ def compute_qos_class(spec: Any) -> str:
 def add_default_tolerations(spec: Any) -> None:
     """Add what DefaultTolerationSeconds adds to a pod that is created or updated."""
     for key in ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"):
-        toleration, tolerations = (
-            {"key": key, "effect": "NoExecute"},
-            spec.setdefault("tolerations", []),
-        )
+        toleration = {"key": key, "effect": "NoExecute"}
+        tolerations = spec.setdefault("tolerations", [])
         if not any(all(e.get(k, v) == v for k, v in toleration.items()) for e in tolerations):
             tolerations.append(toleration | {"operator": "Exists", "tolerationSeconds": 300})
 
@@ -259,10 +257,8 @@ def _set_pod_defaults(pod: Any, old: Any, listed: Lister) -> None:
     add_default_tolerations(spec)
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
         spec["terminationGracePeriodSeconds"] = 1
-    priority_class, runtime = (
-        find_priority_class(spec, listed),
-        listed("RuntimeClass").get(value_at_path(spec, "runtimeClassName")),
-    )
+    priority_class = find_priority_class(spec, listed)
+    runtime = listed("RuntimeClass").get(value_at_path(spec, "runtimeClassName"))
     _set_missing_fields(
         spec,
         enableServiceLinks=True,

@@ -70,7 +70,9 @@ def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
     if new["apiVersion"] == "events.k8s.io/v1":
         immutable += sorted({*old, *new} - {"metadata", "series"})
     # An immutable ConfigMap or Secret also fixes its data.
-    for path in immutable + ["data", "binaryData", "immutable"] * old.get("immutable", False):
+    if old.get("immutable"):
+        immutable += ["data", "binaryData", "immutable"]
+    for path in immutable:
         field = reduce(
             lambda f, key: field_schema_of(f.type, key),
             path.split("."),

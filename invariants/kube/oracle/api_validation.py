@@ -341,22 +341,19 @@ def field_error(name: str, field: FieldSchema, value: Any) -> str:
         )
         return "is malformed" if is_wrong else ""
     if field.type == "intstr" and str(value)[-1] == "%":
-        # A message multiplied by False is "".
-        return "exceeds 100%" * (
-            int(value[:-1]) > 100 and name != "RollingUpdateDeployment.maxSurge"
-        )
+        is_too_high = int(value[:-1]) > 100 and name != "RollingUpdateDeployment.maxSurge"
+        return "exceeds 100%" if is_too_high else ""
     if field.type in ("int32", "int64", "intstr", "quantity", "{}quantity"):
         is_negative = any(
             str(e)[0] == "-" for e in (value.values() if field.type[0] == "{" else [value])
         )
         return "is negative" if is_negative and not _SIGNED_NUMBER_FIELDS.fullmatch(name) else ""
     if field.type == "{}string" and name.endswith(_LABEL_MAP_FIELDS):
-        return "has a malformed label" * (
-            not all(
-                satisfies_constraint("key", k) and satisfies_constraint("value", v)
-                for k, v in value.items()
-            )
+        is_well_formed = all(
+            satisfies_constraint("key", k) and satisfies_constraint("value", v)
+            for k, v in value.items()
         )
+        return "" if is_well_formed else "has a malformed label"
     if field.list_keys and name.partition(".")[2] not in _LISTS_ALLOWING_DUPLICATES:
         return (
             "" if _is_unique([[*map(e.get, field.list_keys)] for e in value]) else "repeats a key"

@@ -159,11 +159,9 @@ class HttpExchange:
     @cached_property
     def expected(self) -> Any:
         """The object that is stored if the request is accepted."""
-        obj, old, subresource = (
-            self.requested,
-            None if self.is_create else self.old,
-            self.sent.subresource,
-        )
+        obj = self.requested
+        old = None if self.is_create else self.old
+        subresource = self.sent.subresource
         is_custom = not openapi_type_of(obj)
         if subresource == "status":
             # A status write also changes the metadata, except that of a custom resource.
@@ -248,12 +246,10 @@ class HttpExchange:
         is_inactive = pod["status"]["phase"] in ("Pending", "Succeeded", "Failed")
         if is_inactive or value_at_path(pod, "metadata.deletionTimestamp"):
             return
-        labels, is_ready = (
-            value_at_path(pod, "metadata.labels", {}),
-            any(
-                (e["type"], e["status"]) == ("Ready", "True")
-                for e in value_at_path(pod, "status.conditions", ())
-            ),
+        labels = value_at_path(pod, "metadata.labels", {})
+        is_ready = any(
+            (e["type"], e["status"]) == ("Ready", "True")
+            for e in value_at_path(pod, "status.conditions", ())
         )
         budgets = [
             e

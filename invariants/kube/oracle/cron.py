@@ -103,7 +103,7 @@ def _local_time(utc: int, zone: str | None) -> int | None:
             <= utc
             < _first_sunday_from(year, "10", 25) + HOUR
         )
-        return utc + (1 + is_summer) * HOUR
+        return utc + (2 if is_summer else 1) * HOUR
     # From the second Sunday of March to the first of November, at 02:00 local time.
     if zone == "America/New_York":
         is_summer = (
@@ -111,7 +111,7 @@ def _local_time(utc: int, zone: str | None) -> int | None:
             <= utc
             < _first_sunday_from(year, "11", 1) + 6 * HOUR
         )
-        return utc + (is_summer - 5) * HOUR
+        return utc - (4 if is_summer else 5) * HOUR
     # Standard time lasts from the first Sunday of April to that of October, at 02:00 AEST.
     if zone == "Australia/Sydney":
         is_winter = (
@@ -119,7 +119,7 @@ def _local_time(utc: int, zone: str | None) -> int | None:
             <= utc
             < _first_sunday_from(year, "10", 1) - 8 * HOUR
         )
-        return utc + (11 - is_winter) * HOUR
+        return utc + (10 if is_winter else 11) * HOUR
     return None
 
 

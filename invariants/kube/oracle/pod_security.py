@@ -41,10 +41,8 @@ def failed_controls(
 ) -> list[str]:
     """Return the controls that a pod fails in a namespace with these labels, at a release."""
     # The version label looks like v1.27, of which only the minor version is kept.
-    level, pinned = (
-        labels.get(ENFORCE_LABEL, "privileged"),
-        labels.get(f"{ENFORCE_LABEL}-version", "")[3:],
-    )
+    level = labels.get(ENFORCE_LABEL, "privileged")
+    pinned = labels.get(f"{ENFORCE_LABEL}-version", "")[3:]
     cluster_minor = int(release.split(".")[1])
     # Pod Security admission is enabled by default from 1.23.
     if level == "privileged" or cluster_minor < 23:
@@ -98,7 +96,8 @@ def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, objec
             sysctl["name"].removeprefix("net.ipv4.").removeprefix("kernel.") not in safe_sysctls,
         )
     selinux_types = [None, "", "container_t", "container_init_t", "container_kvm_t"]
-    selinux_types += ["container_engine_t"] * (version >= 31)
+    if version >= 31:
+        selinux_types.append("container_engine_t")
     has_user_namespace = version >= 35 and spec.rest.get("hostUsers") is False
     for each in (pod_context, *container_contexts):
         yield "HostProcess", value_at_path(each, "windowsOptions.hostProcess")

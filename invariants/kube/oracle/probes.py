@@ -169,7 +169,7 @@ def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
             return int(number)
         case command:
             time = command_time(command, variables_of(container, run.hook_config))
-            return time.seconds or declared * time.may_take_longer
+            return time.seconds or (declared if time.may_take_longer else 0)
 
 
 def fails_post_start(container: Container, run: ContainerRun) -> bool:
@@ -218,7 +218,9 @@ def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:
     if READINESS not in probes:
         return ProbeTimeline(((started, True),), killed, grace, started)
     turns = _probe_transitions(probes[READINESS], run, timers.get(READINESS, started), started)
-    return ProbeTimeline((*[(started, True)] * was_ready, *turns), killed, grace, started)
+    if was_ready:
+        return ProbeTimeline(((started, True), *turns), killed, grace, started)
+    return ProbeTimeline(tuple(turns), killed, grace, started)
 
 
 def _probe_transitions(

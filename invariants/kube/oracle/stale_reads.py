@@ -59,10 +59,8 @@ def versions_replaced_during_syncs(
     is_real = seen.process.partition("#")[0] in before.config.real_components
     # Entries with an empty kind record that a real controller got a response, or got an event in
     # this second.
-    response_mark, clock_mark = (
-        (seen.process, "", "", None),
-        (seen.process, "", str(before.clock), None),
-    )
+    response_mark = (seen.process, "", "", None)
+    clock_mark = (seen.process, "", str(before.clock), None)
     if isinstance(seen, Answered):
         return (*replaced, response_mark) if is_real and response_mark not in replaced else replaced
     may_be_idle = not is_real or response_mark in replaced or clock_mark not in replaced

@@ -291,10 +291,8 @@ def find_driver_over_limit(
 
     def driver(key: str) -> Any:
         claim = storage.claims.get(key)
-        volume, storage_class = (
-            claim and storage.volume_of(claim),
-            claim and storage.class_of(claim),
-        )
+        volume = claim and storage.volume_of(claim)
+        storage_class = claim and storage.class_of(claim)
         if volume:
             return volume.spec.rest.get("csi", {}).get("driver")
         return storage_class and storage_class.provisioner

@@ -138,10 +138,8 @@ def unused_charges(
 
 
 def _largest_usage_increase(event: ApiEvent) -> int:
-    old_used, new_used = (
-        quota_amounts(event.before or event.obj, "used"),
-        quota_amounts(event.obj, "used"),
-    )
+    old_used = quota_amounts(event.before or event.obj, "used")
+    new_used = quota_amounts(event.obj, "used")
     return max((amount - old_used.get(name, 0) for name, amount in new_used.items()), default=0)
 
 
@@ -233,10 +231,8 @@ def _objects_as_charged(plane: ControlPlane, kind: str) -> Iterator[Any]:
     """
     pods_expire = kind == Pod.kind and QUOTA_CONTROLLER in plane.config.real_components
     for obj in plane.objects(kind):
-        deletion_time, grace = (
-            obj.metadata.deletion_timestamp,
-            obj.metadata.deletion_grace_period_seconds,
-        )
+        deletion_time = obj.metadata.deletion_timestamp
+        grace = obj.metadata.deletion_grace_period_seconds
         is_overdue = (
             pods_expire
             and deletion_time is not None

@@ -64,7 +64,9 @@ PREEMPTION_DELETES = Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,))
 
 def _stored_scheduling_objects(plane: ControlPlane) -> list[Any]:
     """Return the stored objects that scheduling depends on. Claims count only if they get bound."""
-    kinds = (Pod.kind, Node.kind, "Namespace", BUDGET, *_STORAGE_KINDS * has_volume_binder(plane))
+    kinds = [Pod.kind, Node.kind, "Namespace", BUDGET]
+    if has_volume_binder(plane):
+        kinds += _STORAGE_KINDS
     return [obj for kind in kinds for obj in plane.objects(kind)]
 
 

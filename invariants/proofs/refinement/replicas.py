@@ -170,10 +170,8 @@ def _refine_write(key: str, state: AbstractRun, write: ApiEvent) -> AbstractRun 
     if write.kind == ReplicaSet.kind:
         is_edited = write.key == key and (write.obj.spec != rs.spec or is_deleting(write.obj))
         return None if is_edited else state
-    counted_before, counts_now = (
-        _counts_as_replica(rs, write.before),
-        write.verb != "deleted" and _counts_as_replica(rs, write.obj),
-    )
+    counted_before = _counts_as_replica(rs, write.before)
+    counts_now = write.verb != "deleted" and _counts_as_replica(rs, write.obj)
     if counted_before == counts_now:
         return state
     if write.by != state.process or not isinstance(write.request, Create | Delete):

@@ -108,10 +108,8 @@ def _check_sync_refines(deployment: Deployment, sync: SyncRecord) -> None:
     """Raise ``NotAStep`` unless the sync's writes are the abstract controller's step."""
     written = [each.obj for each in sync.requests if isinstance(each, Create | Update)]
     sets = {rs.metadata.name: rs for rs in (*sync.owned, *written) if isinstance(rs, ReplicaSet)}
-    old, new = (
-        _abstract_replica_counts(deployment, list(sync.owned)),
-        _abstract_replica_counts(deployment, list(sets.values())),
-    )
+    old = _abstract_replica_counts(deployment, list(sync.owned))
+    new = _abstract_replica_counts(deployment, list(sets.values()))
     if old == new and (
         len(sets) > len(sync.owned) or any(o.kind == Deployment.kind for o in written)
     ):

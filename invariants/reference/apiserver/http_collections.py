@@ -108,10 +108,8 @@ def list_returns_selected_objects(
             resource_versions_at(before.store, _collection_key_prefix(exchange), version).items()
         )
         expected = [f"{key.rpartition('/')[2]}@{revision}" for key, revision in versions]
-    limit, found = (
-        int(exchange.query.get("limit", len(expected))),
-        list(map(_name_and_version, exchange.response["items"])),
-    )
+    limit = int(exchange.query.get("limit", len(expected)))
+    found = list(map(_name_and_version, exchange.response["items"]))
     # This request is for the second page.
     if exchange.sent.query.endswith("&continue=") and expected[limit:]:
         expected = expected[limit:]

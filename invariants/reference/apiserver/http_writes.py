@@ -281,10 +281,9 @@ def dry_run_rejected_and_noop_requests_store_nothing(
     A quota stays charged for an object whose name turns out to be taken.
     """
     exchange = http_exchange_of(observed[0], before)
-    exempt_kinds = (
-        *_ALLOCATION_KINDS,
-        *["ResourceQuota"] * (exchange.is_create and exchange.seen.code == 409),
-    )
+    exempt_kinds = list(_ALLOCATION_KINDS)
+    if exchange.is_create and exchange.seen.code == 409:
+        exempt_kinds.append("ResourceQuota")
     changed = [
         each.key
         for each in after.store.events_after(before.store.revision)

@@ -73,10 +73,8 @@ def deployment_sync_updates_status(sync: DeploymentSync, seen: ReconcileRan) -> 
     owner, prefix = sync.owner, seen.sentence()
     status, counts = final_status(owner, sync.answers), deployment_counts(owner, sync.sets)
     yield from find_stale_fields(prefix, status, counts)
-    is_available, actual = (
-        counts["available_replicas"] >= min_available_replicas(owner),
-        condition(status.conditions, "Available"),
-    )
+    is_available = counts["available_replicas"] >= min_available_replicas(owner)
+    actual = condition(status.conditions, "Available")
     reason = "MinimumReplicasAvailable" if is_available else "MinimumReplicasUnavailable"
     has_full_status = sync.view.flag(FULL_STATUS_FLAG)
     if (
@@ -150,10 +148,8 @@ def deployment_sync_updates_progressing_reason(
     if sync.has_failed and not sync.creates:
         return
     status = final_status(sync.owner, sync.answers)
-    actual, reason = (
-        condition(status.conditions, "Progressing"),
-        _expected_progress_reason(sync, status),
-    )
+    actual = condition(status.conditions, "Progressing")
+    reason = _expected_progress_reason(sync, status)
     expected = "unset" if reason is None else f"{_STATUS_BY_REASON.get(reason, 'True')} ({reason})"
     if _describe_condition(actual) != expected:
         yield (

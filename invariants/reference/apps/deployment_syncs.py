@@ -133,7 +133,8 @@ def _sizes_after_rolling(
     for keeps_available in (True, False):
         for rs in sync.old:
             name = rs.metadata.name
-            removed = min(removable, result[name] - keeps_available * rs.status.available_replicas)
+            kept = rs.status.available_replicas if keeps_available else 0
+            removed = min(removable, result[name] - kept)
             result[name] -= removed
             removable -= removed
     return result
@@ -298,10 +299,8 @@ def deployment_collision_count_tracks_hash_collisions(
     collides = any(
         not is_controlled_by(rs, owner) or not has_current_template(rs, owner) for rs in holders
     )
-    count, expected = (
-        final_status(owner, sync.answers).collision_count,
-        owner.status.collision_count,
-    )
+    count = final_status(owner, sync.answers).collision_count
+    expected = owner.status.collision_count
     if count != expected + collides:
         yield f"{seen.sentence()}, with collisionCount={count}; expected {expected + collides}"
 

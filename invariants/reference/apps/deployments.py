@@ -259,10 +259,8 @@ def deployment_propagates_min_ready_seconds(owner: Deployment, seen: Asked) -> I
     """
     if not seen.first or is_deleting(owner):
         return
-    sets, wanted = (
-        seen.view.managed_by(ReplicaSet, owner.metadata.uid),
-        owner.spec.min_ready_seconds,
-    )
+    sets = seen.view.managed_by(ReplicaSet, owner.metadata.uid)
+    wanted = owner.spec.min_ready_seconds
     if all(rs.spec.min_ready_seconds == wanted for rs in sets) or any(map(is_deleting, sets)):
         return
     current = [rs.spec.min_ready_seconds for rs in sets if has_current_template(rs, owner)]

@@ -207,10 +207,8 @@ def replicaset_lowers_expectations_once_per_creation(
     old, new = (plane.processes[name].memory or {} for plane in (before, after))
     match observed:
         case [Notified(events=[event])] if event.kind == Pod.kind:
-            uid, due_drop = (
-                _controller_uid(event.obj),
-                int(event.type == "ADDED" and not is_deleting(event.obj)),
-            )
+            uid = _controller_uid(event.obj)
+            due_drop = int(event.type == "ADDED" and not is_deleting(event.obj))
         case [Answered(request=Create() as made) as answered, Asked(request=Create())]:
             uid, due_drop = _controller_uid(made.obj), int(not answered.response.ok)
         case [Notified(events=[event])] if event.type == "DELETED":
@@ -275,10 +273,8 @@ def replicaset_drops_expectations_of_skipped_creates(
     if not isinstance(last.request.obj, Pod) or any(isinstance(e.request, Create) for e in later):
         return
     # left counts the creations that the sync expected but never requested.
-    uid, due_drop = (
-        _controller_uid(last.request.obj),
-        left.get(last.process, 0) + (not last.response.ok),
-    )
+    uid = _controller_uid(last.request.obj)
+    due_drop = left.get(last.process, 0) + (not last.response.ok)
     old, new = (plane.processes[last.process].memory or {} for plane in (before, after))
     if uid in old and uid in new and (drop := old[uid].creations - new[uid].creations) != due_drop:
         yield (

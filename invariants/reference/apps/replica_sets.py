@@ -311,10 +311,8 @@ def replicaset_scale_down_prefers_fullest_node(
     for deletion in filter(is_scale_down_deletion, observed):
         pods = _active_siblings(before.objects(Pod.kind), deletion.obj)
         if is_active(deletion.before or deletion.obj) and all(map(is_ready, pods)):
-            per_node, node = (
-                Counter(pod.spec.node_name for pod in pods),
-                deletion.obj.spec.node_name,
-            )
+            per_node = Counter(pod.spec.node_name for pod in pods)
+            node = deletion.obj.spec.node_name
             for other in (name for name in per_node if per_node[name] > per_node[node]):
                 yield (
                     f"the scale-down deletes pod {deletion.key} and unbalances the nodes: {node} "

@@ -146,10 +146,8 @@ def statefulset_creates_pod_from_correct_revision(
             yield f"{prefix} before its PersistentVolumeClaim {key} exists"
     if key := cached_stale_claim_key(sync.view, owner, ordinal):
         yield f"{prefix}, although the previous pod owns its PersistentVolumeClaim {key}"
-    revision, label = (
-        _revision_for_ordinal(sync, ordinal),
-        pod.metadata.labels.get(REVISION_HASH_LABEL),
-    )
+    revision = _revision_for_ordinal(sync, ordinal)
+    label = pod.metadata.labels.get(REVISION_HASH_LABEL)
     if revision is None:
         yield f"{prefix}, although no ControllerRevision holds the template"
     elif label != revision.metadata.name:

@@ -518,10 +518,8 @@ def _start_sync(state: ScalingHistory, event: ReconcileBegan) -> ScalingHistory:
     is_edited = uid in event.memory and (not past or past[-1].behavior != scaler.spec.behavior)
     if is_edited:
         return ScalingHistory(entries.set(uid, None))
-    pods, is_shared = (
-        event.view.list(Pod, scaler.metadata.namespace),
-        shares_scale_target(event.view.list(HorizontalPodAutoscaler), scaler),
-    )
+    pods = event.view.list(Pod, scaler.metadata.namespace)
+    is_shared = shares_scale_target(event.view.list(HorizontalPodAutoscaler), scaler)
     return ScalingHistory(
         entries,
         scaler,

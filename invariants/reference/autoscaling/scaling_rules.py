@@ -51,11 +51,9 @@ def hpa_respects_min_and_max_replicas(
 
     Without a metric, it scales only to bring the target back to one of these bounds.
     """
-    minimum, maximum, wanted = (
-        scaler.spec.min_replicas,
-        scaler.spec.max_replicas,
-        target.spec.replicas,
-    )
+    minimum = scaler.spec.min_replicas
+    maximum = scaler.spec.max_replicas
+    wanted = target.spec.replicas
     if not minimum <= wanted <= maximum:
         yield (
             f"{seen.sentence()} with replicas={wanted}, outside minReplicas={minimum} and "

@@ -36,10 +36,8 @@ def _scheduled_run_id(event: ApiEvent) -> str | None:
     """Return the CronJob's UID and the scheduled time if the event creates a Job, else None."""
     if event.kind != Job.kind or event.verb != "created":
         return None
-    owner, due = (
-        controller_of(event.obj),
-        event.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION),
-    )
+    owner = controller_of(event.obj)
+    due = event.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)
     return None if owner is None or due is None else f"{owner.uid} {due}"
 
 

@@ -42,10 +42,8 @@ def _is_fatal_error(response: Response) -> bool:
 
 def _was_interrupted(sync: ControllerSync, cron: CronJob) -> bool:
     """Return whether a request failed that the rest of the sync depends on."""
-    has_created, prunable = (
-        False,
-        _jobs_over_history_limit(sync, cron) if sync.answers else set[str](),
-    )
+    has_created = False
+    prunable = _jobs_over_history_limit(sync, cron) if sync.answers else set[str]()
     for request, response in sync.calls:
         has_created |= isinstance(request, Create)
         if isinstance(request, Delete) and request.key in prunable:
@@ -111,8 +109,9 @@ def _next_schedule_time(cron: CronJob, now: int) -> int | None:
         if spec.time_zone is not None:
             return None
         # With a starting deadline, the only bound is one full interval from now.
-        is_exact = spec.starting_deadline_seconds is None
-        return now + interval - (now - _last_schedule_time(cron)) % interval * is_exact
+        if spec.starting_deadline_seconds is not None:
+            return now + interval
+        return now + interval - (now - _last_schedule_time(cron)) % interval
     return next(scheduled_times(spec.schedule, spec.time_zone, now, now + LOOKBACK_SECONDS), None)
 
 

@@ -112,7 +112,8 @@ def job_deletes_exactly_surplus_pods(sync: JobSync, seen: ReconcileRan) -> Itera
     touched = {*sync.deleted, *(sync.untracked if sync.may_resize else ())}
     victims = [pod for pod in sync.active if key_of(pod) in touched]
     # A sync that may not resize the Job deletes no surplus pod.
-    expected = len(sync.active) if sync.must_stop else sync.surplus * sync.may_resize
+    surplus = sync.surplus if sync.may_resize else 0
+    expected = len(sync.active) if sync.must_stop else surplus
     if len(victims) != expected:
         yield (
             f"{sync.name} deletes {len(victims)} of its "

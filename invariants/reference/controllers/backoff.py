@@ -68,10 +68,8 @@ def _record_response(retries: RetryHistory, before: ControlPlane, event: Answere
     sender = next((each for each in programs if each.request is request), None)
     if sender is None or not sender.waiting.program.startswith(BUILT_IN_MODULE_PREFIXES):
         return retries
-    rejection, repeat = (
-        RejectedRequest(event.process, sender.key, request, _program_identity(sender)),
-        "",
-    )
+    rejection = RejectedRequest(event.process, sender.key, request, _program_identity(sender))
+    repeat = ""
     is_batch = isinstance(request, Create) and not request.obj.metadata.name
     # An entry without a sender is from an earlier sync that requeued the key at once.
     if evolve(rejection, sender=None) in retries.rejections:

@@ -111,10 +111,8 @@ def _check_ephemeral_claims(plane: ControlPlane) -> Iterator[str]:
         for volume in (
             each for each in value_at_path(pod, "spec.volumes", ()) if "ephemeral" in each
         ):
-            name, template = (
-                f"{key}-{volume['name']}",
-                value_at_path(volume, "ephemeral.volumeClaimTemplate"),
-            )
+            name = f"{key}-{volume['name']}"
+            template = value_at_path(volume, "ephemeral.volumeClaimTemplate")
             paths = ("metadata.labels", "spec.accessModes", "spec.resources", "spec.volumeMode")
             owners = [
                 each["uid"]

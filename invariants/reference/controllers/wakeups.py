@@ -326,11 +326,9 @@ def _find_unqueued_work(
     events: Iterable[WatchEvent] | None = None,
 ) -> Iterator[str]:
     """Describe each unqueued key whose sync would write; all keys, or those near ``events``."""
-    base_name, controller, process = (
-        _controller_name(name),
-        built_in_controller(name),
-        plane.processes[name],
-    )
+    base_name = _controller_name(name)
+    controller = built_in_controller(name)
+    process = plane.processes[name]
     view = plane.view(controller)
     keys: list[Hashable] = [
         key for kind in QUEUE_KEY_KINDS[base_name] for key in view.cache(kind).objects

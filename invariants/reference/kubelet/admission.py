@@ -77,10 +77,8 @@ def _with_allocated_resources(pod: Pod, machine: Machine) -> Pod:
         return pod
     pod_level, *sizes = allocated
     pairs = zip(spec.init_containers + spec.containers, sizes, strict=True)
-    sized, init_count = (
-        [evolve(each, resources=size) for each, size in pairs],
-        len(spec.init_containers),
-    )
+    sized = [evolve(each, resources=size) for each, size in pairs]
+    init_count = len(spec.init_containers)
     init, main = tuple(sized[:init_count]), tuple(sized[init_count:])
     return Pod(
         pod.metadata, evolve(spec, resources=pod_level, init_containers=init, containers=main)
@@ -322,10 +320,8 @@ def kubelet_admission_follows_node_pressure(
 ) -> Iterator[str]:
     """A kubelet rejects a new pod for node pressure exactly when that pressure applies to it."""
     for event in observed:
-        view, machine = (
-            view_for_pod_sync(before, event.node, event.pod),
-            before.machines[event.node],
-        )
+        view = view_for_pod_sync(before, event.node, event.pod)
+        machine = before.machines[event.node]
         pod = view.get(Pod, event.pod)
         if pod is None or is_static_pod(machine, event.pod):
             continue

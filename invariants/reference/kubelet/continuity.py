@@ -159,10 +159,8 @@ def _find_lost_pod_status(old: Pod, new: Pod) -> Iterator[str]:
 
 def _container_history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield where the pod's status misreports the images, times or exits of its containers."""
-    statuses, containers = (
-        container_statuses(pod),
-        all_containers(pod.spec),
-    )
+    statuses = container_statuses(pod)
+    containers = all_containers(pod.spec)
     if [(e.name, e.image) for e in statuses] != [(e.name, e.image) for e in containers]:
         yield "its container statuses do not have the names, order and images of the spec"
         return

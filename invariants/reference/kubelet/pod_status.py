@@ -207,10 +207,8 @@ def kubelet_skips_unchanged_status_write(
         if not event.first and event.request.obj.metadata.uid in in_doubt:
             continue
         obj = event.request.obj
-        cached, current = (
-            event.view.get(type(obj), key_of(obj)),
-            after.object(obj.kind, key_of(obj)),
-        )
+        cached = event.view.get(type(obj), key_of(obj))
+        current = after.object(obj.kind, key_of(obj))
         if cached is None or current is None or not obj.metadata.uid:
             continue
         if cached.status == obj.status == current.status:

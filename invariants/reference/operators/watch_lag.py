@@ -74,10 +74,8 @@ def operator_deletes_from_a_stale_cache(
     if not isinstance(request, Delete) or cache is None:
         return True
     sent = cache.objects.get(DATABASE_KIND, NO_OBJECTS).get(str(event.key))
-    cached, stored = (
-        event.view.get(request.kind, request.key),
-        before.object(request.kind, request.key),
-    )
+    cached = event.view.get(request.kind, request.key)
+    stored = before.object(request.kind, request.key)
     return (
         sent is None
         or sent.obj != event.view.get(DATABASE_KIND, str(event.key))

@@ -176,7 +176,7 @@ def _resource_fit_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> l
         mean = sum(n * weights[k] for k, n in scores.items()) / (sum(map(weights.get, scores)) or 1)
         # RequestedToCapacityRatio rounds to the nearest integer, and the other strategies round
         # down.
-        return int(mean + 0.5 * is_shaped)
+        return int(mean + 0.5) if is_shaped else int(mean)
 
     return list(map(score, nodes))
 

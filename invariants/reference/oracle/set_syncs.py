@@ -164,10 +164,8 @@ def pods_of(sync: SetSync) -> dict[str, Pod]:
 @memoize_last_call
 def revisions_of(sync: SetSync) -> list[ControllerRevision]:
     """Return the owner's revisions, oldest first, including one that this sync created or found."""
-    revisions, data = (
-        _owned_objects(sync, ControllerRevision),
-        revision_data(sync.owner.spec.template),
-    )
+    revisions = _owned_objects(sync, ControllerRevision)
+    data = revision_data(sync.owner.spec.template)
     for each in (*sync.sent(Create, REVISION_KIND), *sync.sent(Get, REVISION_KIND)):
         if each.response.ok and each.response.obj.data == data:
             revisions[key_of(each.response.obj)] = each.response.obj

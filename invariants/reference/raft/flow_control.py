@@ -45,16 +45,16 @@ def dummy_payload_of(entry: Entry) -> bytes:
     if change.v1:
         return encoded_changes[0]
     has_transition = isinstance(data, ExplicitEmptyData) or not change.leaves_joint
-    return _encode_field(0) * has_transition + b"".join(map(_encode_field, encoded_changes))
+    transition = _encode_field(0) if has_transition else b""
+    return transition + b"".join(map(_encode_field, encoded_changes))
 
 
 def encoded_size(entry: Entry) -> int:
     """Return the size of an entry in a message, in bytes."""
-    has_type, payload = (
-        entry.change is not None or isinstance(entry.data, ExplicitEmptyData),
-        dummy_payload_of(entry),
-    )
-    head = _encode_field(0) * has_type + _encode_field(entry.term) + _encode_field(entry.index)
+    has_type = entry.change is not None or isinstance(entry.data, ExplicitEmptyData)
+    payload = dummy_payload_of(entry)
+    type_field = _encode_field(0) if has_type else b""
+    head = type_field + _encode_field(entry.term) + _encode_field(entry.index)
     return len(head + (payload and _encode_field(payload)))
 
 

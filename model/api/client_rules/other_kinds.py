@@ -126,14 +126,10 @@ def _validate_limit_range_item(item: UntypedFields, path: str) -> Causes:
 
 def _validate_lb_source_ranges(service: UntypedFields, path: str) -> Causes:
     """Validate the source ranges annotation, unless ``loadBalancerSourceRanges`` overrides it."""
-    key, spec = (
-        "service.beta.kubernetes.io/load-balancer-source-ranges",
-        nested_object(service, "spec"),
-    )
-    ranges, annotation_path = (
-        nested_object(service, "metadata", "annotations").get(key),
-        f"metadata.annotations[{key}]",
-    )
+    key = "service.beta.kubernetes.io/load-balancer-source-ranges"
+    spec = nested_object(service, "spec")
+    ranges = nested_object(service, "metadata", "annotations").get(key)
+    annotation_path = f"metadata.annotations[{key}]"
     if ranges is not None and not spec.get("loadBalancerSourceRanges"):
         if spec.get("type") != "LoadBalancer":
             yield Cause(

@@ -78,10 +78,8 @@ def _validate_pod_spec(spec: UntypedFields, path: str) -> Causes:
     """Validate rules that span a pod spec, such as those on its OS and host namespaces."""
     os_name = string_field(nested_object(spec, "os"), "name")
     for owner, field_path in ((spec, path), *_containers_with_paths(spec, path)):
-        context, field_path = (
-            nested_object(owner, "securityContext"),
-            f"{field_path}.securityContext",
-        )
+        context = nested_object(owner, "securityContext")
+        field_path = f"{field_path}.securityContext"
         for key in filter(context.__contains__, _FORBIDDEN_FIELDS_BY_OS.get(os_name, ())):
             yield Cause(f"{field_path}.{key}", FORBIDDEN, f"cannot be set for a {os_name} pod")
         if context.get("procMount") == "Unmasked" and spec.get("hostUsers") is not False:
@@ -173,10 +171,8 @@ def _validate_container(container: UntypedFields, path: str) -> Causes:
         if "request" in claim and claim.discard("request") in whole_claims:
             yield Cause(f"{path}.resources.claims[{number}]", DUPLICATE, "the claim is given twice")
     for number, mount in enumerate_list_field(container, "volumeMounts"):
-        mount_path, propagation = (
-            f"{path}.volumeMounts[{number}]",
-            mount.get("mountPropagation", "None"),
-        )
+        mount_path = f"{path}.volumeMounts[{number}]"
+        propagation = mount.get("mountPropagation", "None")
         is_privileged = nested_object(container, "securityContext").get("privileged")
         if propagation == "Bidirectional" and not is_privileged:
             message = "Bidirectional is available only to privileged containers"
@@ -263,10 +259,8 @@ def _validate_pod_annotations(pod: UntypedFields, path: str) -> Causes:
         for _, each in enumerate_list_field(nested_object(pod, "spec"), "ephemeralContainers")
     ]
     for key, value in nested_object(pod, "metadata", "annotations").items():
-        annotation_path, is_app_armor = (
-            join_field_path(path, f"metadata.annotations[{key}]"),
-            key.startswith(APP_ARMOR_ANNOTATION_PREFIX),
-        )
+        annotation_path = join_field_path(path, f"metadata.annotations[{key}]")
+        is_app_armor = key.startswith(APP_ARMOR_ANNOTATION_PREFIX)
         pattern, expected = _ANNOTATION_FORMATS.get(
             APP_ARMOR_ANNOTATION_PREFIX if is_app_armor else key, ("", "")
         )
@@ -283,10 +277,8 @@ def _validate_app_armor_profile(profile: UntypedFields, path: str) -> Causes:
 
 
 def _validate_resource_divisor(selector: UntypedFields, path: str) -> Causes:
-    resource, divisor = (
-        string_field(selector, "resource"),
-        canonical_quantity(selector.get("divisor", "0")),
-    )
+    resource = string_field(selector, "resource")
+    divisor = canonical_quantity(selector.get("divisor", "0"))
     pattern = "0|1m?" if resource.endswith(".cpu") else "0|1([kMGTPE]|[KMGTPE]i)?"
     if not re.fullmatch(pattern, str(divisor)):
         message = f"expected 1m or 1 for cpu, or a unit like 1Mi for bytes, found {divisor}"

@@ -118,7 +118,8 @@ class _Parser:
     def _consume_text(self, expected: str) -> bool:
         """Advance past the text if it comes next, and return whether it did."""
         is_next = self.text.startswith(expected, self.at)
-        self.at += len(expected) * is_next
+        if is_next:
+            self.at += len(expected)
         return is_next
 
     def alternatives(self, depth: int) -> RegexNode:

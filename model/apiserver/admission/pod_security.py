@@ -193,10 +193,8 @@ def _existing_pod_warnings(attributes: AdmissionAttributes, options: HandlerOpti
     """Return the warnings about the pods that violate a namespace's new enforced standard."""
     if attributes.old is None:
         return ()
-    old, new = (
-        level_from_labels(attributes.old.metadata.labels),
-        level_from_labels(attributes.obj.metadata.labels),
-    )
+    old = level_from_labels(attributes.old.metadata.labels)
+    new = level_from_labels(attributes.obj.metadata.labels)
     if new.level == PRIVILEGED or (new.version == old.version and not new.is_stricter_than(old)):
         return ()
     by_reasons = defaultdict(list)
@@ -205,7 +203,8 @@ def _existing_pod_warnings(attributes: AdmissionAttributes, options: HandlerOpti
             by_reasons[", ".join(each.reason for each in violations)].append(pod.metadata.name)
     lines = []
     for reasons, (first, *others) in by_reasons.items():
-        suffix = f" (and {len(others)} other pod{'s' * (len(others) > 1)})" if others else ""
+        noun = "pods" if len(others) > 1 else "pod"
+        suffix = f" (and {len(others)} other {noun})" if others else ""
         lines.append(f"{first}{suffix}: {reasons}")
     heading = (
         f'existing pods in namespace "{attributes.name}" violate the new PodSecurity enforce level'

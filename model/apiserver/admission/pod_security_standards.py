@@ -68,7 +68,10 @@ class _PodUnderReview(NamedTuple):
         For example: ``["pod", 'container "web"']``.
         """
         names = self.where(is_bad)
-        return ["pod"] * bool(is_bad(self.context)) + [_describe_containers(names)] * bool(names)
+        parts = ["pod"] if is_bad(self.context) else []
+        if names:
+            parts.append(_describe_containers(names))
+        return parts
 
     def values(self, *path: str) -> set[str]:
         """Return the values of a string field in the security contexts of pod and containers."""
@@ -131,7 +134,8 @@ def _check_app_armor_profile(pod: _PodUnderReview) -> Violation | None:
         *sorted(pod.values("appArmorProfile", "type").difference(_CONFINED_PROFILE_TYPES)),
         *annotations,
     ]
-    offenders += [_pluralize("annotation", annotations)] * bool(annotations)
+    if annotations:
+        offenders.append(_pluralize("annotation", annotations))
     listed = ", ".join(f'"{each}"' for each in values)
     return _violation_by(
         offenders,
@@ -159,10 +163,8 @@ def _describe_added_capabilities(pod: _PodUnderReview, allowed: frozenset[str]) 
     }
     if not forbidden:
         return ""
-    containers, capabilities = (
-        _describe_containers(pod.where(added)),
-        _join_quoted(sorted(forbidden)),
-    )
+    containers = _describe_containers(pod.where(added))
+    capabilities = _join_quoted(sorted(forbidden))
     return f"{containers} must not include {capabilities} in securityContext.capabilities.add"
 
 
@@ -248,7 +250,7 @@ def _check_se_linux_options(pod: _PodUnderReview) -> Violation | None:
 
     offenders = pod.offenders(is_bad)
     types = sorted(pod.values("seLinuxOptions", "type") - allowed)
-    parts = [f"{_pluralize('type', types)} {_join_quoted(types)}"] * bool(types)
+    parts = [f"{_pluralize('type', types)} {_join_quoted(types)}"] if types else []
     parts += [f"{k} may not be set" for k in ("user", "role") if pod.values("seLinuxOptions", k)]
     return _violation_by(
         offenders,

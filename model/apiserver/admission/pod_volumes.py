@@ -71,10 +71,8 @@ def _with_token_volume(pod: Pod) -> Pod:
             return container
         return evolve(container, rest=container.rest.set("volumeMounts", (*mounts, mount)))
 
-    init_containers, containers = (
-        tuple(map(mounted, spec.init_containers)),
-        tuple(map(mounted, spec.containers)),
-    )
+    init_containers = tuple(map(mounted, spec.init_containers))
+    containers = tuple(map(mounted, spec.containers))
     if (init_containers, containers) == (spec.init_containers, spec.containers):
         return pod
     rest = spec.rest if existing_name else spec.rest.set("volumes", (*volumes, _TOKEN_VOLUME))

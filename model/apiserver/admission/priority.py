@@ -35,10 +35,8 @@ def admit_pod_priority(about: AdmissionAttributes) -> Subroutine:
         return about.refused(
             f"no PriorityClass with name {name} was found", DenialReason.REFERENCE, name
         )
-    priority, policy = (
-        priority_class.value,
-        str(priority_class.rest.get("preemptionPolicy", _PREEMPT_LOWER_PRIORITY)),
-    )
+    priority = priority_class.value
+    policy = str(priority_class.rest.get("preemptionPolicy", _PREEMPT_LOWER_PRIORITY))
     if _is_priority_set(spec, "priority") and spec.priority != priority:
         return about.refused(
             _PRIORITY_MISMATCH_MESSAGE.format("integer", "priority", spec.priority, priority)

@@ -143,10 +143,8 @@ def _resolve_params(
     param_kind = nested_object(policy, "paramKind")
     if not param_kind or not reference:
         return [None]
-    kind, group = (
-        string_field(param_kind, "kind"),
-        string_field(param_kind, "apiVersion").rpartition("/")[0],
-    )
+    kind = string_field(param_kind, "kind")
+    group = string_field(param_kind, "apiVersion").rpartition("/")[0]
     kind_info = KINDS.get(kind)
     if kind_info is None or kind_info.group != group:
         kind_info = yield from find_custom_kind(f"{kind}.{group}")
@@ -171,10 +169,8 @@ def _matches_param_ref(obj: Any, reference: UntypedFields) -> bool:
 
 
 def _request_variables(attributes: AdmissionAttributes, options: HandlerOptions) -> Subroutine:
-    request, user = (
-        dict(admission_request_fields(attributes, options.dry_run)),
-        options.user or ADMINISTRATOR,
-    )
+    request = dict(admission_request_fields(attributes, options.dry_run))
+    user = options.user or ADMINISTRATOR
     variables = {name: request.pop(name) for name in ("object", "oldObject")}
     request["userInfo"] = {"username": user.name, "groups": list(user.groups)}
     request |= {"requestKind": request["kind"], "requestResource": request["resource"]}

@@ -157,10 +157,8 @@ def _resolve_webhook_backend(hook: UntypedFields, attributes: AdmissionAttribute
     reference = nested_object(hook, "clientConfig", "service")
     namespace, name = string_field(reference, "namespace"), string_field(reference, "name")
     cached = yield GetFromCache(Service.kind, f"{namespace}/{name}")
-    unreachable, port_number = (
-        hook.set(BEHAVIOUR_KEY, UnreachableWebhook()),
-        reference.get("port", 443),
-    )
+    unreachable = hook.set(BEHAVIOUR_KEY, UnreachableWebhook())
+    port_number = reference.get("port", 443)
     if cached is None:
         return unreachable.set(_RESOLVE_ERROR_KEY, f'service "{name}" not found')
     if cached.obj.spec.type == "ExternalName":

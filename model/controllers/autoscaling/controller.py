@@ -293,10 +293,8 @@ def _object_metric_proposal(
 ) -> ReplicaProposal | str:
     if amount is None:
         return "no metrics returned"
-    total, average = (
-        parse_milli_value(metric_target.get("value")),
-        parse_milli_value(metric_target.get("averageValue")),
-    )
+    total = parse_milli_value(metric_target.get("value"))
+    average = parse_milli_value(metric_target.get("averageValue"))
     if average:
         return replicas_for_object_average(
             inputs, target.status.replicas or inputs.current, amount, average

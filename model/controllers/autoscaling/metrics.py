@@ -56,10 +56,8 @@ def usage_by_pod(
     serving = {pod.metadata.name for pod in pods_sharing_load(pods)}
     usage: dict[str, int] = {}
     for pod in pods:
-        name, pod_usage = (
-            pod.metadata.name,
-            annotated_metric_value(pod, USAGE_ANNOTATION_PREFIX, metric),
-        )
+        name = pod.metadata.name
+        pod_usage = annotated_metric_value(pod, USAGE_ANNOTATION_PREFIX, metric)
         if pod_usage is not None:
             usage[name] = pod_usage
         elif load is not None and pod.status.phase == "Running":

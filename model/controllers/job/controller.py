@@ -377,10 +377,8 @@ def _add_uncounted_pods(
     """Return the status with the pods ``leaving`` added to ``uncountedTerminatedPods``."""
     uncounted = get_uncounted_pods(status)
     succeeded, failed = list(uncounted.succeeded), list(uncounted.failed)
-    indexed, job_failed = (
-        job.spec.is_indexed,
-        over is not None and TERMINAL_CONDITION_FOR[over.type] == "Failed",
-    )
+    indexed = job.spec.is_indexed
+    job_failed = over is not None and TERMINAL_CONDITION_FOR[over.type] == "Failed"
     for pod in leaving:
         uid = pod.metadata.uid
         if uid in (*succeeded, *failed) or (indexed and completion_index_of(job, pod) is None):

@@ -115,10 +115,10 @@ def new_pod(job: Job, index: int | None, before: Pod | None) -> Pod:
         if job.spec.backoff_limit_per_index is not None:
             counted, ignored = (0, 0) if before is None else index_failure_counts(before)
             if before is not None:
-                counted, ignored = (
-                    counted + is_failure_counted(job, before),
-                    ignored + (not is_failure_counted(job, before)),
-                )
+                if is_failure_counted(job, before):
+                    counted += 1
+                else:
+                    ignored += 1
             annotations = annotations.set(INDEX_FAILURES_ANNOTATION, str(counted))
             if ignored:
                 annotations = annotations.set(IGNORED_FAILURES_ANNOTATION, str(ignored))

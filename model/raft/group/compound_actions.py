@@ -71,8 +71,8 @@ class FallBehind(OfMember):
     outages: int = 1
 
     def sentence(self) -> str:
-        twice = " twice" * (self.outages > 1)
-        compacts = " and compacts its log" * bool(self.compacted)
+        twice = " twice" if self.outages > 1 else ""
+        compacts = " and compacts its log" if self.compacted else ""
         return (
             f"member {self.member} is partitioned{twice} while leader {self.heir} makes "
             f"progress{compacts}"

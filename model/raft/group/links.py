@@ -162,9 +162,10 @@ class Reorder(OnLink):
     position: int = 1
 
     def sentence(self) -> str:
+        noun = "message" if self.position == 1 else "messages"
         return (
             f"member {self.target} receives a message from member {self.source} out of order "
-            f"(overtaking {self.position} older message{'s' * (self.position != 1)})"
+            f"(overtaking {self.position} older {noun})"
         )
 
 

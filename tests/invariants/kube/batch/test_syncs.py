@@ -58,7 +58,7 @@ FAULTS = {
     ),
     "job_pod_metadata_matches_template": (
         (PER_INDEX, f"{FAILS}; wait 1"),
-        ("job.pods", "new_pod", "counted + is_failure_counted(job, before)", "counted"),
+        ("job.pods", "new_pod", "counted += 1", "pass"),
     ),
     "job_ends_exactly_when_policy_requires": (
         (JOB | {"work.backoffLimit": 1}, FAILS),
