@@ -106,7 +106,7 @@ def _make_patch(
     if is_verbose():
         manual = build_patch(plan.manual_edits, has_diff=False).objects
         lines += Patch({}, (*patch.objects, *manual)).lines()
-    option = f" -d {shlex.quote(str(where))}" * (where != Path.cwd().resolve())
+    option = f" -d {shlex.quote(str(where))}" if where != Path.cwd().resolve() else ""
     if is_saved := bool(diff and path and not problem):
         lines += f"saved {path}", f"  apply: patch -p0{option} < {shlex.quote(str(path))}"
     elif diff:
@@ -121,7 +121,7 @@ def _describe(plan: CheckPatch, patch: Patch, effects: list[str], width: int) ->
     if plan.tried:
         lines.append(f"tried: {NO_SERVICE_FARES_WORSE}")
     if untried := sorted(map(display_name, plan.untried - plan.tried)):
-        names = f" for {abbreviate_names(untried)}" * bool(plan.tried)
+        names = f" for {abbreviate_names(untried)}" if plan.tried else ""
         why = ": the trials reached their step limit" if plan.is_cut_short else ""
         lines.append(f"not tried against the default questions{names}{why}")
     lines += effects
@@ -131,7 +131,9 @@ def _describe(plan: CheckPatch, patch: Patch, effects: list[str], width: int) ->
         f"{e['kind']} {e['metadata']['name']}" for each in patch.objects for e in each.added
     )
     if lacking:
-        names = abbreviate_names(lacking) + " (--verbose prints them)" * (not is_verbose())
+        names = abbreviate_names(lacking)
+        if not is_verbose():
+            names += " (--verbose prints them)"
         lines.append(f"the diff lacks some of these changes; make them by hand: {names}")
     if plan.manual:
         hint = "" if is_verbose() else " (--verbose prints them)"

@@ -87,7 +87,7 @@ class CheckProgress:
     def report(self, now: HuntProgress) -> None:
         """Show the progress within it."""
         if sys.stderr.isatty() or self.environment:
-            steps = f", {now.steps:,} steps" * bool(now.steps)
+            steps = f", {now.steps:,} steps" if now.steps else ""
             self.show(f"{self.environment or 'check'}: {now.doing}{steps}")
 
 
@@ -189,7 +189,8 @@ def _format_findings(
         yield from describe_similar_objects(list(omitted), MAX_LISTED_FINDINGS)
         yield f"fix: {suggestion}"
         for each in [each for each in same_fix if each.verified][:1]:
-            yield each.verification[0] + f" ({each.about})" * (len(same_fix) > 1)
+            about = f" ({each.about})" if len(same_fix) > 1 else ""
+            yield each.verification[0] + about
         first = next((each for each in same_fix if each.shown is not None), same_fix[0])
         if first.shown is not None:
             if is_detailed and first.happened:
@@ -317,7 +318,7 @@ def format_summary(checked: CheckResult) -> str:
     result, days = checked.result, checked.days
     if checked.change and checked.change.why_empty and not result.interrupted:
         return f"{checked.change.why_empty}; nothing was simulated"
-    new = "new " * (checked.change is not None)
+    new = "" if checked.change is None else "new "
     if checked.problems or checked.invalid:
         failures = (len(checked.invalid), "invalid document"), (checked.problems, "error")
         counts = [format_count(number, new + noun) for number, noun in failures if number]
@@ -339,7 +340,7 @@ def format_summary(checked: CheckResult) -> str:
     if result.episodes:
         done.append(f"{format_count(result.steps, 'step')} with faults")
     nodes = format_count(len(checked.config.nodes), "generated node" if checked.made_up else "node")
-    where = f" on {nodes}" * (len(checked.environments) < 2)
+    where = f" on {nodes}" if len(checked.environments) < 2 else ""
     scope = f"simulated {' and '.join(done)}{where}" if done else "nothing was simulated"
     suffix = ", interrupted" if result.interrupted else ""
     return f"{', '.join(counts)}; {format_scope(checked)}; {scope}, seed {result.seed}{suffix}"

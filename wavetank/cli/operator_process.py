@@ -154,8 +154,10 @@ def _print_clock_mode(hunt: ProcessHunt) -> None:
     from wavetank.programs.operators.lifecycle import format_duration
 
     if not hunt.why_real_time:
-        idled = f", and one run was idle for {format_duration(hunt.idle)}" * hunt.has_idled
-        print_line(f"the operator ran on simulated time{idled}")
+        line = "the operator ran on simulated time"
+        if hunt.has_idled:
+            line += f", and one run was idle for {format_duration(hunt.idle)}"
+        print_line(line)
         return
     print_line(
         f"the operator ran on real time, so timers over {hunt.patience:g} s were not reached: "

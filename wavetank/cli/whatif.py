@@ -275,7 +275,8 @@ def _format_report(
         )
     yield ""
     if answer.run is not None:
-        yield f"simulated{' so far' * (answer.verdict == 'undecided')}: {answer.run}"
+        label = "simulated so far" if answer.verdict == "undecided" else "simulated"
+        yield f"{label}: {answer.run}"
     if answer.provisional and answer.verdict == "undecided":
         yield f"provisional: {answer.provisional}"
     elif answer.plan and answer.verdict == "undecided":

@@ -104,7 +104,7 @@ class PatchFile:
 
     def _describe(self) -> Iterator[str]:
         tests = len({report.nodeid for report, _ in self._merged})
-        where = f" -d {shlex.quote(str(self._apply_in))}" * (self._apply_in != self._cwd)
+        where = f" -d {shlex.quote(str(self._apply_in))}" if self._apply_in != self._cwd else ""
         if self._problem:
             yield self._problem
             if self._path and is_generated(self._path):

@@ -280,7 +280,9 @@ class Kubectl:
         if not (force and delete_emptydir_data):
             self._execution.needs_whole_cluster("drains only if no pod on the node prevents it")
         note_disturbed_node(self._execution, name := self._node(node))
-        flags = (FORCE,) * bool(force) + (DELETE_EMPTYDIR_DATA,) * bool(delete_emptydir_data)
+        flags: tuple[str, ...] = (FORCE,) if force else ()
+        if delete_emptydir_data:
+            flags += (DELETE_EMPTYDIR_DATA,)
         pods = [each for each in self._plane.objects("Pod") if each.spec.node_name == name]
         if flags == DRAIN_FLAGS and not may_fail_to_evict(self._plane, pods):
             return self._perform(Drain(name))

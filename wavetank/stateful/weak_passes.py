@@ -147,9 +147,11 @@ def _disturbance_gaps(execution: Execution[Any], gaps: Gaps) -> Iterator[tuple[s
     for option, name, rows in _named_disturbances(execution):
         key = f"{NAMED}{option} {name}"
         if any(row.action is ExhaustMemory for row in rows) and gaps.get(PREVENTED + name) != "":
-            is_prevented = _is_exhaustion_prevented(execution)
-            yield PREVENTED + name, _LIMITS_FIT * is_prevented
-            yield from [(key, "")] * is_prevented
+            if _is_exhaustion_prevented(execution):
+                yield PREVENTED + name, _LIMITS_FIT
+                yield key, ""
+            else:
+                yield PREVENTED + name, ""
         if gaps.get(key) == "":
             continue
         if not {row.action for row in rows}.isdisjoint(map(type, run.actions)):

@@ -19,7 +19,9 @@ def check(
     as_json: bool = False,
 ) -> int:
     """Run ``wavetank check`` and return its exit code. Raises ``BadInput``."""
-    flags = [f"--budget={budget}", f"--seed={seed}", *["--json"] * as_json]
+    flags = [f"--budget={budget}", f"--seed={seed}"]
+    if as_json:
+        flags.append("--json")
     flags.append("--no-save" if folder is None else f"--save={folder}")
     options = build_parser("check").parse_args(["check", *flags, "--", *map(str, paths)])
     return int(options.run(options))

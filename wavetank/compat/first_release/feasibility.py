@@ -63,6 +63,8 @@ def report_feasibility(
     paths: Sequence[str], *, timeout_s: float = 20.0, as_json: bool = False
 ) -> int:
     """Run ``wavetank feasible`` and return its exit code. Raises ``BadInput``."""
-    flags = [f"--timeout={timeout_s}", *["--json"] * as_json]
+    flags = [f"--timeout={timeout_s}"]
+    if as_json:
+        flags.append("--json")
     options = build_parser("feasible").parse_args(["feasible", *flags, "--", *map(str, paths)])
     return int(options.run(options))

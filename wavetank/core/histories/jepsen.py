@@ -170,10 +170,8 @@ def _parse_json_events(text: str, where: str) -> Iterator[_HistoryEvent]:
     is_array, count = JSON_ARRAY.match(text), 0
     while start := JSON_START.search(text, offset):
         count += 1
-        line_number, event_start = (
-            line_number + text.count("\n", event_start, start.start()),
-            start.start(),
-        )
+        line_number = line_number + text.count("\n", event_start, start.start())
+        event_start = start.start()
         try:
             event, offset = decode(text, event_start)
             line = _from_json(event, line_number)

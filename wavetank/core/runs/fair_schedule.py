@@ -360,10 +360,8 @@ class FairSchedule:
         """Return the seconds until each timer that matters in an idle cluster, ascending."""
         plane = self._plane
         if self._has_changed(plane):
-            self._changed_at, self._polled_at = (
-                plane.clock,
-                plane.clock + seconds_until_all_polled(plane),
-            )
+            self._changed_at = plane.clock
+            self._polled_at = plane.clock + seconds_until_all_polled(plane)
             self._changes += 1
         self._last_plane = plane
         waits = (

@@ -79,14 +79,10 @@ def _check_warm_up(checker: Checker[W], config: Any) -> tuple[CheckerState, tupl
     for _ in range(config.kube.warm_up):
         if not run.findings:
             run.follow(checker.model.recovery(run.state))
-    warm_readings, (late_readings, findings) = (
-        run.readings,
-        Checker.of(checker.model, late).start(run.state),
-    )
-    monitors, ghosts = (
-        warm_readings.monitors.update(late_readings.monitors),
-        late_readings.ghosts.update(warm_readings.ghosts),
-    )
+    warm_readings = run.readings
+    late_readings, findings = Checker.of(checker.model, late).start(run.state)
+    monitors = warm_readings.monitors.update(late_readings.monitors)
+    ghosts = late_readings.ghosts.update(warm_readings.ghosts)
     readings = CheckerState(monitors, warm_readings.unreached + late_readings.unreached, ghosts)
     return readings, run.findings or findings
 

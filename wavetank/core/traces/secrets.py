@@ -266,10 +266,9 @@ class SecretRedactor:
             # A value such as .dockerconfigjson must remain a JSON object.
             is_object = parse_json_object(value.decode(errors="replace")) is not None
             text = f'{{"{REDACTED}":{number}}}' if is_object else f"{REDACTED}-{number}"
-            # Pad to the original length only for a large value.
-            self._placeholders[value] = text.ljust(
-                len(value) * (len(value) >= _MIN_LENGTH_PRESERVED)
-            )
+            if len(value) >= _MIN_LENGTH_PRESERVED:
+                text = text.ljust(len(value))
+            self._placeholders[value] = text
         return self._placeholders[value]
 
 

@@ -195,10 +195,8 @@ def indexed_jobs() -> KubeConfig:
         success_policy=SuccessPolicy((SuccessPolicyRule("0,2", 1),)),
         pod_replacement_policy="Failed",
     )
-    first, second = (
-        _job_with_exit_codes(per_index, "each", "0"),
-        batch_job(with_success_policy, "some"),
-    )
+    first = _job_with_exit_codes(per_index, "each", "0")
+    second = batch_job(with_success_policy, "some")
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(first, second, _job_with_exit_codes(per_index, "none", "1")),

@@ -217,6 +217,11 @@ def random_group_config(random: Random) -> RaftConfig:
 
     changes, check_quorum = some(6), bool(some(1, 0.5))
     faults = {name: some(4, 0.5) for name in REPLICATION_ONLY_CONFIG.faults}
+
+    def some_tears() -> int:
+        tears = some(2, 0.15)  # drawn even if unused, so that each seed keeps its later draws
+        return 0 if changes else tears
+
     return RaftConfig(
         members=random.choice((1, 2, 2, 3, 3, 3, 3, 4, 5)),
         learners=some(2, 0.3),
@@ -237,7 +242,7 @@ def random_group_config(random: Random) -> RaftConfig:
         step_down_on_removal=bool(some(1, 0.8)),
         async_storage_writes=bool(some(1, 0.3)),
         clock_skew=some(2, 0.3) or None,
-        faults=FrozenMap({**faults, "tear": some(2, 0.15) * (not changes)}),
+        faults=FrozenMap({**faults, "tear": some_tears()}),
         minority_stays_down=bool(some(1)),
         joint_demotions=bool(some(1)),
         max_size_per_msg=some(24, 0.3) or None,

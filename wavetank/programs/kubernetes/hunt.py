@@ -103,10 +103,8 @@ class RealHuntRequest:
 
     def checker(self, request: HuntRequest) -> Checker[ControlPlane]:
         """Return the checker, which always looks for crashes and for differences of releases."""
-        checker, asked = (
-            real_component_checker(request.model),
-            {each.name for each in request.asked},
-        )
+        checker = real_component_checker(request.model)
+        asked = {each.name for each in request.asked}
         if request.invariant is None:
             return checker
         kept = (e for e in checker.invariants if e.name in asked or is_always_checked(e))

@@ -124,11 +124,9 @@ class _RealMachineTest:
             f"real components of Kubernetes {self._release.version} (seed {self._seed}, no "
             f"reference checks) sent {format_count(total, 'request')}: {each or 'there are none'}",
             *notes,
-            *(
-                ["no cluster was generated; all runs used the example"]
-                * bool(self._setup.generates)
-            ),
         )
+        if self._setup.generates:
+            totals.notes += ("no cluster was generated; all runs used the example",)
 
     # Choosing.
 
@@ -245,10 +243,8 @@ def _find_enabling_action(
     goal: str, target: MachineTimelineTarget, options: Mapping[str, Sequence[Disturbance]]
 ) -> Action | None:
     """Return a step that makes a goal possible at once, as a cordon does for an uncordon."""
-    rows, run = (
-        [row for row in target.rules if _fault_or_operation_label(row) == goal],
-        target.run,
-    )
+    rows = [row for row in target.rules if _fault_or_operation_label(row) == goal]
+    run = target.run
     for first, *_ in options.values() if rows else ():
         after = run.model.step(run.state, first).state if isinstance(first, Action) else run.state
         if isinstance(first, Action) and possible_disturbances(rows, after):

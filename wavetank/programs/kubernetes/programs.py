@@ -130,5 +130,6 @@ def command_for(
         flags.append(f"--concurrent-{program.workers}-syncs=1")
     for flag, value in config.flags.items():
         if flag not in MODEL_ONLY_FLAGS:
-            flags.append(f"--{flag}={value}{'s' * flag.endswith('period')}")
+            unit = "s" if flag.endswith("period") else ""
+            flags.append(f"--{flag}={value}{unit}")
     return [str(release.controller_manager), *flags]

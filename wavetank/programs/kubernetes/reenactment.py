@@ -73,9 +73,14 @@ class ReplaySchedule:
     has_gate: bool = False
 
     def __str__(self) -> str:
-        events = "events in bursts" if self.in_bursts else "events one by one"
-        timing = ", late start" * self.starts_late + ", ten-second steps" * self.splits_jumps
-        return events + timing + ", feature gate MaxUnavailableStatefulSet=true" * self.has_gate
+        parts = ["events in bursts" if self.in_bursts else "events one by one"]
+        if self.starts_late:
+            parts.append("late start")
+        if self.splits_jumps:
+            parts.append("ten-second steps")
+        if self.has_gate:
+            parts.append("feature gate MaxUnavailableStatefulSet=true")
+        return ", ".join(parts)
 
     @property
     def for_control(self) -> ReplaySchedule:

@@ -278,7 +278,9 @@ class OperatorCluster(RunRecords):
         code = answer.code if isinstance(answer, HttpResponse) else 200
         if not is_retry or code != 409:
             failure = f" and gets HTTP {code}" if code >= 400 else ""
-            self.tell_operation(operation, failure + ", and retries" * (code == 409))
+            if code == 409:
+                failure += ", and retries"
+            self.tell_operation(operation, failure)
         if isinstance(answer, HttpResponse) and code >= 400:
             message = (answer.body or {}).get("message")
             self.rejected[operation] = code, describe_error(operation.path, code, message)

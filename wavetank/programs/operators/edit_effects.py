@@ -66,8 +66,10 @@ def ignored_edits(
         exact, overlapping = [], []
         for edit, places in zip(edits, effects, strict=True):
             paths = [other for each, other in places if each == kind]
-            exact += [edit] * (path in paths)
-            overlapping += [edit] * any(path.startswith(p) or p.startswith(path) for p in paths)
+            if path in paths:
+                exact.append(edit)
+            if any(path.startswith(p) or p.startswith(path) for p in paths):
+                overlapping.append(edit)
         for edit in (exact or overlapping)[-1:]:
             if (resource := edited_resource(edit, cluster)) is not None:
                 for field in edit.edited_fields:

@@ -38,7 +38,8 @@ def mock_skeleton(attempts: Iterable[str]) -> str:
                 targets[mock, re.sub(r"(-[a-z\d]{8,10})?-(\d+|\w{5})$", "-*", found["name"])] = None
             elif found and found["port"] not in _OTHER_PROTOCOL_PORTS:
                 is_local = found["name"] in ("localhost", "127.0.0.1")
-                targets[mock, found["name"] + f":{found['port'] or '*'}" * is_local] = None
+                port = f":{found['port'] or '*'}" if is_local else ""
+                targets[mock, found["name"] + port] = None
     functions = "".join(
         f"\n\n\n@{mock}({json.dumps(target)})\n"
         f"def answer_{re.sub(r'[^a-z0-9]+', '_', target.lower()).strip('_')}(request, state):"

@@ -234,7 +234,8 @@ class FinalStateOracle:
         is_upgrade, other = plan.operations[-1] == UPGRADE_OPERATION, self.fault_free(fresh)
         cluster.why_uncompared = self._why_incomparable(plan, outcome, other)
         if why := cluster.why_uncompared:
-            cluster.notes += [f"not tested: the objects after the upgrade: {why}"] * is_upgrade
+            if is_upgrade:
+                cluster.notes.append(f"not tested: the objects after the upgrade: {why}")
             return ""
         complaints = self._fresh_complaints(plan, other)
         reference = self._references[fresh.operations]
@@ -441,9 +442,9 @@ class FinalStateOracle:
             other = self._run(
                 OperatorPlan(plan.seed + variant, plan.operations, timing), self._shifted
             )
-            before, expected = (
-                expected,
-                widen_expectation(expected, other.cluster.final_state(names, is_detailed=True)),
+            before = expected
+            expected = widen_expectation(
+                expected, other.cluster.final_state(names, is_detailed=True)
             )
             if sorted(map(to_canonical_json, before)) == sorted(map(to_canonical_json, expected)):
                 break

@@ -126,7 +126,9 @@ def describe_error(path: str, code: int, message: object) -> str:
     text = " ".join(str(message or "").split())
     if not text or ("/secrets" in path and code in (400, 422)):
         return f"HTTP {code}"
-    return f"HTTP {code}: {text[:MAX_ERROR_LENGTH]}{'...' * (len(text) > MAX_ERROR_LENGTH)}"
+    if len(text) > MAX_ERROR_LENGTH:
+        text = f"{text[:MAX_ERROR_LENGTH]}..."
+    return f"HTTP {code}: {text}"
 
 
 def format_names(names: Sequence[str], limit: int = MAX_LISTED_NAMES) -> str:

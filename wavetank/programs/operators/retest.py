@@ -54,10 +54,8 @@ def replay_with_operator(
     outcome = run(plan, trace.config)
     oracle = FinalStateOracle(run, trace.config)
     is_decided = oracle.judge(plan, outcome)
-    before, now = (
-        _operator_requests(trace.actions),
-        _operator_requests(outcome.cluster.session.run.actions),
-    )
+    before = _operator_requests(trace.actions)
+    now = _operator_requests(outcome.cluster.session.run.actions)
     differs = describe_divergence(before, now)
     if not outcome.cluster.broken:
         return OperatorReplayResult(outcome, len(now), differs, is_decided=is_decided)

@@ -44,10 +44,8 @@ class ContainerCreatedObjects:
         from wavetank.programs.serve.access import stored_rbac_policy
 
         account = string_field(pod.spec.rest, "serviceAccountName") or "default"
-        user, policy = (
-            impersonated_user(service_account_username(namespace, account), []),
-            stored_rbac_policy(plane),
-        )
+        user = impersonated_user(service_account_username(namespace, account), [])
+        policy = stored_rbac_policy(plane)
         required = {(each.kind, each.key) for each in config_references(pod) if not each.optional}
         for kind, resource in _RESOURCE_BY_KIND.items():
             if policy.authorize(user, AccessAttributes("create", "", resource, namespace)).allowed:

@@ -112,7 +112,8 @@ def _short_names(row: Kind) -> dict[str, list[str]]:
 def _subresources_of(row: Kind) -> Iterator[tuple[str, str, str, str, tuple[str, ...]]]:
     """Yield the name, group, version, kind and verbs of each subresource."""
     is_account = (row.group, row.kind) == ("", "ServiceAccount")  # tokens are issued in ``tokens``
-    for name in (*row.subresources, *("token",) * is_account):
+    names = (*row.subresources, "token") if is_account else row.subresources
+    for name in names:
         like_parent = (row.group, row.version, row.kind, ("get", "patch", "update"))
         yield (name, *_SUBRESOURCES.get(name, like_parent))
 

@@ -25,10 +25,8 @@ def first_match(data: Any, path: str) -> Any:
         step = _PATH_SEGMENT.match(path)
         if step is None:
             return None
-        found, path = (
-            [inner for each in found for inner in _apply_step(each, step)],
-            path[step.end() :],
-        )
+        found = [inner for each in found for inner in _apply_step(each, step)]
+        path = path[step.end() :]
     return next(iter(found), None)
 
 

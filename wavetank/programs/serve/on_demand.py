@@ -110,10 +110,8 @@ class OnDemandWriter:
 
     def _bootstrap(self, root: str, namespace: str, plural: str, name: str | None) -> None:
         for data in _bootstrap_objects(plural):
-            obj_namespace, obj_name = (
-                data["metadata"].get("namespace", ""),
-                data["metadata"]["name"],
-            )
+            obj_namespace = data["metadata"].get("namespace", "")
+            obj_name = data["metadata"]["name"]
             is_wanted = namespace in ("", obj_namespace) and name in (None, obj_name)
             if is_wanted and (plural, obj_namespace, obj_name) not in self._bootstrapped:
                 self._bootstrapped.add((plural, obj_namespace, obj_name))

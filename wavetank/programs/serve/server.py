@@ -190,10 +190,8 @@ class SessionServer:
             waits = self.session.waits or (self.faults is not None and self.faults.waits)
             idle_limit = PENDING_TIMER_IDLE_LIMIT_S if waits else IDLE_LIMIT_S
             if self._is_client_polling:  # a client is polling for a change
-                self._idle_seconds, self._is_client_polling = (
-                    min(self._idle_seconds, idle_limit - 1),
-                    False,
-                )
+                self._idle_seconds = min(self._idle_seconds, idle_limit - 1)
+                self._is_client_polling = False
             if self._idle_seconds >= idle_limit:
                 self._wake_clock.clear()
                 continue

@@ -107,7 +107,8 @@ def _client_tls_context(ca_bundle: str, is_any_date: bool = False) -> ssl.SSLCon
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.hostname_checks_common_name = False
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # Go trusts any certificate of the bundle
-    context.verify_flags |= _X509_NO_CHECK_TIME * is_any_date
+    if is_any_date:
+        context.verify_flags |= _X509_NO_CHECK_TIME
     if not ca_bundle:
         context.load_default_certs()
         return context

@@ -143,10 +143,8 @@ async def _call_conversion_webhook(
     callout: PendingWebhookCall, request: dict[str, Any], services: Mapping[str, int]
 ) -> list[str]:
     response, _ = await _send_review(callout, request, services)
-    result, objects = (
-        _typed_field(response, "result", {}),
-        _typed_field(response, "convertedObjects", []),
-    )
+    result = _typed_field(response, "result", {})
+    objects = _typed_field(response, "convertedObjects", [])
     if result.get("status") != "Success":
         raise WebhookError(str(result.get("message") or "response.result.status was not 'Success'"))
     if len(objects) != len(request["objects"]):

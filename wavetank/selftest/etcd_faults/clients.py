@@ -64,11 +64,9 @@ class RegisterClient:
         """Send a request about every ``pace`` s, on ``keys`` keys at a time, until ``over`` is
         set.
         """
-        client, incarnation, last_values = (
-            EtcdClient(self.address, REQUEST_TIMEOUT),
-            0,
-            dict[str, str | None](),
-        )
+        client = EtcdClient(self.address, REQUEST_TIMEOUT)
+        incarnation = 0
+        last_values = dict[str, str | None]()
         began = time.monotonic()
         while not over.is_set():
             period = int((time.monotonic() - began) / KEY_ROTATION_INTERVAL)
@@ -93,9 +91,9 @@ class RegisterClient:
         new, old = self.notes.fresh(), last_values.get(key)
         argument = [old, new] if operation == "cas" else new
         put = Put(key, new)
-        compares = _SLOW_COMPARES * self.is_slow + (Compare(key, "value", old),) * (
-            operation == "cas"
-        )
+        compares: tuple[Compare, ...] = _SLOW_COMPARES if self.is_slow else ()
+        if operation == "cas":
+            compares += (Compare(key, "value", old),)
         request: Request = Txn(compares, (put,)) if compares else put
         self.notes.note(process, "invoke", operation, key, argument)
         reply = try_request(client, request)

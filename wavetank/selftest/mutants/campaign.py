@@ -204,7 +204,9 @@ class VerdictCache:
         record |= {"code": self.code, "files": key[2]}
         self.path.parent.mkdir(parents=True, exist_ok=True)
         with self.path.open("a", encoding="utf-8") as file:
-            file.write("\n" * self.is_cut_off + json.dumps(record) + "\n")
+            if self.is_cut_off:
+                file.write("\n")
+            file.write(json.dumps(record) + "\n")
         self.is_cut_off = False
         self.known[key] = (case.seconds, case.seed, verdict)
 
@@ -242,9 +244,8 @@ def run_campaign(
             else:
                 untested.append(each.mutation)
         model_names = sorted({name for each in untested for name in models_for_mutation(each)})
-        request = evolve(
-            request, mutations=tuple(untested), models=tuple(model_names) * (judge == "invariants")
-        )
+        models = tuple(model_names) if judge == "invariants" else ()
+        request = evolve(request, mutations=tuple(untested), models=models)
         for message in run_oracle_in_subprocess(request) if untested else ():
             if isinstance(message, str):
                 yield message

@@ -53,11 +53,9 @@ def check_recovered(execution: Execution[Any], steps: int, entries: int) -> None
         _run_rounds(judged, execution.fair_time)
     if judged.findings:
         del execution.spans[entries:]
-        execution.run, execution.phase, execution.checks_model = (
-            judged,
-            RunPhase.NOT_RECOVERED,
-            True,
-        )
+        execution.run = judged
+        execution.phase = RunPhase.NOT_RECOVERED
+        execution.checks_model = True
         execution.raise_findings()
 
 

@@ -114,10 +114,8 @@ def heal_faults(execution: Execution[Any], fault: str | None, target: tuple[Any,
         if limit in (None, getattr(model.rule_of(cause), "fault", None)) and _hits(cause, target)
     ]
     execution.take_fair_steps(schedule.heal(repairs))
-    note_call(
-        execution.gaps,
-        f"heal had no effect: no such {fault} was in place" * bool(fault and not repairs),
-    )
+    gap = f"heal had no effect: no such {fault} was in place" if fault and not repairs else ""
+    note_call(execution.gaps, gap)
     return bool(repairs)
 
 
@@ -125,7 +123,8 @@ def note_disturbed_node(execution: Execution[Any], node: str) -> None:
     """Record whether the node that the user's code crashes, cuts off or drains has any pods."""
     pods = control_plane_of(execution.run.state).objects("Pod")
     is_empty = bool(pods) and all(pod.spec.node_name != node for pod in pods)
-    note_call(execution.gaps, f"node {node} had no pods to disturb" * is_empty, is_returned=False)
+    gap = f"node {node} had no pods to disturb" if is_empty else ""
+    note_call(execution.gaps, gap, is_returned=False)
 
 
 def _note_target(execution: Execution[Any], fault: str, target: tuple[Any, ...]) -> None:

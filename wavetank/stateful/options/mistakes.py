@@ -159,7 +159,7 @@ def _suspects(
             if not hasattr(value, "__get__") and not callable(value):
                 suspect = _suspect_attribute(name, options, cls)
             if suspect is None and is_assigned and name.islower():
-                hint = "; pass it to requests_succeed" * (name in _ARGUMENTS_OF_CLAIMS)
+                hint = "; pass it to requests_succeed" if name in _ARGUMENTS_OF_CLAIMS else ""
                 message = f"{name} is not an option, and nothing reads it{hint}"
                 suspect = _Suspect(message, False, not is_local)
         if suspect is not None:
@@ -307,9 +307,9 @@ def _why_ineffective(node: ast.stmt, parent: ast.AST, siblings: list[ast.stmt]) 
         return f"{name} is replaced by a later definition" if is_replaced and not is_read else ""
     decorators = {last_name(getattr(e, "func", e)) for e in getattr(node, "decorator_list", ())}
     is_lost = decorators & {"invariant", "rule"} and isinstance(parent, ast.FunctionDef)
-    return f"{name} is inside a function, and never runs" * bool(
-        is_lost and not is_name_read(name, parent)
-    )
+    if is_lost and not is_name_read(name, parent):
+        return f"{name} is inside a function, and never runs"
+    return ""
 
 
 def _compared_phases(nodes: Iterable[ast.AST]) -> Iterator[tuple[str, int]]:

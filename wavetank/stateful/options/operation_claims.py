@@ -149,10 +149,8 @@ def unfinished_operations(
 
     With ``targets``, only the rollouts of the workloads that are now behind one of them count.
     """
-    start, is_search = (
-        control_plane_of(machine._wavetank.setup.start.state),
-        not is_plain_test(machine),
-    )
+    start = control_plane_of(machine._wavetank.setup.start.state)
+    is_search = not is_plain_test(machine)
     excused_images = plane.config.bad_images if is_search else ()
     rollouts = list(_rollouts(start, plane, excused_images))
     if rollouts and targets:

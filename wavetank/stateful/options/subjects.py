@@ -180,8 +180,10 @@ def _select(subjects: Subjects, plane: ControlPlane) -> Selection:
         excluded.update(matches)
     groups: dict[str, list[ObjectKey]] = {}
     for key in keys:
-        is_judged = key not in excluded and subjects.needs_pods
-        reason = _why_unjudged(plane, objects[key]) if is_judged else EXCLUDED * (key in excluded)
+        if key in excluded:
+            reason = EXCLUDED
+        else:
+            reason = _why_unjudged(plane, objects[key]) if subjects.needs_pods else ""
         groups.setdefault(reason, []).append(key)
     checked = groups.pop("", None) or groups.pop(SINGLE_POD, [])  # a pattern may ask for just these
     for key in checked if subjects.needs_pods else ():
@@ -191,9 +193,10 @@ def _select(subjects: Subjects, plane: ControlPlane) -> Selection:
             groups.setdefault("port that no pod declares", []).append(f"{key}:{port}")
     selection = Selection(kind, tuple(checked), groups)
     if not selection.checked:
-        hint = "\nIf the run begins before any pod exists, set start_converged = True."
-        lines = (f"no {kind} is left to check", *selection.describe_unchecked())
-        raise BadInput("\n  ".join(lines) + hint * (NO_PODS in groups))
+        message = "\n  ".join((f"no {kind} is left to check", *selection.describe_unchecked()))
+        if NO_PODS in groups:
+            message += "\nIf the run begins before any pod exists, set start_converged = True."
+        raise BadInput(message)
     return selection
 
 

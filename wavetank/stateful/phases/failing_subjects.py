@@ -132,7 +132,8 @@ class _Survey:
         for name, selection in self._test.selections.items():
             failed = sorted(key for claim, key in self.failures if claim == name)
             count = format_count(len(selection.checked), selection.kind, plural_of(selection.kind))
-            yield f"{name} fails for {len(failed):,} of {count}" + ":" * bool(failed)
+            heading = f"{name} fails for {len(failed):,} of {count}"
+            yield f"{heading}:" if failed else heading
             for key in failed:
                 first, *causes = self.failures[name, key]
                 yield from (f"  {key}: {first}", *(f"    {each}" for each in causes))

@@ -117,11 +117,9 @@ def _convert_endpoint(old: JsonFields, new: JsonFields) -> None:
         new["target_ref"] = evolve(new.get("target_ref") or ObjectReference("Pod"), **pod)
 
 
-_QUANTITY_MAP, _STRING_MAP, _AFFINITY_TERMS = (
-    FrozenMap[str, int],
-    FrozenMap[str, str],
-    tuple[PodAffinityTerm, ...],
-)
+_QUANTITY_MAP = FrozenMap[str, int]
+_STRING_MAP = FrozenMap[str, str]
+_AFFINITY_TERMS = tuple[PodAffinityTerm, ...]
 
 LEGACY_CLASS_LAYOUTS: dict[type[Any], LegacyClassLayout] = {
     Affinity: LegacyClassLayout(

@@ -156,10 +156,8 @@ def _encode_old_etcd_start(config: Any, is_raft_given: bool) -> bytes:
     group = model_named("raft").start(config.raft)
     empty: FrozenMap[str, Any] = FrozenMap()
     store = _encode_old_record("Store", 1, empty, (), 0)
-    server, backend = (
-        _encode_old_record("Server", store, 0, *[empty] * 4),
-        _encode_old_record("Backend", store, 0),
-    )
+    server = _encode_old_record("Server", store, 0, *[empty] * 4)
+    backend = _encode_old_record("Backend", store, 0)
     client = _encode_old_record("Client", "", "", 0, "", 1)
     servers, backends = (FrozenMap(dict.fromkeys(group.members, e)) for e in (server, backend))
     clients = FrozenMap({f"client {number + 1}": client for number in range(config.clients)})

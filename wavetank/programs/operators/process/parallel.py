@@ -16,26 +16,30 @@ from attrs import frozen
 
 from wavetank.core.support.forking import ForkedCall
 from wavetank.programs.operators.interface import OperatorRun
+from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.operators.search_order import PlanWithFaults
 from wavetank.programs.operators.time_limit import OutOfTimeError
 from wavetank.programs.serve.fault_schedule import InjectedFault
+from wavetank.search.causes import Cause
 from wavetank.search.hunts.loop import SearchLoop
-
-_MERGED_RECORDS = ("has_injected", "refused", "unanswered", "notes", "missing_rules", "premature")
-"""The attributes of a hunt that become the union of its own value and that of a fork."""
 
 
 @frozen
 class _AttemptReport:
-    """What one attempt has added to a hunt. ``records`` has the fork's ``_MERGED_RECORDS``."""
+    """What one attempt has added to a hunt."""
 
     runs: int
     steps: int
     undecided: int
     unrepeated: list[str]
-    records: dict[str, Any]
+    has_injected: bool
+    refused: dict[str, None]
+    unanswered: dict[str, None]
+    notes: dict[str, None]
+    missing_rules: set[MissingRule]
+    premature: dict[frozenset[Cause], str]
     violations: dict[str, str]
     has_new_expectation: bool
 
@@ -100,7 +104,12 @@ class ParallelProcessHunt(ProcessHunt):
             self.steps,
             self.undecided,
             self.unrepeated,
-            {name: getattr(self, name) for name in _MERGED_RECORDS},
+            self.has_injected,
+            self.refused,
+            self.unanswered,
+            self.notes,
+            self.missing_rules,
+            self.premature,
             violations,
             self._oracle.expected(plan.operations) is not expected,
         )
@@ -124,17 +133,25 @@ class ParallelProcessHunt(ProcessHunt):
             if report is None:  # an error will be raised here too
                 yield attempt
                 continue
-            self.runs += report.runs
-            self.steps += report.steps
-            self.unrepeated += report.unrepeated
-            for name, value in report.records.items():
-                setattr(self, name, getattr(self, name) | value)
+            self._merge(report)
             if report.violations or report.has_new_expectation:
                 self._reported[attempt] = report.violations
                 yield attempt
             else:
                 self.undecided += report.undecided
                 self.note_attempt(*attempt)
+
+    def _merge(self, report: _AttemptReport) -> None:
+        """Add a fork's counts and records to those of this process."""
+        self.runs += report.runs
+        self.steps += report.steps
+        self.unrepeated += report.unrepeated
+        self.has_injected |= report.has_injected
+        self.refused |= report.refused
+        self.unanswered |= report.unanswered
+        self.notes |= report.notes
+        self.missing_rules |= report.missing_rules
+        self.premature |= report.premature
 
     def begin_attempt(self) -> None:
         """Also forget what a fork has seen in the last attempt."""

@@ -182,11 +182,9 @@ class OperatorPod:
     def _own_pod(self) -> dict[str, Any]:
         """Return a pod of the manager that no other replica has, and create one if necessary."""
         assert self._manager is not None
-        session, manager, taken = (
-            self._simulation.session,
-            self._manager,
-            self._simulation.pod_names,
-        )
+        session = self._simulation.session
+        manager = self._manager
+        taken = self._simulation.pod_names
         metadata = manager.template.get("metadata", {})
         taken.discard(self._name)
         for is_created in (False, True):

@@ -127,10 +127,8 @@ class OperatorWebhooks(WebhookCaller):
     def _send_with_retries(self, callout: PendingWebhookCall) -> list[WebhookReply]:
         """Repeat a call, as a user would, while the operator starts or a fault disturbs it."""
         cluster = self._simulation
-        give_up, deadline = (
-            cluster.agenda.now + MAX_OPERATOR_DOWNTIME_S,
-            cluster.spent + cluster.waiting.limit,
-        )
+        give_up = cluster.agenda.now + MAX_OPERATOR_DOWNTIME_S
+        deadline = cluster.spent + cluster.waiting.limit
         idle = 0.0
         while True:
             before = cluster.pod.process.pid, len(cluster.fate.struck)

@@ -55,7 +55,7 @@ FLAGS_BY_PROGRAM = {
         "--concurrent-namespace-syncs=30",
         "--node-monitor-period=2s",
         *(
-            f"--{flag}={value}{'s' * flag.endswith('period')}"
+            f"--{flag}={value}s" if flag.endswith("period") else f"--{flag}={value}"
             for flag, value in CONTROLLER_MANAGER_FLAGS.items()
         ),
     ),
@@ -122,10 +122,8 @@ def record_scenarios(
     send = SequenceRecorder(server, f"from-{start}", managed=False).unrecorded
     recordings, scripts, all_done_at = [], [], start
     for index, spec in enumerate(plots):
-        name, begins = (
-            f"{spec.name}-{len(proxy.gates):04}",
-            start + index // SCENARIO_STARTS_PER_SECOND,
-        )
+        name = f"{spec.name}-{len(proxy.gates):04}"
+        begins = start + index // SCENARIO_STARTS_PER_SECOND
         if spec.alone:
             scripts.append((all_done_at, _clear_cluster(send)))
             begins = all_done_at + ROUND_SECONDS

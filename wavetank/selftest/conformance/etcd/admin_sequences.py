@@ -144,6 +144,7 @@ def alarm_requests(kind: str) -> st.SearchStrategy[Step]:
     requests += [
         Alarm(action, kind, each) for action in ("activate", "deactivate") for each in members
     ]
-    # None stands for the put that exceeds the quota, which is built only when drawn.
-    requests += [None] * (kind == NOSPACE)
+    if kind == NOSPACE:
+        # None stands for the put that exceeds the quota, which is built only when drawn.
+        requests.append(None)
     return st.sampled_from(requests).map(lambda each: each or Put("a", "x" * BACKEND_QUOTA_BYTES))

@@ -102,10 +102,8 @@ class KubeletReplay(CheckedCluster):
         super().__init__(_kubelet_invariant_checker(), _scenario_config(story, driven))
         self.seen: list[Any] = []
         self.second, self._uid = 0, ""
-        self._behaviours, self._kinds = (
-            scenarios.behaviours_by_image(story),
-            scenarios.compared_kinds(story),
-        )
+        self._behaviours = scenarios.behaviours_by_image(story)
+        self._kinds = scenarios.compared_kinds(story)
         self._last_observed: dict[str, Any] = {}
         self._values_by_revision: dict[int, list[str]] = {}
         self._stop_requested: dict[str, int] = {}

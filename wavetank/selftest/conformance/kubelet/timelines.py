@@ -140,10 +140,8 @@ def _timeline_is_covered_by(
     one: Timeline, other: Timeline, scenario: Any, container_changes: list[float]
 ) -> bool:
     """Return whether ``other`` has each lasting value of ``one`` at its start, middle and end."""
-    end, transient_seconds = (
-        scenario["seconds"],
-        max(TRANSIENT_SECONDS, scenario.get("slack", 0) / 2),
-    )
+    end = scenario["seconds"]
+    transient_seconds = max(TRANSIENT_SECONDS, scenario.get("slack", 0) / 2)
     for since, until, value in _timeline_intervals(one, end):
         for when in (
             (since, (since + until) / 2, until) if until - since > transient_seconds else ()

@@ -134,7 +134,9 @@ def _allocation_band(port_or_address: Any) -> str:
     if isinstance(port_or_address, int):
         return "upper" if 30086 <= port_or_address <= 32767 else ""
     if found := re.fullmatch(r"10\.0\.0\.(\d+)", str(port_or_address)):
-        return "upper" if 17 <= int(found[1]) <= 254 else "lower" * (2 <= int(found[1]) <= 16)
+        if 17 <= int(found[1]) <= 254:
+            return "upper"
+        return "lower" if 2 <= int(found[1]) <= 16 else ""
     return "IPv6" if re.fullmatch(r"fd00:10:96::\w{3,4}", str(port_or_address)) else ""
 
 

@@ -97,10 +97,8 @@ def _classify_version_match(exchange: Exchange) -> Iterator[str]:
 
 
 def _classify_pagination(exchange: Exchange) -> Iterator[str]:
-    token, has_more = (
-        exchange.query.get("continue"),
-        bool(_object_in(exchange.answer, "metadata").get("continue")),
-    )
+    token = exchange.query.get("continue")
+    has_more = bool(_object_in(exchange.answer, "metadata").get("continue"))
     if token and exchange.code != 200:
         yield "token compacted" if exchange.code == 410 else "token refused"
     elif token:

@@ -79,7 +79,8 @@ def validate_trace(
             verdict = _validate_with_config(events, file, config, assumptions, started)
             if verdict.outcome is TraceStatus.EXPLAINED:
                 is_assumed = given is None and not validates
-                return evolve(verdict, assumed="Config.DisableConfChangeValidation" * is_assumed)
+                assumed = "Config.DisableConfChangeValidation" if is_assumed else ""
+                return evolve(verdict, assumed=assumed)
             verdicts.append(verdict)
     undecided = [verdict for verdict in verdicts if verdict.outcome is TraceStatus.UNDECIDED]
     return max(undecided or verdicts, key=lambda verdict: verdict.explained)

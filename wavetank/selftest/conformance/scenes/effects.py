@@ -41,10 +41,8 @@ def changed_fields(old: Any, new: Any) -> Iterator[str]:
     if old_fields == new_fields:
         yield NO_OP_WRITE
     for path in sorted({*old_fields, *new_fields}):
-        before, after = (
-            _normalise_value(path, old_fields.get(path)),
-            _normalise_value(path, new_fields.get(path)),
-        )
+        before = _normalise_value(path, old_fields.get(path))
+        after = _normalise_value(path, new_fields.get(path))
         if before != after and not IGNORED_FIELD_PATTERN.fullmatch(path):
             yield f"{path} = {'now' if after and 'Time' in path else after}"
 

@@ -69,10 +69,9 @@ class FakeApiServer(ThreadingHTTPServer):
         verb = {"GET": "get" if name else "list", "DELETE": "delete", "POST": "bind"}.get(
             method, "update"
         )
-        verb, key = (
-            "status" if subresource == "status" else verb,
-            f"{namespace}/{name}" if namespace else name,
-        )
+        if subresource == "status":
+            verb = "status"
+        key = f"{namespace}/{name}" if namespace else name
         self.lock.wait_for(lambda: self.is_over or (verb, name) not in self.store.held)
         if subresource == "scale":
             body = merge_patch({"spec": {"replicas": 0}}, body)

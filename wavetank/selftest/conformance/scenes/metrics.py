@@ -70,5 +70,7 @@ def _pod_usage_values(objects: list[Any], app: str, metric: str) -> dict[str, st
     }
     load = _annotated_values(objects, LOAD_ANNOTATION_PREFIX + metric).get(app)
     share = ceil(parse_quantity(load or "0", 1000) / max(1, sum(takes_load.values())))
-    shares = {name: f"{share * is_serving}m" for name, is_serving in takes_load.items() if load}
+    shares = {
+        name: f"{share}m" if is_serving else "0m" for name, is_serving in takes_load.items() if load
+    }
     return shares | _annotated_values(pods, USAGE_ANNOTATION_PREFIX + metric)

@@ -60,10 +60,8 @@ class _SceneReplay:
     """
 
     def __init__(self, scene: Any) -> None:
-        self.store, self.controller = (
-            SceneStore(START_TIME),
-            TESTED_COMPONENTS[scene["role"]].controller,
-        )
+        self.store = SceneStore(START_TIME)
+        self.controller = TESTED_COMPONENTS[scene["role"]].controller
         self.scores: dict[str, Any] = {}
         self._caches = dict.fromkeys(
             (*self.controller.kinds, *self.controller.may_watch), InformerCache()
@@ -132,10 +130,8 @@ class _SceneReplay:
         self.process, new_memory = stepped.process, stepped.process.memory
         if self.controller.configured is not None:
             began: Any = stepped.observed[0]
-            assumed_before, assumed_after = (
-                old_memory.assumed.get(began.key),
-                new_memory.assumed.get(began.key),
-            )
+            assumed_before = old_memory.assumed.get(began.key)
+            assumed_after = new_memory.assumed.get(began.key)
             has_failed = new_memory.failed.get(began.key) is not old_memory.failed.get(began.key)
             is_new = assumed_before is None or assumed_before.uid != getattr(
                 assumed_after or new_memory.failed.get(began.key), "uid", ""
@@ -162,10 +158,8 @@ class _SceneReplay:
     def _answer_one_request(self) -> bool:
         """Answer the first pending request that is not held. Return whether there was one."""
         for number, running in self.process.running.items():
-            (kind, key), (verb, body) = (
-                requests.request_target(running.request),
-                _verb_and_body(running.request),
-            )
+            kind, key = requests.request_target(running.request)
+            verb, body = _verb_and_body(running.request)
             if (verb, key.rpartition("/")[2]) not in self.store.held:
                 code, data = self.store.ask(verb, kind, key, body)
                 answer = requests.Response(
@@ -226,25 +220,19 @@ def differences(scene: Any) -> Iterator[str]:
                 if move[0] in ("wait", "next"):
                     waited = replay.wait(move[1], until_done=move[0] == "next")
         replay.settle()
-        actual, expected = (
-            sort_effects(with_scheduler_scores(replay.store.done, replay.scores)),
-            line["done"],
-        )
+        actual = sort_effects(with_scheduler_scores(replay.store.done, replay.scores))
+        expected = line["done"]
         if replay.scores and "asked" in line:
             actual, expected = actual + replay.asked, expected + line["asked"]
         replay.store.done, replay.scores = [], {}
         optional = (each for each in expected if each.endswith((NO_OP_WRITE, READ)))
         expected = multiset_difference(expected, multiset_difference(optional, actual))
         if "queues" in line:
-            actual, expected = (
-                [*actual, f"queues {replay.queues()}"],
-                [*expected, f"queues {line['queues']}"],
-            )
+            actual = [*actual, f"queues {replay.queues()}"]
+            expected = [*expected, f"queues {line['queues']}"]
         if not -EARLY_TOLERANCE_SECONDS <= line.get("after", waited) - waited <= late:
-            actual, expected = (
-                [*actual, f"after {waited} s"],
-                [*expected, f"after {line['after']} s"],
-            )
+            actual = [*actual, f"after {waited} s"]
+            expected = [*expected, f"after {line['after']} s"]
         if actual != expected:
             diff_lines = (e for e in list(unified_diff(expected, actual, n=0))[2:] if e[0] != "@")
             yield "\n".join((f"{scene['name']}, line {number + 1}: {line['said']}", *diff_lines))

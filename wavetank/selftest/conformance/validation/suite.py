@@ -108,11 +108,17 @@ class ValidationSuite(Suite[dict[str, Any], MutationResult]):
             row = rows.setdefault(
                 case["object"]["kind"], Counter(dict.fromkeys(_REPORT_COLUMNS, 0))
             )
-            row.update(_REPORT_COLUMNS[2 * (not each.agrees) + bool(each.real)] for each in results)
+            row.update(map(_report_column, results))
         return [{"kind": kind, **row} for kind, row in sorted(rows.items())]
 
 
 _REPORT_COLUMNS = ("both accept", "both reject", "wrongly rejected", "wrongly accepted")
+
+
+def _report_column(result: MutationResult) -> str:
+    if result.agrees:
+        return "both reject" if result.real else "both accept"
+    return "wrongly accepted" if result.real else "wrongly rejected"
 
 
 def _manifest_reader_error(text: str) -> str:

@@ -279,10 +279,8 @@ def _start_held_request(recorder: SequenceRecorder, key: str, *request: Any) -> 
     """Start a client thread, and wait until its request is held before writing ``key`` or is
     complete.
     """
-    proxy, client = (
-        recorder.server.proxy,
-        Thread(target=_send_step, args=(recorder.beside(), *request)),
-    )
+    proxy = recorder.server.proxy
+    client = Thread(target=_send_step, args=(recorder.beside(), *request))
     proxy.may_write.clear()
     proxy.is_holding.clear()
     proxy.wanted = key.encode()

@@ -61,7 +61,9 @@ class RandomClient:
         kind_info = KINDS.get(self.kind)
         subresources = ("status", "scale") if kind_info is None else kind_info.subresources
         verbs = [self.create, self.update, self.patch] * 3 + [self.delete] * 2
-        verbs += [self.get, self.list, self.watch, *[self.apply] * 4 * self.wide]
+        verbs += [self.get, self.list, self.watch]
+        if self.wide:
+            verbs += [self.apply] * 4
         verbs += [getattr(self, each) for each in subresources if hasattr(self, each)] * 2
         name = self.random.choice("xxy")
         is_new = not self.received[name] and self._chance(0.7)
@@ -132,7 +134,8 @@ class RandomClient:
         if "/namespaces/" not in self.path:
             return self._random_options(1, labelSelector=_SELECTORS[:3])
         fields = ["metadata.name=x", "metadata.name!=x"]
-        fields += ["status.phase=Pending", "spec.nodeName=n1"] * (self.kind == "Pod")
+        if self.kind == "Pod":
+            fields += ["status.phase=Pending", "spec.nodeName=n1"]
         return self._random_options(0.3, labelSelector=_SELECTORS, fieldSelector=fields)
 
     def create(self, name: str) -> None:
@@ -148,9 +151,8 @@ class RandomClient:
 
     def list(self, name: str) -> None:
         """List the objects: in pages with a write in between, or at an earlier resourceVersion."""
-        params = self._random_selectors() | self._random_options(
-            0.5 * ("/namespaces/" in self.path), limit="12"
-        )
+        limit_chance = 0.5 if "/namespaces/" in self.path else 0.0
+        params = self._random_selectors() | self._random_options(limit_chance, limit="12")
         version, first_page_params = self._version(name), {}
         if version and self.wide and self._chance(0.3):
             first_page_params = {"resourceVersion": version, "resourceVersionMatch": "Exact"}
@@ -179,9 +181,8 @@ class RandomClient:
         if type == JSON_PATCH:
             targets: Any = [(f"/metadata/{each}", "web") for each in ("labels", "labels/app")]
             targets += [(f"/metadata/{key}", {"app": "web"}) for key in ("labels", "annotations")]
-            for field_path in self.random.choices(
-                [*field_paths(old)] or [("kind",)], k=4 * self.wide
-            ):
+            count = 4 if self.wide else 0
+            for field_path in self.random.choices([*field_paths(old)] or [("kind",)], k=count):
                 if field_path[-1] not in ("nodePort", "healthCheckNodePort"):
                     pointer = "".join("/" + str(key).replace("/", "~1") for key in field_path)
                     targets.append((pointer, value_at_path(old, field_path)))
@@ -269,5 +270,5 @@ class RandomClient:
         version = "policy/v1beta1" if self.tape.server.release == "1.20" else "policy/v1"
         body = {"apiVersion": version, "kind": "Eviction", "metadata": {"name": name}}
         options = [{"gracePeriodSeconds": 0}, {"preconditions": {"uid": UNKNOWN_UID}}]
-        more = self._random_options(0.3 * self.wide, deleteOptions=options)
+        more = self._random_options(0.3 if self.wide else 0.0, deleteOptions=options)
         self._write("POST", f"{name}/eviction", body | more)
