@@ -59,7 +59,7 @@ real-programs: programs  ## Run all tests of real programs, including the slow o
 	WAVETANK_REAL_PROGRAMS=1 $(OPERATORS)/bin/python -m pytest -rs \
 	  $$(grep -rlE --include='test_*.py' 'import.*real_programs|real_programs import' tests)
 
-docs: $(READY)  ## Generate docs/reference/
+docs: $(READY)  ## Generate docs/reference/ and traces/README.md
 	@for generator in tools/*_reference.py; do echo $$generator; $(BIN)/python $$generator || exit 1; done
 	$(BIN)/python -m tests.docs.linters
 

@@ -106,6 +106,7 @@ nav:
       - docs/reference/invariants.md
       - docs/reference/guarantees.md
       - docs/reference/bugs.md
+      - traces/README.md
       - docs/reference/real-defects.md
       - docs/reference/detection.md
   - Project:

@@ -86,6 +86,12 @@ def present_names(names: Iterable[str]) -> tuple[str, ...]:
     return tuple(map(present_name, names))
 
 
+def former_names(name: str) -> tuple[str, ...]:
+    """Return the former names of an invariant, oldest first."""
+    found = _present_names_table().get(name)
+    return () if found is None else found.former
+
+
 def released_name(name: str) -> str:
     """Return the name by which files and JSON keys of earlier releases know an invariant."""
     found = _present_names_table().get(name)

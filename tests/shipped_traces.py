@@ -1,31 +1,23 @@
 """The traces that are part of the project, whatever else somebody has saved beside them."""
 
+import re
 import subprocess
 from functools import cache
 from pathlib import Path
 
 from tests.paths import ROOT
-from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.trace_file import read_trace
 
 TRACES = ROOT / "traces"
+INDEX = TRACES / "README.md"
 
 
 @cache
 def shipped_traces(prefix: str = "") -> tuple[Path, ...]:
-    """Those that git knows; without git, those that can be read without a file of anybody's own."""
+    """Those that git knows; in a copy without git's data, those that the index links to."""
     listed = subprocess.run(
         ["git", "ls-files", "-z", "."], cwd=TRACES, capture_output=True, text=True, check=False
     )
     names = [name for name in listed.stdout.split("\0") if name.endswith(".json")]
-    found = [TRACES / name for name in names] or [
-        p for p in TRACES.glob("*.json") if _is_readable_defect_trace(p)
-    ]
-    return tuple(sorted(p for p in found if p.exists() and p.name.startswith(prefix)))
-
-
-def _is_readable_defect_trace(path: Path) -> bool:
-    try:
-        return read_trace(path).defect is not None
-    except BadInput:
-        return False
+    names = names or re.findall(r"\]\(([\w-]+\.json)\)", INDEX.read_text("utf-8"))
+    found = (TRACES / name for name in names if name.startswith(prefix))
+    return tuple(sorted(path for path in found if path.exists()))

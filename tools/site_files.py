@@ -9,10 +9,15 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).resolve().parents[1]
+_TRACE_INDEX = ROOT / "traces/README.md"
+_TRACE_LINK = re.compile(r"\]\(([\w-]+\.json)\)")
 
 PUBLISHED = (
     *("README.md", "CHANGELOG.md", "UPGRADING.md", "CONTRIBUTING.md", "benchmarks/README.md"),
     *("docs/**/*.*", "examples/**/*.py", "examples/**/*.y*ml"),
+    "traces/README.md",
+    # Only the traces in the index: the folder may also hold private ones.
+    *(f"traces/{name}" for name in _TRACE_LINK.findall(_TRACE_INDEX.read_text("utf-8"))),
     *(
         "tests/test_whole_stack.py",
         "tests/selftest/conformance/recorded/README.md",

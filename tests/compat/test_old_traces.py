@@ -17,7 +17,7 @@ from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.frozen_map import FrozenMap
 
-SHIPPED = [path for release in RELEASES for path in sorted((release / "traces").iterdir())]
+SHIPPED = [path for release in RELEASES for path in sorted(release.glob("traces/*.json"))]
 HUNTED = sorted((FIRST / "hunted_traces").iterdir())
 MIGRATED = [path for path in SHIPPED + HUNTED if path.match("07ac9cd9/*/kube-*")]
 REPLAYED = SHIPPED + HUNTED if EXHAUSTIVE else sorted({*SHIPPED[::12], *HUNTED[:2], *MIGRATED[:8]})

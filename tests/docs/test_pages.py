@@ -24,6 +24,7 @@ OTHER_PAGES = [
         "UPGRADING.md",
         "benchmarks/README.md",
         "tests/selftest/conformance/recorded/README.md",
+        "traces/README.md",
     )
 ]
 INDEXES = [ROOT / "docs" / "model-testing.md", ROOT / "docs" / "reference" / "index.md"]

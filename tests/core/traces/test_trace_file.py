@@ -203,7 +203,7 @@ def test_a_file_saved_by_a_windows_tool_is_read(encoding: str, tmp_path: Path) -
 
 
 def test_a_counterexample_that_equals_a_bundled_trace_is_written(tmp_path, monkeypatch):
-    (bundled,) = (ROOT / "traces").glob("kube-B15-a_replica_set_deletes_only_its_own-*.json")
+    (bundled,) = (ROOT / "traces").glob("kube-B15-*.json")
     trace = read_trace(bundled)
     monkeypatch.chdir(tmp_path)
     path = save_trace(trace, Path("traces"))

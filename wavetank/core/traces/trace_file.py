@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from contextlib import suppress
+from glob import escape
 from hashlib import blake2b
 from itertools import zip_longest
 from operator import attrgetter
@@ -380,6 +381,10 @@ def save_trace(trace: Trace, folder: Path) -> Path:
     )
     if _reuse_file(folder / f"{released_file_name}.json", trace):
         return folder / f"{released_file_name}.json"
+    if trace.defect:  # a shipped trace keeps the digest in its name when the encoding changes
+        for path in sorted(folder.glob(f"{escape(trace_name(trace).rpartition('-')[0])}-*.json")):
+            if _reuse_file(path, trace):
+                return path
     names = (f"{trace_name(trace)}{f'-{n}' if n > 1 else ''}.json" for n in range(1, 1000))
     return create_under_free_name(
         dump_trace(trace), folder, names, str(folder), lambda path: _reuse_file(path, trace)
@@ -414,7 +419,7 @@ def _reuse_file(path: Path, trace: Trace) -> bool:
     except BadInput:
         return False
     identity = attrgetter("config", "actions", "invariant", "defect")
-    if identity(other) != identity(trace):
+    if identity(other) != identity(trace) or trace_name(other) != trace_name(trace):
         return False
     # A search may save a trace before it explains it. A machine's trace is always explained first.
     is_explained = bool(trace.explanation) or (trace.machine and other.machine) is not None
