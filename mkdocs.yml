@@ -34,6 +34,9 @@ nav:
       - docs/failures.md
       - docs/passes.md
       - docs/ci.md
+  - For control-plane teams:
+      - docs/control-plane.md
+      - docs/reference/control-plane.md
   - More about tests:
       - docs/api.md
       - docs/recipes.md
@@ -61,8 +64,6 @@ nav:
       - docs/operator-hunts.md
       - docs/model-controllers.md
       - docs/serve.md
-  - Control planes:
-      - docs/control-plane.md
   - Background:
       - docs/concepts.md
       - docs/kubernetes-model.md
@@ -87,7 +88,6 @@ nav:
       - docs/reference/machines.md
       - docs/reference/faults.md
       - docs/reference/request-rules.md
-      - docs/reference/control-plane.md
       - docs/reference/large-tests.md
       - docs/reference/summaries.md
       - docs/reference/cause-rules.md

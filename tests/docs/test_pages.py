@@ -63,10 +63,25 @@ def test_the_readme_or_the_index_of_a_part_links_to_every_page() -> None:
     assert {page.resolve() for page in MANUAL + REFERENCE} <= in_readme | in_indexes
 
 
-def test_the_readme_and_the_site_begin_with_the_same_six_pages() -> None:
-    path = re.findall(r"(?m)^\d\. \[.*\]\((docs/.*\.md)\)$", prose(README))
+def pages_of_paths() -> list[str]:
+    """Return the pages in the README's numbered lists. Several steps may share a page."""
+    steps = re.findall(r"(?m)^\d\. \[.*\]\((docs/.*\.md)[#)]", prose(README))
+    return list(dict.fromkeys(steps))
+
+
+def pages_of_navigation() -> list[str]:
     navigation = (ROOT / "mkdocs.yml").read_text("utf-8").partition("\nnav:")[2]
-    assert path == re.findall(r"docs/.*\.md", navigation)[:6]
+    return re.findall(r"docs/.*\.md", navigation)
+
+
+def test_the_readme_and_the_site_begin_with_the_same_six_pages() -> None:
+    assert pages_of_paths()[:6] == pages_of_navigation()[:6]
+
+
+def test_the_path_for_control_planes_follows_in_the_readme_and_the_site() -> None:
+    path = ["docs/control-plane.md", "docs/reference/control-plane.md"]
+    assert pages_of_paths()[6:] == path
+    assert pages_of_navigation()[6:8] == path
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
