@@ -72,7 +72,8 @@ def findings_of_answers(
                     _is_likely(each, found, workloads, role)
                     or _shares_node_in_dump(each, manifests, workloads)
                 )
-                warned.update([each.service] * is_warning)
+                if is_warning:
+                    warned.add(each.service)
                 groups.setdefault((question, found.service, is_warning), []).append(each)
     for (*_, is_warning), group in groups.items():
         found, severity = group[0].counterexample, Severity.WARNING if is_warning else Severity.NOTE

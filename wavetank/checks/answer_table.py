@@ -263,7 +263,7 @@ class AnswerTable(NamedTuple):
             if each.undecided not in ("", NO_ZONES)
         )
         for reason, names in undecided.items():
-            fix = "; raise --steps or --timeout" * (reason == LIMIT_REACHED)
+            fix = "; raise --steps or --timeout" if reason == LIMIT_REACHED else ""
             yield f"undecided for {abbreviate_names(names)}: {reason}{fix}"
         if self.assumed:
             yield (

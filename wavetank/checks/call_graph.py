@@ -119,9 +119,11 @@ def report_failed_call(
     """
     verb = "waits for" if call.blocks else "calls"
     explanation = f"{call.caller.title} {verb} {call.address} ({call.where}), but {why}"
+    if call.blocks and is_certain:
+        explanation += "; its pods never start"
     return ManifestFinding(
         kind,
-        (explanation + "; its pods never start" * (call.blocks and is_certain),),
+        (explanation,),
         fix,
         Severity.WRONG if is_certain and not call.in_file else Severity.WARNING,
         assumes=Assumption.CALLS.unless(call.blocks or (is_certain and not call.is_imported)),

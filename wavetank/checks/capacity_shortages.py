@@ -69,7 +69,8 @@ def _format_capacity_limit(reason: str, names_resource: bool) -> str:
             return f"{nodes_have} room for {total} pods"
         is_named = names_resource or not name.startswith("devices")
         each = "" if len(free) == 1 or not sum(free) else f", at most {largest} on one node"
-        return f"{nodes_have} {total}{f' {name}' * is_named} free{each}"
+        amount = f"{total} {name}" if is_named else total
+        return f"{nodes_have} {amount} free{each}"
     if not isinstance(limit, TopologyRuleDetails):
         return reason
     rule = f"the {limit.rule} of {limit.owners}"

@@ -85,5 +85,7 @@ def _stand_in_and_scale_target(stand_in: AdaptedObject, manifests: Manifests) ->
 def _replace_whole_names(text: str, glossary: Mapping[str, str], *, is_field: bool = False) -> str:
     """Replace whole entries, never a part of a longer name. A field may be part of a path."""
     entries = "|".join(map(re.escape, sorted(glossary, key=len, reverse=True)))
-    pattern = rf"(?<![\w/-])(?:{entries})(?![\w/-])" + r"(?!\.\w)" * (not is_field)
+    pattern = rf"(?<![\w/-])(?:{entries})(?![\w/-])"
+    if not is_field:
+        pattern += r"(?!\.\w)"
     return re.sub(pattern, lambda found: glossary[found[0]], text) if glossary else text

@@ -165,7 +165,9 @@ class ManifestFinding:
     def verification(self) -> tuple[str, ...]:
         """A line that says how the fix was verified, or () if it was not."""
         edits = " and ".join(dict.fromkeys(map(str, self.verified)))
-        return (f"verified: checked again after {edits}, and the finding is gone",) * bool(edits)
+        if not edits:
+            return ()
+        return (f"verified: checked again after {edits}, and the finding is gone",)
 
     def is_a(self, *kinds: FindingType) -> bool:
         """Return whether it is of one of these types."""

@@ -192,14 +192,16 @@ def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
     first = entries[0]
     kind = finding_type(first.name)
     description = f"{kind.headline}. For example: {first.lines[0]}"
-    accept = f"To accept this finding, add {kind.id} to the accept list in .wavetank.yaml."
+    advice = f"Fix: {first.fix}"
     is_acceptable = first.weight.is_decided and first.name not in dict(UNREAD_INPUT_ENTRY_TYPES)
+    if is_acceptable:
+        advice += f"\n\nTo accept this finding, add {kind.id} to the accept list in .wavetank.yaml."
     rule: dict[str, Any] = {
         "id": kind.id,
         "name": kind.headline,
         "shortDescription": _sarif_message(kind.headline),
         "fullDescription": _sarif_message(description, MAX_SARIF_DESCRIPTION),
-        "help": _sarif_message(f"Fix: {first.fix}" + f"\n\n{accept}" * is_acceptable),
+        "help": _sarif_message(advice),
         "defaultConfiguration": {"level": SARIF_LEVELS[first.weight]},
         "properties": {"tags": ["kubernetes", "reliability"]},
     }

@@ -58,7 +58,7 @@ def write_acceptances(path: Path, acceptances: Sequence[Acceptance]) -> int:
         return 0
     try:
         text = path.read_bytes().decode() if path.exists() else ""
-        mark = "\ufeff" * text.startswith("\ufeff")
+        mark = "\ufeff" if text.startswith("\ufeff") else ""
         newline = next((each for each in ("\r\n", "\n", "\r") if each in text), "\n")
         text = text.removeprefix(mark).replace(newline, "\n")
         changed = _with_entries(text, [new[key] for key in sorted(new)])

@@ -83,7 +83,7 @@ def _format_row(cells: Sequence[str]) -> str:
 
 
 def _format_verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Severity) -> str:
-    new = "new " * (checked.change is not None)
+    new = "" if checked.change is None else "new "
     severities = [each.weight for each in entries if each.weight.is_decided]
     counts = [*count_by_severity(severities, new), *checked.table.count_undecided()]
     if any(each.reaches(fail_on) for each in severities):
@@ -107,21 +107,24 @@ def _format_one_line(entries: Sequence[ReportEntry]) -> str:
     """
     first, names = entries[0], abbreviate_names([each.about for each in entries if each.about])
     if first.weight is not Severity.NOTE or not first.story:
-        return f"- {_format_heading(first)}" + f": {_escape_markdown(names)}" * bool(names)
+        line = f"- {_format_heading(first)}"
+        return f"{line}: {_escape_markdown(names)}" if names else line
     if routine := ROUTINE_NOTES.get(finding_type(first.name).id):
         return f"- Note: {_escape_markdown(names)} {routine.problem}"
-    return f"- Note: {_escape_markdown(first.story[0])}" + f" (and {len(entries) - 1:,} more)" * (
-        len(entries) > 1
-    )
+    line = f"- Note: {_escape_markdown(first.story[0])}"
+    if len(entries) > 1:
+        line += f" (and {len(entries) - 1:,} more)"
+    return line
 
 
 def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
     yield f"**{_format_heading(entries[0])}** ({_code_span(finding_type(entries[0].name).id)})"
     yield ""
     shown = entries[:MAX_PER_TYPE]
-    fixes = [
-        f"Fix{' (tried, and it works)' * e.is_verified}: {_escape_markdown(e.fix)}" for e in shown
-    ]
+    fixes = []
+    for entry in shown:
+        label = "Fix (tried, and it works)" if entry.is_verified else "Fix"
+        fixes.append(f"{label}: {_escape_markdown(entry.fix)}")
     has_same_fix = len(set(fixes)) == 1
     for each, fix in zip(shown, fixes, strict=True):
         location = format_location(each.place, with_template=False) if each.place else "input"
@@ -145,7 +148,8 @@ def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
 def _coverage_rows(checked: CheckResult) -> Iterator[tuple[str, str]]:
     yield from checked.change.lines() if checked.change else [("input", format_scope(checked))]
     if checked.days.tried:
-        yield "operations", f"{checked.days}" + ", on generated nodes" * checked.made_up
+        nodes = ", on generated nodes" if checked.made_up else ""
+        yield "operations", f"{checked.days}{nodes}"
     yield from (("answers", each) for each in checked.table.describe_scope())
     if checked.timelines:
         yield "operation timelines", checked.timelines.describe()

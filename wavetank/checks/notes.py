@@ -71,9 +71,13 @@ def collect_notes(findings: Iterable[ManifestFinding], manifests: Manifests) -> 
             is_one_pod = each.type.id in SINGLE_POD_OUTAGE_EVENTS and (
                 each.type.id not in ROUTINE_NOTES or service_has_one_pod(each, manifests)
             )
-            key = each.type.headline + " (conditional)" * (Assumption.QUICK_HOOK in each.doubts)
-            key += " (no probe)" * (Remedy.READINESS_PROBE in each.remedies)
-            key += each.suggestion * (Remedy.BETTER_PROBE in each.remedies)
+            key = each.type.headline
+            if Assumption.QUICK_HOOK in each.doubts:
+                key += " (conditional)"
+            if Remedy.READINESS_PROBE in each.remedies:
+                key += " (no probe)"
+            if Remedy.BETTER_PROBE in each.remedies:
+                key += each.suggestion
             key = _PLACEMENT_HEADLINE if each.needs_placement else "" if is_one_pod else key
             groups.setdefault(key, []).append(each)
     notes = [Note(tuple(group), is_one_pod=not key) for key, group in groups.items()]
@@ -198,8 +202,9 @@ def _routine_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
     if Remedy.BETTER_PROBE in findings[0].remedies:
         fix = findings[0].suggestion
     elif Remedy.READINESS_PROBE in findings[0].remedies:
-        needs_sleep = any(Remedy.PRE_STOP in each.remedies for each in findings)
-        fix = "add a readinessProbe" + " and a preStop sleep" * needs_sleep
+        fix = "add a readinessProbe"
+        if any(Remedy.PRE_STOP in each.remedies for each in findings):
+            fix += " and a preStop sleep"
     elif all(note.remedy and note.remedy not in each.remedies for each in findings):
         fix = findings[0].suggestion  # the manifests already have what the short form advises
     return _NoteText(note.problem, fix, {"": sorted(by_name)})
@@ -226,20 +231,24 @@ def _single_pod_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteTex
     ]
     # The events that affect every workload are named first. The others follow with a count.
     common = " or ".join(event for count, event in events if count == len(by_name))
-    also = " also" * bool(common)
+    also = " also" if common else ""
     partial = ", ".join(f"{n:,}{also} in {event}" for n, event in events if n < len(by_name))
     verb = "has" if len(by_name) == 1 else "have"
     if any(each.needs_scale_down for group in by_name.values() for each in group):
         verb = "may have only"
     problem = f"{verb} one pod and would be down"
-    problem += f" in {common}" * bool(common) + f" ({partial})" * bool(partial)
+    if common:
+        problem += f" in {common}"
+    if partial:
+        problem += f" ({partial})"
     names: dict[str, list[str]] = {}
     stateless_remedies = []
     for name, findings in sorted(by_name.items()):
         remedies = {remedy for each in findings for remedy in each.remedies}
         holds_state = Remedy.ACCEPT in remedies
         names.setdefault("stateful" if holds_state else "stateless", []).append(name)
-        stateless_remedies += [remedies] * (not holds_state)
+        if not holds_state:
+            stateless_remedies.append(remedies)
     if not stateless_remedies:
         return _NoteText(problem, "accept the outage, or use the application's replication", names)
     if len(names) > 1:
@@ -248,13 +257,16 @@ def _single_pod_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteTex
         return _NoteText(problem, "accept the outage, or make room for a second pod", names)
     if all(Remedy.SURGE in each for each in stateless_remedies):
         return _NoteText(problem, "set maxSurge: 1, if two pods can run at once", names)
-    strategy = " with RollingUpdate" * any(
-        Remedy.ROLLING_UPDATE in each for each in stateless_remedies
-    )
     scaled = [Remedy.MIN_REPLICAS in each for each in stateless_remedies]
-    fix = "run 2 replicas" + " (minReplicas, where autoscaled)" * any(scaled)
-    fix = "set the autoscaler's minimum to 2" if all(scaled) else fix
-    return _NoteText(problem, f"{fix}{strategy}, if stateless", names)
+    if all(scaled):
+        fix = "set the autoscaler's minimum to 2"
+    elif any(scaled):
+        fix = "run 2 replicas (minReplicas, where autoscaled)"
+    else:
+        fix = "run 2 replicas"
+    if any(Remedy.ROLLING_UPDATE in each for each in stateless_remedies):
+        fix += " with RollingUpdate"
+    return _NoteText(problem, f"{fix}, if stateless", names)
 
 
 def _shortened_statements(wording: _NoteText, total: int) -> Iterator[str]:
@@ -265,12 +277,15 @@ def _shortened_statements(wording: _NoteText, total: int) -> Iterator[str]:
         return
 
     def statement(max_names: int, is_folded: bool) -> str:
-        parts = (
-            ", ".join(_fold_common_prefix(names[:max_names]) if is_folded else names[:max_names])
-            + f" and {len(names) - max_names:,} more" * (len(names) > max_names)
-            + f" ({label})" * (len(groups) > 1)
-            for label, names in groups.items()
-        )
+        parts = []
+        for label, names in groups.items():
+            shown = names[:max_names]
+            part = ", ".join(_fold_common_prefix(shown) if is_folded else shown)
+            if len(names) > max_names:
+                part += f" and {len(names) - max_names:,} more"
+            if len(groups) > 1:
+                part += f" ({label})"
+            parts.append(part)
         return f"{total:,} workloads {wording.problem}: {', '.join(parts)}"
 
     yield statement(total, is_folded=False)

@@ -418,7 +418,7 @@ def _finding_from_failure(failure: OperationFailure) -> ManifestFinding:
         mentions=() if failure.owner is None else (kind_and_key_of(failure.owner),),
         reasons=reasons_in(failure.evidence),
         operation=failure.plan.kind,
-        remedies=(Remedy.RAISE_QUOTA,) * _lacks_replica_sets(failure),
+        remedies=(Remedy.RAISE_QUOTA,) if _lacks_replica_sets(failure) else (),
     )
     if template.type != PODS_REJECTED:
         return finding

@@ -34,14 +34,18 @@ def pass_verdict_caveats(checked: CheckResult) -> list[str]:
     counts = [format_unread_counts(change.excluded)]
     counts += (format_count(len({*names}), noun) for names, noun in others if names)
     parts = " and ".join(filter(None, counts))
-    return change.caveats + [f"but the change to {parts} was not checked"] * bool(parts)
+    caveats = list(change.caveats)
+    if parts:
+        caveats.append(f"but the change to {parts} was not checked")
+    return caveats
 
 
 def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
     """Yield a label and a statement for each reason to accept findings, and each unused entry."""
     for reason, group in group_by(checked.accepted, lambda each: each.accepted_because).items():
         names = (f"{e.type.id} for {e.about}" if e.about else e.type.id for e in group)
-        yield "accepted", abbreviate_names(names) + f" ({reason})" * bool(reason)
+        listed = abbreviate_names(names)
+        yield "accepted", f"{listed} ({reason})" if reason else listed
     yield from (("accepted, but not found", each) for each in checked.unused_acceptances)
 
 
@@ -65,7 +69,7 @@ def format_scope(checked: CheckResult) -> str:
     if checked.change and checked.change.why_empty:
         return checked.change.why_empty
     manifests, environments = checked.manifests, len(checked.environments)
-    within = f" in {environments:,} environments" * (environments > 1)
+    within = f" in {environments:,} environments" if environments > 1 else ""
     parts = [f"checked {format_count(checked.workloads, 'workload')}{within}"]
     excluded = [each for each in manifests.unread if each.obstacle is UnreadReason.EXCLUDED]
     for verb, unread in (("skipped", checked.skipped), ("left out", excluded)):

@@ -179,10 +179,12 @@ def format_test_file(
         for caller, called in _calls_from(manifests, key).items()
         if called
     )
+    if needs:
+        needs += "\n"
     text = _HEADER.format(
         name=row.name,
         service=literal(key, port),
-        needs=needs + "\n" * bool(needs),
+        needs=needs,
         inferred=indent("\n".join(_inferred_options(checked, values, options)), "    "),
     )
     for answer in (each for each in row.answers if each.undecided not in (NO_ZONES, ON_DELETE)):

@@ -83,7 +83,8 @@ class ClusterClient:
         except Violated:
             return RunFailure(target)
         finally:
-            self.steps_played += is_counted * (len(target.run.actions) - len(start.actions))
+            if is_counted:
+                self.steps_played += len(target.run.actions) - len(start.actions)
         return None
 
     def workers(

@@ -38,7 +38,8 @@ class SearchScope:
         elif self.drawn:
             not_tried.append(f"random {self.drawn}")
         size = format_count(self.largest_set, "disturbance")
-        not_tried.append(f"more than {size} in one run" + ", except in random runs" * bool(runs))
+        exception = ", except in random runs" if runs else ""
+        not_tried.append(f"more than {size} in one run{exception}")
         not_tried += [] if has_built_ins else ["wavetank's built-in invariants"]
         more = ["a higher max_examples tries more"] if self.is_cut_short else []
         parts = {

@@ -102,14 +102,19 @@ def _describe_corners(space: AssumptionSpace, done: int, total: int) -> str:
     which = "all" if has_few_corners(space) else "the main"
     count = f"{which} {done:,}" if done == total else f"{done:,} of {total:,}"
     names = " and ".join(names_in_corners(space)).replace("startup", "start-up")
-    return f"in {count} corners of the durations" + f" (shortest or longest {names})" * bool(names)
+    text = f"in {count} corners of the durations"
+    if names:
+        text += f" (shortest or longest {names})"
+    return text
 
 
 def _describe_placements(space: AssumptionSpace, count: int) -> str:
     """The placements are not combined with the corners: each has one set of durations."""
-    history = f", or as left by up to {MAX_OPERATIONS} rollouts and drains"
+    origin = "packed"
+    if space.worst.moves:
+        origin += f", or as left by up to {MAX_OPERATIONS} rollouts and drains"
     placements = format_count(count, "unlucky placement")
-    placements = f"from {placements} (packed{history * bool(space.worst.moves)})"
+    placements = f"from {placements} ({origin})"
     return f"and {placements} with slow start-up only" if space.varying() else placements
 
 

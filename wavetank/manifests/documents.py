@@ -100,7 +100,8 @@ class Document:
     @cached_property
     def pod_labels(self) -> dict[str, Any]:
         """The labels of the pod that it is, or of its pod template."""
-        return dict(self.get(f"{'spec.template.' * (self.kind != 'Pod')}metadata.labels", {}))
+        path = "metadata.labels" if self.kind == "Pod" else "spec.template.metadata.labels"
+        return dict(self.get(path, {}))
 
     @cached_property
     def title(self) -> str:

@@ -90,7 +90,8 @@ class UnreadInput:
     @property
     def identity(self) -> tuple[str, str]:
         """What makes it one part of the input. Several files may define an object."""
-        return self.title, self.place.file * self.is_invalid
+        file = self.place.file if self.is_invalid else ""
+        return self.title, file
 
     @property
     def noun(self) -> str:

@@ -208,11 +208,11 @@ class EventRanker:
         if _is_staleness_event(event) and is_unrelated:
             return 0
         lanes = event_lanes(event)
-        score = (
-            _base_score(event)
-            + _NAMED_IN_EVIDENCE_SCORE * self.names(event)
-            + 2 * (not self.lanes.isdisjoint(lanes))
-        )
+        score = _base_score(event)
+        if self.names(event):
+            score += _NAMED_IN_EVIDENCE_SCORE
+        if not self.lanes.isdisjoint(lanes):
+            score += 2
         if (
             step.is_compound
             and self.timeline.scene.cluster

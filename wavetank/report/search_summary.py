@@ -127,7 +127,8 @@ def _format_settings(config: dict[str, Any], non_default: dict[str, Any]) -> Ite
             inner = _format_settings(value, non_default.get(name) or {})
             yield from (f"{name}.{setting}" for setting in inner)
         elif type(value) is int:
-            yield from [f"{label}={value}"] * bool(value or name in non_default)
+            if value or name in non_default:
+                yield f"{label}={value}"
         elif name in non_default and isinstance(value, list):
             yield f"{name}=[{','.join(map(_format_list_item, non_default[name]))}]"
         elif name in non_default:

@@ -160,6 +160,5 @@ def count_by_severity(weights: Sequence[Severity], adjective: str = "") -> Itera
     """Yield counts such as ``2 errors``."""
     for severity in Severity:
         if count := weights.count(severity):
-            yield format_count(
-                count, adjective + severity.label + " result" * (not severity.is_decided)
-            )
+            noun = severity.label if severity.is_decided else f"{severity.label} result"
+            yield format_count(count, adjective + noun)

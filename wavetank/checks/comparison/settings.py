@@ -124,7 +124,8 @@ def changed_declarations(pair: EnvironmentPair) -> Iterator[str]:
         before, after = _declarations(pair.before.get(name)), _declarations(pair.after[name])
         for key in sorted(before.keys() | after.keys()):
             if before.get(key) != after.get(key):
-                yield f"{key} on {name}" + " (removed)" * (key not in after)
+                suffix = "" if key in after else " (removed)"
+                yield f"{key} on {name}{suffix}"
 
 
 def _declarations(document: Document | None) -> dict[str, object]:

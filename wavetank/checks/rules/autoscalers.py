@@ -127,7 +127,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
             each.name for each in measured if resource not in (*each.requests, *each.limits)
         ]
         if resource and "averageUtilization" in metric_target and without_request:
-            effect = " on that metric, and never down" * (len(scaler.spec.metrics) > 1)
+            effect = " on that metric, and never down" if len(scaler.spec.metrics) > 1 else ""
             yield ManifestFinding(
                 HPA_METRIC_UNAVAILABLE,
                 (

@@ -262,7 +262,9 @@ def _check_progress_deadline(
     if slow:
         owner, scripts = with_scripted_containers(workload, behaviours)
         longest = max(waits)[0]
-        creation = f" after up to {MAX_CREATION_SECONDS} for their creation" * (longest <= deadline)
+        creation = ""
+        if longest <= deadline:
+            creation = f" after up to {MAX_CREATION_SECONDS} for their creation"
         yield ManifestFinding(
             ROLLOUT_DEADLINE_EXCEEDED,
             (

@@ -80,11 +80,12 @@ def _report_pdb_selects_job(
             settings,
         )
     blocks_drain = experiment.invariant is planned_node_drain_completes
+    consequence = ", so drains block" if blocks_drain else ""
     return ManifestFinding(
         PDB_SELECTS_JOB_PODS,
         (
             f"{kind_and_key_of(budget)} ({describe_limit(budget)}) of {servers[0].title} also "
-            f"selects the pods of {job.title}: {effect}" + ", so drains block" * blocks_drain,
+            f"selects the pods of {job.title}: {effect}{consequence}",
         ),
         f"give the pods of the {job.kind} labels that the budget does not select",
         Severity.WRONG if blocks_drain and job.kind == "CronJob" else Severity.WARNING,

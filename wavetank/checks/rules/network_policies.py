@@ -129,7 +129,9 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
         if blamed is None:
             continue
         why = f"no egress rule of NetworkPolicy {', '.join(blamed.policies)} allows port 53/UDP "
-        why += "to cluster DNS" + ", as its pods and namespace are usually labelled" * (not denial)
+        why += "to cluster DNS"
+        if not denial:
+            why += ", as its pods and namespace are usually labelled"
         remark, fix = _suggest_dns_fix(manifests, source)
         why += remark
         calls = [each for each in all_calls(manifests) if each.caller.title == workload.title]
@@ -265,7 +267,8 @@ def _check_calls(
             f"no {denial.direction.lower()} rule of NetworkPolicy {', '.join(denial.policies)} "
             f"allows port {denial.port} {peer_phrase}{remark}"
         )
-        fix += f" {peer_phrase}" * (not remark)
+        if not remark:
+            fix += f" {peer_phrase}"
         expected_reason = FailureReason.DENIED  # a failed DNS query does not demonstrate this
         finding = report_failed_call(
             manifests, call, NETWORK_POLICY_BLOCKS_CALL, why, fix, not is_self, expected_reason

@@ -23,10 +23,13 @@ def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
     for workload in () if manifests.of_kind("Node") else top_level_workloads(manifests):
         cause, replicas = one_pod_per_node_reason(workload), workload.replicas
         if explanation := describe_spare_node(workload):
+            fix = "add your nodes to the input"
+            if replicas > 1:
+                fix += ", or set maxUnavailable: 1"
             yield ManifestFinding(
                 ROLLOUT_NEEDS_SPARE_NODE,
                 (explanation,),
-                "add your nodes to the input" + ", or set maxUnavailable: 1" * (replicas > 1),
+                fix,
                 Severity.WARNING if replicas > 1 else Severity.NOTE,
                 assumes=(Assumption.NODES,),
                 about=kind_and_key_of(workload.template_of),

@@ -104,4 +104,7 @@ FINDING_TYPES = tuple(each for each in tuple(globals().values()) if isinstance(e
 
 def max_unavailable_advice(replicas: int) -> str:
     """Return the advice to set ``maxUnavailable: 1``, with its cost if there is only one pod."""
-    return "set maxUnavailable: 1" + " (a short outage, with one replica)" * (replicas == 1)
+    advice = "set maxUnavailable: 1"
+    if replicas == 1:
+        advice += " (a short outage, with one replica)"
+    return advice

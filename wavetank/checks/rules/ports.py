@@ -261,7 +261,8 @@ def _report_probe(
             healthy_container_does_not_restart_loop, owner, wait_steps * 4, "", settings
         )
     listed = [f"{each.container_port} {each.name}".strip() for each in container.ports]
-    probes = f"{' and '.join(names)} probe{'s' * (len(names) > 1)}"
+    noun = "probes" if len(names) > 1 else "probe"
+    probes = f"{' and '.join(names)} {noun}"
     return ManifestFinding(
         UNLISTED_PROBE_PORT,
         (

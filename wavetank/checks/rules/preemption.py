@@ -128,7 +128,8 @@ def _preempted_workloads(
         if 0 <= pod.spec.priority < priority and meta.uid not in remaining:
             kind, name = (owner.kind, owner.name) if owner else (pod.kind, meta.name)
             title = format_object_name(kind, meta.namespace, name)
-            yield "surge pod " * is_surge + victim_trigger(title, meta.labels)
+            prefix = "surge pod " if is_surge else ""
+            yield prefix + victim_trigger(title, meta.labels)
 
 
 FINDING_TYPES = (POD_PREEMPTION,)

@@ -189,7 +189,7 @@ def _quota_experiment(quota: Any, *workloads: Workload) -> Experiment:
     return Experiment(
         workload_pods_pass_admission,
         (quota,),
-        steps * is_small,
+        steps if is_small else (),
         FailureReason.QUOTA,
         {"edits": owners},
     )

@@ -85,13 +85,12 @@ def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
         ):
             kinds = (k for k in SCALABLE_KINDS if f"{k} {meta.namespace}/{target.name}" in present)
             kind = next(kinds, "")
+            hint = f"; there is a {kind} of that name" if kind else ""
             yield ManifestFinding(
                 NO_SCALE_TARGET,
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} targets "
-                    f"{target.kind} {target.name}, which is not in the manifests"
-                    + f"; there is a {kind} of that name"
-                    * bool(kind),
+                    f"{target.kind} {target.name}, which is not in the manifests{hint}",
                 ),
                 f"set kind: {kind} in scaleTargetRef"
                 if kind
@@ -300,6 +299,9 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
             backend_objects = (
                 () if service is None else (service, *(each.template_of for each in workloads))
             )
+            trigger = f"Service {namespace}/{name}"
+            if service:
+                trigger += f" port {port}"
             yield ManifestFinding(
                 INGRESS_BACKEND_MISSING,
                 (
@@ -309,7 +311,7 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 "point the backend at an existing Service and one of its ports",
                 severity,
                 subject=f"Service {namespace}/{name}",
-                triggers=[f"Service {namespace}/{name}" + f" port {port}" * bool(service)],
+                triggers=[trigger],
                 missing="" if service else f"Service {namespace}/{name}",
                 assumes=Assumption.STRICT_INGRESS.unless(
                     service is None

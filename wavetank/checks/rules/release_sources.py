@@ -85,11 +85,14 @@ def _check_own_variables(old: Environment, new: Environment) -> Iterator[Manifes
         if ref.title in needed or before.is_deployed(ref) or not after.is_only_in_own_path(ref):
             continue
         doubt = _why_it_may_exist(before, after, ref)
+        effect = "Flux does not build it until that object exists"
+        if doubt:
+            effect += f"; {doubt}"
         yield ManifestFinding(
             REFERENCE_MISSING_ID,
             (
                 f"{ref.user.title} needs {ref.title} (substituteFrom), but only it applies that",
-                "Flux does not build it until that object exists" + f"; {doubt}" * bool(doubt),
+                effect,
             ),
             "move the object to another Kustomization, or merge it before the reference",
             Severity.WARNING if doubt else Severity.WRONG,

@@ -207,8 +207,10 @@ def _failure_reasons(served: _Served, rollouts: Mapping[str, Answer]) -> list[st
         for workload, request in failed:
             is_own = workload == served.workload.kind_and_key and request.port in ports
             # All ports of a Service that another stands for are alike.
-            if request.path == CLUSTER_IP and (is_own or request.service != key_of(service)):
-                reasons += [request.reason] * (request.reason in (POD_STOPPED, NOT_LISTENING))
+            is_relevant = is_own or request.service != key_of(service)
+            is_dropped = request.reason in (POD_STOPPED, NOT_LISTENING)
+            if request.path == CLUSTER_IP and is_relevant and is_dropped:
+                reasons.append(request.reason)
     declared = declared_behaviours(served.workload).values()
     if not _probe_advice(served) and any(each.accepts_after_sigterm is False for each in declared):
         return [POD_STOPPED] * len(reasons)  # the pod that does not listen is a terminating one
@@ -373,10 +375,11 @@ def _report_failed_requests(
         why, suggestion = "a pod is ready, and receives requests, while it does not serve", advice
     hooks = (each.rest.get("lifecycle") or () for each in containers)
     needs_sleep = not is_ready_too_early or not any("preStop" in each for each in hooks)
+    all_have_commands = all(hook_command(each, PRE_STOP) for each in containers)
     if not is_ready_too_early and 0 < hook <= DEFAULT_ENDPOINT_LAG:
         suggestion = SHORT_SLEEP_SUGGESTION
-    elif not is_ready_too_early and all(hook_command(each, PRE_STOP) for each in containers):
-        why += ", because its preStop command does not wait" * (not hook)
+    elif not is_ready_too_early and all_have_commands and not hook:
+        why += ", because its preStop command does not wait"
     sleep = _health_check_suggestion(delay) if is_balanced else EARLY_EXIT_EXPLANATION[1]
     if is_ready_too_early and (needs_sleep or is_balanced):
         suggestion += f"; also {sleep}"
@@ -387,8 +390,11 @@ def _report_failed_requests(
     if workloads[0].spec.termination_grace_period_seconds <= MIN_SLEEP_SECONDS and not is_balanced:
         suggestion += "; also raise terminationGracePeriodSeconds to 30"
     phase = "startup" if is_ready_too_early else "shutdown"
-    triggers = [refine_trigger("early readiness", "startup", phase)] * needs_probe
-    triggers += [refine_trigger("early exit", "shutdown", phase)] * needs_sleep
+    triggers = []
+    if needs_probe:
+        triggers.append(refine_trigger("early readiness", "startup", phase))
+    if needs_sleep:
+        triggers.append(refine_trigger("early exit", "shutdown", phase))
     remedies = [Remedy.PRE_STOP] if needs_sleep and not is_balanced else []
     if needs_probe:
         remedies.append(Remedy.BETTER_PROBE if has_probe else Remedy.READINESS_PROBE)

@@ -105,7 +105,8 @@ def _check_call(manifests: Manifests, call: NetworkCall) -> Iterator[ManifestFin
         yield from _check_missing_service(manifests, call)
     elif why:
         if not service_selects_caller(manifests, call, service) and not call.in_file:
-            policy = f"ClusterFirst{'WithHostNet' * bool(pod.spec.rest.get('hostNetwork'))}"
+            is_on_host = pod.spec.rest.get("hostNetwork")
+            policy = "ClusterFirstWithHostNet" if is_on_host else "ClusterFirst"
             why, fix = f"cannot resolve it: {why}", f"set dnsPolicy: {policy}"
             is_certain = call.blocks or _needs_cluster_dns(call)
             finding = report_failed_call(
@@ -231,8 +232,10 @@ def _check_port(
             if any(resolve_target_port(each, p) == port_number for each in serving)
         ]
         why = f"Service {key_of(service)} has only port {', '.join(str(p.port) for p in ports)}"
-        why += f"; {port_number} is its targetPort" * bool(intended_ports)
-        why += f"; {port_number} is the default of the URL or client" * call.address.is_implied
+        if intended_ports:
+            why += f"; {port_number} is its targetPort"
+        if call.address.is_implied:
+            why += f"; {port_number} is the default of the URL or client"
         fix = (
             f"call port {(intended_ports or [ports[0].port])[0]}, "
             f"or add port {port_number} to the Service"

@@ -85,16 +85,19 @@ def _check_sigterm(
     shells = (known,) if known in script.shells else script.shells
     if not (keeping := tuple(each for each in keeping if each in shells)):
         return
-    conditions = [f"sh is {' or '.join(keeping)}"] * (keeping != shells)
+    conditions = []
+    if keeping != shells:
+        conditions.append(f"sh is {' or '.join(keeping)}")
     has_entrypoint = not container.rest.get("command")
-    conditions += ["the image's entrypoint does not signal it"] * has_entrypoint
+    if has_entrypoint:
+        conditions.append("the image's entrypoint does not signal it")
+    caveat = f", if {' and '.join(conditions)}" if conditions else ""
     is_likely = 2 * len(keeping) > len(shells) and not has_entrypoint
     yield ManifestFinding(
         SHELL_KEEPS_SIGTERM,
         (
             f"container {container.name} of {workload.title} starts {server} from a shell that "
-            f"keeps SIGTERM{', if ' * bool(conditions)}{' and '.join(conditions)}: {server} is "
-            "killed at the end of the grace period of "
+            f"keeps SIGTERM{caveat}: {server} is killed at the end of the grace period of "
             f"{workload.spec.termination_grace_period_seconds:,} seconds, without a clean shutdown",
         ),
         f"start {server} with exec, as the last command and outside a pipeline",
@@ -115,6 +118,8 @@ def _check_probes(
             if not (lost := script and lost_exit_status(script)):
                 continue
             program, why = lost
+            if as_dash:
+                why += " if sh is dash"
             effect = {
                 "livenessProbe": "a container that fails it is not restarted",
                 "readinessProbe": "the pod gets requests whether or not it can serve them",
@@ -123,7 +128,7 @@ def _check_probes(
                 PROBE_ALWAYS_SUCCEEDS,
                 (
                     f"the {name} of container {container.name} of {workload.title} passes whatever "
-                    f"{program} returns, because {why}{' if sh is dash' * as_dash}: {effect}",
+                    f"{program} returns, because {why}: {effect}",
                 ),
                 "write >FILE 2>&1 instead of &>FILE"
                 if as_dash
@@ -172,14 +177,16 @@ def _check_waits(
     for field, (arguments, effect) in waits.items():
         script = read_script(arguments, files)
         if program := script and endless_wait(script):
+            fix = "run the script under timeout"
+            if field == "command":
+                fix += ", or set activeDeadlineSeconds"
             yield ManifestFinding(
                 WAIT_WITHOUT_LIMIT,
                 (
                     f"container {container.name} of {workload.title} waits for {program} in a loop "
                     f"without a limit: if {program} hangs or never succeeds, {effect}",
                 ),
-                "run the script under timeout"
-                + ", or set activeDeadlineSeconds" * (field == "command"),
+                fix,
                 Severity.NOTE,
                 subject=field,
                 field_path=field,

@@ -26,7 +26,9 @@ def check_duplicate_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         is_certain = upgrade.is_server_side(entry)
         if not is_certain and upgrade.tool != "helm":
             continue
-        tool = "server-side apply" + " (the default of Helm 4)" * (not is_certain)
+        tool = "server-side apply"
+        if not is_certain:
+            tool += " (the default of Helm 4)"
         for problem, path in _duplicate_key_errors(entry).items():
             fix = "remove one of the two entries, or give it a key of its own"
             yield ManifestFinding(

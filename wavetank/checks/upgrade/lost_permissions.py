@@ -61,7 +61,9 @@ def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             if is_wildcard and _has_non_group_binding(after, user, namespace):
                 continue
             resources = list(dict.fromkeys(each.resource for each in accesses))
-            listed = ", ".join(resources[:3]) + " and more" * (len(resources) > 3)
+            listed = ", ".join(resources[:3])
+            if len(resources) > 3:
+                listed += " and more"
             why = (
                 f"{entry.name} no longer grants it to "
                 f"ServiceAccount {service_account_name_of(workload)}"

@@ -228,11 +228,12 @@ def _sync_options_of(release: str, resources: Sequence[Resource]) -> tuple[str, 
     """Return the settings of the resource that defines the release, as Argo CD's sync options."""
     for each in (e for e in resources if release in (e.title, f"{e.kind} {e.name}")):
         with suppress(BadInput):
-            return (
-                *map(str, each.get("spec.syncPolicy.syncOptions", [])),
-                *["Force=true"] * (each.get("spec.force") is True),
-                *["Prune=false"] * (each.get("spec.prune") is False),
-            )
+            options = list(map(str, each.get("spec.syncPolicy.syncOptions", [])))
+            if each.get("spec.force") is True:
+                options.append("Force=true")
+            if each.get("spec.prune") is False:
+                options.append("Prune=false")
+            return tuple(options)
     return ()
 
 

@@ -183,9 +183,9 @@ class WhatIfEvaluation:
         problems.extend(each for each in find_problems(before, after) if each.about not in known)
         for index in range(first_new, min(len(problems), MAX_SHRUNK_PROBLEMS)):
             steps = _shrink_schedule(before.plan(), after, event, problems[index])
-            problems[index] = evolve(
-                problems[index], schedule=(ScheduleStep("before", why=lead),) * bool(lead) + steps
-            )
+            if lead:
+                steps = (ScheduleStep("before", why=lead), *steps)
+            problems[index] = evolve(problems[index], schedule=steps)
 
     def conclude(
         self,

@@ -51,7 +51,8 @@ class WhatIfQuestion:
         options = (
             f"--{name} {getattr(self, name)}" for name in VERBS_BY_OPTION if getattr(self, name)
         )
-        return " ".join((self.verb, *self.words[:8], *["..."] * (len(self.words) > 8), *options))
+        ellipsis = ["..."] if len(self.words) > 8 else []
+        return " ".join((self.verb, *self.words[:8], *ellipsis, *options))
 
 
 VERBS_BY_OPTION = {

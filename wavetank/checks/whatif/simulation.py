@@ -280,7 +280,8 @@ class SimulatedCluster(PlannedCluster):
             raise CannotRun(f"{event.by} deletes {key}")
         pod = next(p for p in self.node(event.obj.spec.node_name).pods if key_of(p) == key)
         verb = "evict" if is_evicted else "preempt" if is_preempted else "vanish"
-        self.take_away(pod, verb, self._preemptor * is_preempted, anew=self.is_managed(pod))
+        preemptor = self._preemptor if is_preempted else ""
+        self.take_away(pod, verb, preemptor, anew=self.is_managed(pod))
         if key in self.pending and not self.facts.stays(key):
             workload = _controller_key(event.obj)
             self._to_replace = self._to_replace.set(

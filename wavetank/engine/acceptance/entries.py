@@ -68,7 +68,7 @@ class Acceptance:
     @property
     def text(self) -> str:
         """The form that :meth:`parse` reads."""
-        rest = self.object + f"#{self.trigger}" * bool(self.trigger)
+        rest = f"{self.object}#{self.trigger}" if self.trigger else self.object
         return f"{self.id}={rest}" if rest else self.id
 
     def describe(self) -> str:

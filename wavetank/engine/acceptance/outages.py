@@ -148,7 +148,7 @@ class RunOutages:
         triggers = tuple(each.trigger for each in self.accepted.entries)
         for service in services:
             for kind in {_type_of(each, plane, service) for each in self.disturbances}:
-                drops = [ids.ROLLOUT_DROPS_REQUESTS] * (kind is ids.ROLLOUT_OUTAGE)
+                drops = [ids.ROLLOUT_DROPS_REQUESTS] if kind is ids.ROLLOUT_OUTAGE else []
                 outages = [Outage(each, triggers) for each in (kind, *drops) if each]
                 yield from self.accepted.accepting(outages, plane, service)
 

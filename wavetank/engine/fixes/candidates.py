@@ -252,8 +252,9 @@ class Workloads:
         """
         texts = group_pairs((e.workload, self.proposal(e).text) for e in in_order(candidate))
         groups: dict[tuple[str, str], list[str]] = {}
+        has_separate_lines = len(texts) <= MAX_SEPARATE_LINES
         for name, own in sorted(texts.items()):
-            key = ", ".join(own), name * (len(texts) <= MAX_SEPARATE_LINES)
+            key = (", ".join(own), name if has_separate_lines else "")
             groups.setdefault(key, []).append(display_name(name))
         return [f"{', '.join(names)}: {text}" for (text, _), names in groups.items()]
 

@@ -59,7 +59,8 @@ def _spread(target: Target, key: str, domain: str) -> Proposal:
     if domains == 2:
         more["minDomains"] = 2
     edits = spread_edits(target.workload, key, more)
-    text, caveat = f"a spread over {domain}", MIN_DOMAINS_CAVEAT * (domains == 2)
+    text = f"a spread over {domain}"
+    caveat = MIN_DOMAINS_CAVEAT if domains == 2 else ""
     if any(each.topology_key == key for each in target.workload.spec.topology_spread_constraints):
         values = ", ".join(f"{e.path.rpartition('.')[2]}: {e.value}" for e in edits).replace(
             "'", ""

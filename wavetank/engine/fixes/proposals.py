@@ -124,7 +124,8 @@ class Proposal:
     @property
     def suggestion(self) -> str:
         """The change in the imperative, with its caveat."""
-        return f"{self.verb} {self.text}" + f" ({self.caveat})" * bool(self.caveat)
+        change = f"{self.verb} {self.text}"
+        return f"{change} ({self.caveat})" if self.caveat else change
 
 
 @frozen(eq=False)

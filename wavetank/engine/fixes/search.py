@@ -320,7 +320,9 @@ class _Search:
             return
         named = [each.workload for each in failure.causes if each.workload in self._workloads]
         read = self._workloads.among(failure.objects_read)
-        suspects = list(dict.fromkeys(named or read * (len(read) <= MAX_WORKLOADS_READ)))
+        if len(read) > MAX_WORKLOADS_READ:
+            read = []
+        suspects = list(dict.fromkeys(named or read))
         rank = _FOLLOWS_A_GUESS if is_unsuggested else _SUGGESTED
         options = [(rank, *each) for each in suggested_remedies(failure.causes)]
         # More replicas would pass the test, and leave the autoscaler broken.
@@ -386,7 +388,7 @@ class _Search:
             self._refuted[candidate], self._progress = refutation, None
             self._screened.clear()  # there is one more failure to repeat
             return False
-        aside = ", without what is left over" * bool(self._left_over)
+        aside = ", without what is left over" if self._left_over else ""
         self._record(candidate, self._test.describe_pass() + aside)
         self._verify_seconds = self._limit.used - began
         return True
@@ -424,7 +426,8 @@ class _Search:
     def _describe_fix(self, candidate: Candidate, tried: str) -> Iterator[str]:
         yield from self._workloads.describe(candidate)
         caveats = dict.fromkeys(self._workloads.caveats(candidate))
-        price = ", except as noted" * any(each.endswith(MIN_DOMAINS_CAVEAT) for each in caveats)
+        has_price = any(each.endswith(MIN_DOMAINS_CAVEAT) for each in caveats)
+        price = ", except as noted" if has_price else ""
         yield f"tried: {tried}"
         yield f"tried: {NO_SERVICE_FARES_WORSE}{price}"
         yield from (f"note: {each}" for each in caveats)
@@ -438,7 +441,8 @@ class _Search:
             reason = shorten(self._refuted[candidate].reason, MAX_REASON_LENGTH, placeholder=" ...")
             yield from _list_item(self._workloads.describe(candidate), reason)
         if others := [each for each in self._refuted if each not in listed]:
-            title = f"{len(others)} {'more ' * bool(listed)}made from these"
+            more = "more " if listed else ""
+            title = f"{len(others)} {more}made from these"
             *lines, last = self._workloads.describe(frozenset().union(*others))
             yield from _list_item([title, *lines], last)
 

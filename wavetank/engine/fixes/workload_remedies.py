@@ -98,7 +98,7 @@ def _no_surge(target: Target, strength: int) -> Proposal:
     if target.workload.kind == "DaemonSet":
         edits = (target.edit("spec.updateStrategy.rollingUpdate", limits),)
         has_surge = target.spec.update_strategy.max_surge not in (0, "0%")
-        return Proposal("maxUnavailable: 1 and maxSurge: 0", edits * has_surge, verb="set")
+        return Proposal("maxUnavailable: 1 and maxSurge: 0", edits if has_surge else (), verb="set")
     resolved, replicas = target.workload.rollout_limits, target.workload.replicas
     if resolved is None:  # the strategy is Recreate
         return NO_PROPOSAL
@@ -201,7 +201,7 @@ def _job_deadline(target: Target, _: int) -> Proposal:
         edits = (target.edit("spec.activeDeadlineSeconds", HUNG_JOB_SECONDS),)
         text = f"activeDeadlineSeconds: {HUNG_JOB_SECONDS}"
         lacks = target.spec.active_deadline_seconds is None
-        return Proposal(text, edits * lacks, caveat, verb="set", is_guess=True)
+        return Proposal(text, edits if lacks else (), caveat, verb="set", is_guess=True)
     interval, shortest = _schedule_interval(target), _shortest_run(target)
     is_hung = shortest > HUNG_INTERVALS * interval
     seconds = interval if is_hung else max(interval, 2 * shortest)

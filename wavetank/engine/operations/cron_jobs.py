@@ -56,7 +56,8 @@ def play_to_peak(
             running = [each for each in pods if each.spec.node_name and not is_terminal(each)]
             if _has_job_without_pod(plane, running) or (running and lacks_pods(plane)):
                 return JobPeak(Run.resume(run), True)
-            if (load := (len(running), len(pods) * keeps_history)) > most:
+            load = (len(running), len(pods) if keeps_history else 0)
+            if load > most:
                 peak, most = Run.resume(run), load
             is_steady = True
             for each in plane.objects("CronJob"):
@@ -64,7 +65,8 @@ def play_to_peak(
                 times += [last] if last is not None and last not in times else []
                 history = each.spec.successful_jobs_history_limit
                 history = DEFAULT_HISTORY_LIMIT if history is None else history
-                is_steady &= len(times) > history * keeps_history and (
+                retained = history if keeps_history else 0
+                is_steady &= len(times) > retained and (
                     plane.clock >= times[0] + seconds[key_of(each)]
                 )
             if is_steady:

@@ -102,7 +102,8 @@ class PairSearch:
                     is_covered = self._play_subject(subject)
                 except Unfinished:
                     continue
-                self._covered += [subject.name] * is_covered
+                if is_covered:
+                    self._covered.append(subject.name)
                 if is_covered and self._failed == count:
                     safe_shapes.add(shape)
             del self._pending[subject.name]

@@ -274,8 +274,10 @@ def _pod_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[st
                 )
     for group in _displaced_groups(wanted, question):
         if group.name.startswith("Pod "):
-            drain_note = " (kubectl drain requires --force, which deletes them)"
-            yield ASSUME_BARE_PODS_RESCHEDULED + drain_note * bool(question.drain), group.name
+            assumption = ASSUME_BARE_PODS_RESCHEDULED
+            if question.drain:
+                assumption += " (kubectl drain requires --force, which deletes them)"
+            yield assumption, group.name
     if wanted.admission.selects_namespaces and not wanted.manifests.of_kind("Namespace"):
         for name in sorted(wanted.admission.namespaces):
             yield "namespaces have only the kubernetes.io/metadata.name label", name

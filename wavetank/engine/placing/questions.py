@@ -184,7 +184,8 @@ def find_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> Sce
             not_ready=question.not_ready,
             preempt=question.preempt,
         )
-        result = evolve(result, when=result.when + ", with preemption" * question.preempt)
+        if question.preempt:
+            result = evolve(result, when=f"{result.when}, with preemption")
     elif question.drain:
         names = [node.name for node in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):

@@ -287,8 +287,9 @@ def _check_reference_grant(
     is_certain = (
         grants or inputs.get(kind, namespace, name) or inputs.get("Namespace", "", namespace)
     )
-    if kinds := sorted({e.from_kind for e in grants if e.from_namespace == resource.namespace}):
-        effect += f"; the existing grant is for {', '.join(kinds)}" * (resource.kind not in kinds)
+    kinds = sorted({e.from_kind for e in grants if e.from_namespace == resource.namespace})
+    if kinds and resource.kind not in kinds:
+        effect += f"; the existing grant is for {', '.join(kinds)}"
     yield Problem(
         NO_GRANT,
         path,

@@ -43,9 +43,12 @@ class Edit:
             return f"removing {name}"
         # A value of more than 60 characters is left out of the description.
         text = self.value if isinstance(self.value, str) else json.dumps(self.value)
-        return (
-            f"setting {name}" + f" to {text}" * (len(text) <= 60) + " in the cluster" * self.is_live
-        )
+        description = f"setting {name}"
+        if len(text) <= 60:
+            description += f" to {text}"
+        if self.is_live:
+            description += " in the cluster"
+        return description
 
 
 def split_path(path: str) -> list[str]:

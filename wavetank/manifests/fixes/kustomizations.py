@@ -123,7 +123,8 @@ def _replaced(value: Any, old: Any, new: Any) -> Any:
 def _with_new_file(sources: Sources, name: str, data: Any, key: str, target: Any) -> Sources:
     """Add a file beside the overlay's kustomization, and list it under ``key``."""
     top, stem = sources.rendering.kustomizations[-1], re.sub(r"[^\w.-]", "-", name.lower())
-    paths = (f"{sources.rendering.folder}/{stem}{f'-{n}' * (n > 1)}.yaml" for n in count(1))
+    stems = (f"{stem}-{n}" if n > 1 else stem for n in count(1))
+    paths = (f"{sources.rendering.folder}/{each}.yaml" for each in stems)
     file = next(each for each in paths if each not in sources.texts and not os.path.lexists(each))
     entry = {"path": Path(file).name, "target": target} if target else Path(file).name
     settings = sources.settings(top).plain()
@@ -212,7 +213,9 @@ def _patches(sources: Sources, file: str, settings: Any) -> Iterator[tuple[_Cont
     """Yield each document of a kustomization's patches, and its target or None."""
     for key in _PATCH_FIELDS:
         for index, entry in enumerate(settings.get(key) or ()):
-            host = [key, str(index), *["patch"] * isinstance(entry, dict)]
+            host = [key, str(index)]
+            if isinstance(entry, dict):
+                host.append("patch")
             inline, target = value_at_path(settings, host), value_at_path(entry, ["target"])
             name = value_at_path(entry, ["path"]) if isinstance(entry, dict) else entry
             if name and "\n" not in str(name):

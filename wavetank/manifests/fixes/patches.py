@@ -113,7 +113,8 @@ class Patch:
             yield from _format_object(each)
         if self.texts:
             folder = self.folder(Path.cwd())
-            yield DIFF_HEADING + f" in {folder}" * (folder != Path.cwd().resolve()) + ":"
+            where = "" if folder == Path.cwd().resolve() else f" in {folder}"
+            yield f"{DIFF_HEADING}{where}:"
             yield from self.diff(folder)
 
     def folder(self, preferred: Path) -> Path:
@@ -282,7 +283,9 @@ class _QuotingDumper(yaml.SafeDumper):
 
 def _format_object(changed: ChangedObject) -> Iterator[str]:
     place = changed.place
-    objects = [changed.new] * (changed.new != place.data()) + [*changed.added]
+    objects = [*changed.added]
+    if changed.new != place.data():
+        objects.insert(0, changed.new)
     if place.secrets:
         objects = map_strings(objects, place.secrets.hide)
     if place.release:

@@ -196,7 +196,9 @@ class YamlDocument:
 
     def _after(self, node: Any, lines: str) -> Splice:
         position = self._next_line(self._end(node))
-        return Splice(position, position, "\n" * (self._text[position - 1] != "\n") + lines)
+        if self._text[position - 1] != "\n":
+            lines = "\n" + lines
+        return Splice(position, position, lines)
 
     def _end(self, node: Any) -> int:
         """Return where a node's last value ends. Its own mark includes the comments that follow."""

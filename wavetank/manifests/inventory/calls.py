@@ -191,7 +191,7 @@ def _calls_in_container(
         f"{' '.join(commands[0][:1])} {container.name} {container.image}"
     )
     blocks = is_init and (is_client or is_blocking_wait_script(container, script))
-    where = f"{'init ' * is_init}container {container.name}"
+    where = f"init container {container.name}" if is_init else f"container {container.name}"
     path += ".args" if container.rest.get("args") else ".command"
     for argv in commands:
         yield from (

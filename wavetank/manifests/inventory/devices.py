@@ -153,8 +153,10 @@ def list_device_assumptions(manifests: Manifests) -> Iterator[tuple[str, str]]:
     for reference in device_claim_references(manifests):
         if has_known_devices(manifests):
             assumed = sorted(set(input_dra_objects(manifests).assumptions(reference)))
+        elif manifests.of_kind("Node"):
+            assumed = []
         else:
-            assumed = ["generated nodes have the claimed devices"] * (not manifests.of_kind("Node"))
+            assumed = ["generated nodes have the claimed devices"]
         yield from ((each, " ".join(reference)) for each in assumed)
 
 
@@ -228,7 +230,7 @@ class DeviceResources:
                 self._requests.setdefault(reference, Counter())[name] = 1
                 self.inexact[reference] = "shared ResourceClaims (use whatif or check)"
                 for node, capacity in self._capacity.items():
-                    amount = UNLIMITED_DEVICE_COUNT * (sizes[node] >= count)
+                    amount = UNLIMITED_DEVICE_COUNT if sizes[node] >= count else 0
                     capacity[name] = min(capacity.get(name, amount), amount)
 
     def _charge(self, reference: ClaimReference, name: str, count: int, holders: set[Any]) -> None:

@@ -87,7 +87,8 @@ def load_machine_cluster(
         report_warning(describe_unsimulated_kinds(skipped))
     config, always_up = with_in_cluster_webhooks(loaded.config)
     note = f"webhooks without pods in the manifests allow every request: {', '.join(always_up)}"
-    loaded = evolve(loaded, config=config, left_out=(*loaded.left_out, *[note] * bool(always_up)))
+    notes = [note] if always_up else []
+    loaded = evolve(loaded, config=config, left_out=(*loaded.left_out, *notes))
     unread = (f"not read: {each}" for each in describe_gaps(manifests.unread))
     loaded = evolve(loaded, left_out=(*loaded.left_out, *unread))
     given = set(map(kind_and_key_of, manifests.objects))

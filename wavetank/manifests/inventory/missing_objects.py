@@ -97,10 +97,9 @@ def is_expected_in_release(manifests: Manifests, title: str, user: str) -> bool:
         return True
     if kind == "ConfigMap" and has_externally_managed_secrets(manifests):
         return False  # configuration with credentials is kept out of Git too
-    kinds = (
-        _KINDS_SHIPPED_WITH_REFERRER.get(split_kind_and_key(user)[0], ())
-        + _KINDS_STORED_IN_GIT * is_deployed
-    )
+    kinds: tuple[str, ...] = _KINDS_SHIPPED_WITH_REFERRER.get(split_kind_and_key(user)[0], ())
+    if is_deployed:
+        kinds += _KINDS_STORED_IN_GIT
     if kind == "Service" and user.startswith("StatefulSet "):  # only peers need its pods' names
         return any(e.kind_and_key == user and e.replicas > 1 for e in all_pod_sources(manifests))
     return (

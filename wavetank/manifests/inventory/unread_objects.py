@@ -77,7 +77,9 @@ def require_independence(manifests: Manifests, what: str, needed: Iterable[Unrea
         others = [each for each in manifests.unread if each not in needed]
         lines = [f"{what} depends on parts of the dump that cannot be read; {GAP_FIX_HINT}:"]
         lines += (f"  {each}" for each in describe_gaps(needed))
-        lines += ["also not read:"] * bool(others) + [f"  {e}" for e in describe_gaps(others)]
+        if others:
+            lines.append("also not read:")
+            lines += (f"  {each}" for each in describe_gaps(others))
         raise BadInput("\n".join(lines))
 
 
@@ -87,10 +89,12 @@ def cluster_wide_gaps(manifests: Manifests) -> Iterator[UnreadInput]:
     for gap in relevant_gaps(manifests):
         document, kind = gap.document, kind_of(gap)
         if document is None or not kind or not document.namespace:
-            yield from [gap] * (kind != "Namespace")
+            if kind != "Namespace":
+                yield gap
         elif gap.message and (kind == "Pod" or (kind in _WORKLOAD_KINDS and not has_pods)):
             is_parsed = "spec" in document.item.value
-            yield from [gap] * (not is_parsed or '"resources": {"' in document.text)
+            if not is_parsed or '"resources": {"' in document.text:
+                yield gap
 
 
 def gaps_concerning(manifests: Manifests, obj: Any) -> list[UnreadInput]:

@@ -151,10 +151,11 @@ def _require_filled(application: Document) -> None:
     The namespace matters only if it is created, or if an object has none of its own.
     """
     labels = application.get("metadata.labels", {})
-    creates = "CreateNamespace=true" in application.get("spec.syncPolicy.syncOptions", [])
+    destination_keys = ["name", "server"]
+    if "CreateNamespace=true" in application.get("spec.syncPolicy.syncOptions", []):
+        destination_keys.append("namespace")
     fields = {f"the label {key}": value for key, value in labels.items()} | {
-        f"destination.{key}": application.get(f"spec.destination.{key}")
-        for key in ("name", "server", *("namespace",) * creates)
+        f"destination.{key}": application.get(f"spec.destination.{key}") for key in destination_keys
     }
     for name, value in fields.items():
         if re.search(r"\{\{|<no value>", str(value)):
@@ -397,7 +398,8 @@ def _parse_parameters(text: str, name: str, *, may_be_mapping: bool) -> list[Par
     data = next((item.plain() for _, item in parse_documents(text, name)), None)
     found = [data] if may_be_mapping and not isinstance(data, list) else data or []
     if not (isinstance(found, list) and all(isinstance(each, dict | None) for each in found)):
-        raise NotRendered(f"{name} must hold {'a mapping or ' * may_be_mapping}a list of mappings")
+        expected = "a mapping or a list of mappings" if may_be_mapping else "a list of mappings"
+        raise NotRendered(f"{name} must hold {expected}")
     return [each or {} for each in found]
 
 

@@ -188,7 +188,8 @@ def _expand_slugify(action: str) -> str:
         was_open, open_calls[-1] = open_calls[-1], False
         if token[0] == ")" and len(open_calls) > 1:
             open_calls.pop()
-        return ' | include "slugify" ' * was_open + token[0]
+        call_end = ' | include "slugify" ' if was_open else ""
+        return call_end + token[0]
 
     return _COMMAND_TOKEN.sub(rewrite, action)
 

@@ -160,7 +160,8 @@ def _require_valid_source(source: Document) -> None:
 def _explicit_type(source: Document) -> str:
     """Return the tool whose options a source sets, or "". Argo CD drops empty and false ones."""
     tools = [each for each in _SOURCE_TYPES if without_empty(source.get(each, {}))]
-    tools += ["plugin"] * (source.item.plain().get("plugin") is not None)
+    if source.item.plain().get("plugin") is not None:
+        tools.append("plugin")
     if len(tools) > 1:
         fix = "keep only the options of the tool that renders this source"
         raise NotRendered(f"its source has options for both {tools[0]} and {tools[1]}", fix)

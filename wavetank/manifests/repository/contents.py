@@ -379,7 +379,9 @@ class Repository:
     def require_one_environment(self, paths: Sequence[str], otherwise: str) -> None:
         """Raise ``BadInput`` if the input describes more than one cluster."""
         if (count := len(self.environments)) > 1:
-            names = ", ".join(each.name for each in self.environments[:5]) + ", ..." * (count > 5)
+            names = ", ".join(each.name for each in self.environments[:5])
+            if count > 5:
+                names += ", ..."
             raise BadInput(
                 f"{', '.join(paths)}: the input has {count} environments ({names}); pass the "
                 f"directories of one, or {otherwise}"

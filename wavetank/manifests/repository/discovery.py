@@ -376,7 +376,9 @@ class _RootFinder:
         for path in files:
             documents = read_file(self.space, path).documents
             workloads = {each.key for each in documents if each.kind in (*WORKLOAD_KINDS, "Pod")}
-            repeats = len(workloads & earlier) + repeats * self.input.is_project
+            if not self.input.is_project:
+                repeats = 0  # each file is counted alone
+            repeats += len(workloads & earlier)
             if repeats > 1:
                 return True
             earlier |= workloads

@@ -115,7 +115,9 @@ def _partition_roots(
         for b in conflicts[a]
         if b in roots
     )
-    pools = group_by(roots, lambda each: (each.releases[0].cluster, each.project * is_collection))
+    pools = group_by(
+        roots, lambda each: (each.releases[0].cluster, each.project if is_collection else "")
+    )
     for (cluster, _), pool in pools.items():
         yield pool + [r for r in node_roots if r not in pool and r.releases[0].cluster == cluster]
 

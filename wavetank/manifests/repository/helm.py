@@ -177,7 +177,9 @@ def _report_assumed_dependency(
     message = (
         f"{draft.space.shown(folder)} (version {version}) is assumed to be the dependency "
         f"{dependency.get('name')} that the registry has"
-    ) + f", although Chart.lock names version {locked}" * (locked not in ("", version))
+    )
+    if locked not in ("", version):
+        message += f", although Chart.lock names version {locked}"
     place = evolve(dependency.place, line=dependency.item.line)
     fix = "pass --download to use the published chart"
     draft.warn(

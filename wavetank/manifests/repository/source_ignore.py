@@ -65,8 +65,10 @@ class SourceIgnore:
 
     def _file_patterns(self, names: list[str]) -> Iterator[tuple[list[str], str]]:
         """Yield the patterns of the directories above a file, each with the path from there."""
+        if ".." in names:
+            return
         space = self.draft.space
-        for depth in range(len(names) * (".." not in names)):
+        for depth in range(len(names)):
             folder = os.path.join(self.root, *names[:depth])
             file = os.path.join(folder, IGNORE_FILE_NAME)
             if space.tree.is_file(file) and self.is_checked_out(file):

@@ -49,7 +49,7 @@ class _Expression:
         if self._is_at("${"):
             self.position += 2
             return self.evaluate(depth + 1)
-        escape = r"\$\$|\\[/\\]|" * has_escapes
+        escape = r"\$\$|\\[/\\]|" if has_escapes else ""
         text = self._take(rf"(?:{escape}(?!\$\{{)[^{stop}])++")
         return re.sub(r"\$(\$)|\\([/\\])", r"\1\2", text) if has_escapes else text
 

@@ -39,7 +39,8 @@ def explain_exhaustion(history: History, index: int, pod: Pod) -> tuple[Cause, .
     spec = culprit.spec
     path, container = container_field(culprit, seen.container)
     size = format_bytes(plane.machines[seen.node].node.status.allocatable.get("memory", 0))
-    who = f"(container {seen.container}) " * (len(spec.containers) + len(spec.init_containers) > 1)
+    has_several = len(spec.containers) + len(spec.init_containers) > 1
+    who = f"(container {seen.container}) " if has_several else ""
     if limit := memory_limit(spec, container):
         why = f"its limit of {format_bytes(limit)} does not fit beside the other pods"
     else:

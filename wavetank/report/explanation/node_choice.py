@@ -97,12 +97,15 @@ def explain_lost_capacity(
     def describe(nodes: dict[str, int]) -> str:
         sizes = [format_resource_quantity(resource, n) for n in sorted(set(nodes.values()))]
         size = sizes[0] if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
-        return f"{join_first(list(nodes))} ({resource} {size}{' each' * (len(nodes) > 1)})"
+        if len(nodes) > 1:
+            size += " each"
+        return f"{join_first(list(nodes))} ({resource} {size})"
 
     text = f"node {describe(gone)} was" if len(gone) == 1 else f"nodes {describe(gone)} were"
     if added:
         is_smaller = max(added.values()) < min(gone.values())
-        text += f" replaced by {'the smaller ' * is_smaller}{describe(added)}"
+        comparison = "the smaller " if is_smaller else ""
+        text += f" replaced by {comparison}{describe(added)}"
     else:
         text += " removed"
     yield template_cause(CauseKind.CAPACITY_LOST, plane, pod, text, advice=MORE_NODES)

@@ -19,7 +19,8 @@ def overload_cause(plane: ControlPlane, pod: Pod, shortage: CpuShortage) -> Caus
     field = "requests" if shortage.is_node_bound else "limits"
     path = f"spec.containers[{pod.spec.containers.index(server_of(pod))}].resources.{field}.cpu"
     cause = pod_cause(CauseKind.OVERLOADED, plane, pod, f"was overloaded: it {shortage}", path)
-    return evolve(cause, shortage=shortage, advice=MORE_NODES * shortage.is_node_bound)
+    advice = MORE_NODES if shortage.is_node_bound else ""
+    return evolve(cause, shortage=shortage, advice=advice)
 
 
 def last_probe_window(probe: Probe, now: Moment) -> range:

@@ -151,7 +151,7 @@ def explain_failed_request(
         if service and port and not pod and (unnamed := _explain_port_name(plane, service, port)):
             return (unnamed,)
         if service and request.path == LOAD_BALANCER and plane.config.load_balancer_lag:
-            checks = plane.config.load_balancer_lag[1] * checks_local_endpoints(service)
+            checks = plane.config.load_balancer_lag[1] if checks_local_endpoints(service) else 0
         if service and LATE_HEALTH_CHECKS in why:
             return tuple(_explain_late_health_checks(history, service, request, checks))
     else:

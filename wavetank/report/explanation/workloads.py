@@ -339,7 +339,9 @@ def _explain_excluded_nodes(history: History, workload: Any) -> Iterator[Cause]:
         "spec",
     )
     count = f"only {format_count(left, 'node')}" if left else "no node"
-    text = f"{display_name(name)} matches {count}{' any more' * bool(had)}: {why}"
+    if had:
+        count += " any more"
+    text = f"{display_name(name)} matches {count}: {why}"
     trigger = history.last_disturbance(lambda _: had)
     yield object_cause(
         CauseKind.UNSCHEDULABLE, plane, workload, text, f"spec.template.{field}", trigger

@@ -519,7 +519,9 @@ class _Search:
         }
         if reached:
             (name, domain), *others = reached.items()
-            label = f"{name} packed {domain}" + f", and {len(others)} more" * bool(others)
+            label = f"{name} packed {domain}"
+            if others:
+                label += f", and {len(others)} more"
             self._accept(config, label, reached.values(), layout)
 
 

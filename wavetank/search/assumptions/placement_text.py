@@ -119,7 +119,8 @@ def _overridden_constraints(
             if affinity_term_matches(term, namespace, each.metadata.namespace, each.metadata.labels)
         ]
         if could_improve(term.topology_key, selected, weight):
-            yield f"preferred pod {'anti-' * (weight < 0)}affinity on {term.topology_key}"
+            rule = "anti-affinity" if weight < 0 else "affinity"
+            yield f"preferred pod {rule} on {term.topology_key}"
     for spread in spec.topology_spread_constraints:
         selected = [
             each

@@ -82,7 +82,8 @@ class SearchMethod:
             what = f"symmetry reduction of {self.symmetry[-1]}"
         else:
             what = "memoization by member and link" if self.tables[0] == "group" else "memoization"
-            what += " and confluence reduction" * self.confluence
+            if self.confluence:
+                what += " and confluence reduction"
             fallback = evolve(self, tables=self.tables[1:], confluence=False)
         return evolve(fallback, given_up=[*self.given_up, f"{what} disabled: {why}"])
 
@@ -246,15 +247,17 @@ def _initial_state(problem: SearchProblem) -> Any:
 def _choose_method(problem: SearchProblem, how: SearchMode, confluence: bool) -> SearchMethod:
     """Return the method to try first."""
     model = problem.model
-    tables = ["group"] * (model.name == "raft") + ["parts"] * bool(model.parts)
+    tables = []
+    if model.name == "raft":
+        tables.append("group")
+    if model.parts:
+        tables.append("parts")
     method = SearchMethod([] if how == "plain" else tables, confluence=confluence)
     if confluence and "group" not in method.tables:
         method = method.without("confluence", "it requires the raft model with memoization")
     if method.tables and (access := find_undetectable_access(find_user_files(problem))):
-        method = SearchMethod(
-            [],
-            given_up=[f"memoization{' and confluence reduction' * confluence} disabled: {access}"],
-        )
+        what = "memoization and confluence reduction" if confluence else "memoization"
+        method = SearchMethod([], given_up=[f"{what} disabled: {access}"])
     if how not in SYMMETRY_MODES:
         return method
     method = evolve(method, spot_checks=how == "spot checks")

@@ -264,7 +264,8 @@ class Room:
         targets.append(self._reads.replicas.get(unit.name, 0))
         targets += allowed_scales(self._config)
         # A new version may change the template and the replicas at once.
-        first = max(size, max(targets) - present * (len(unit.versions) == 1))
+        baseline = present if len(unit.versions) == 1 else 0
+        first = max(size, max(targets) - baseline)
         return Growth(first, max(size, *targets), size - present)
 
     def _most_job_pods(self, obj: Any) -> int:

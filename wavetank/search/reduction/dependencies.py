@@ -253,7 +253,7 @@ class DependencyGraph:
                 preferred = (term for _, term in affinity.preferred_pods)
                 for term in (*affinity.pod, *affinity.pod_anti, *preferred):
                     is_local = not term.namespaces and namespace_selector_of(term) is None
-                    yield from self.selected_by(term.label_selector, namespace * is_local)
+                    yield from self.selected_by(term.label_selector, namespace if is_local else "")
 
     def _exclusive_resources(self, unit: Unit) -> Iterator[str]:
         """Yield the host ports, volumes and devices for which a unit may compete with others."""

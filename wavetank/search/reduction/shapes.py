@@ -60,7 +60,7 @@ def workload_shapes(plane: ControlPlane) -> dict[str, str]:
 def shapes_of(objects: Callable[[str], Sequence[Any]]) -> dict[str, str]:
     """Return the shapes of the workloads among ``objects``, which lists those of one kind."""
     owners = {kind_and_key_of(o): o for kind in WORKLOAD_KINDS for o in objects(kind.kind)}
-    related = {name: [name] * has_load_or_need(owner) for name, owner in owners.items()}
+    related = {name: [name] if has_load_or_need(owner) else [] for name, owner in owners.items()}
 
     def selected(selector: LabelSelector | None, namespace: str | None) -> list[str]:
         return [

@@ -121,7 +121,7 @@ class CommandSequenceGenerator:
         phrases: dict[Callable[[], CommandSequence], float] = {
             self._event_then_pause: 8,
             self._pass_time: 2 * emphasis.get("time", 1),
-            self._edit_and_revert: 2 * bool(self._player.cluster.edits),
+            self._edit_and_revert: 2 if self._player.cluster.edits else 0,
             self._lag: 4,
             self._missed_events: 1.5,
             self._slow_containers: 2,

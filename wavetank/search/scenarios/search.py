@@ -350,10 +350,12 @@ class ScenarioSearch:
         if changes_cluster or positions[-1].player.run.findings:
             yield self._finish(positions[-1])
             inherited = len(positions[-1].player.run.actions)
-        for _ in range(RUNS_PER_TURN - 2 * changes_cluster):
+        runs = RUNS_PER_TURN - 2 if changes_cluster else RUNS_PER_TURN
+        for _ in range(runs):
             outcome = self._mutate_script(positions, script, inherited)
             inherited = len(positions[-1].player.run.actions)
-            parent.energy += 0.25 * bool(outcome.new)
+            if outcome.new:
+                parent.energy += 0.25
             yield outcome
         for _ in range(BRANCHES_PER_TURN):
             yield self._new_branch(positions)[1]

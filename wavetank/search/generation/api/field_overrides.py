@@ -211,7 +211,10 @@ def _condition_closeness(condition: str, part: Any) -> int:
     """Score how nearly a struct meets a condition, to pick the sample that changes least."""
     negation, path, _, _ = parse_condition(condition)
     has_parent = bool(values_at_path(part, path.rpartition(".")[0] or path))
-    return has_parent + 2 * (not negation and condition_holds(condition, part))
+    score = 1 if has_parent else 0
+    if not negation and condition_holds(condition, part):
+        score += 2
+    return score
 
 
 @cache

@@ -40,7 +40,8 @@ def job_pod_template(
     choices = choices.within("pod")
     code, seconds = choices.pick("exit", *exit_codes), choices.pick("runs", None, 15, 15, 45)
     stops_slowly = choices.flag("lingers", 3)  # otherwise a deleted pod stops at once
-    spec = plain_pod_spec(_exiting_image(draft, seconds, code, 15 * stops_slowly), restart_policy)
+    stop_seconds = 15 if stops_slowly else 0
+    spec = plain_pod_spec(_exiting_image(draft, seconds, code, stop_seconds), restart_policy)
     container = spec["containers"][0]
     if stops_slowly and seconds is None:
         container["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
