@@ -66,10 +66,8 @@ def review_findings(
     ``verify``: the lowest severity whose fixes are simulated. With None, no fix is tried at all,
     as for a finding that ``is_known``.
     """
-    workloads, chooser = (
-        _workloads_by_object(manifests),
-        _FixChooser(manifests, config, verify, is_known),
-    )
+    workloads = _workloads_by_object(manifests)
+    chooser = _FixChooser(manifests, config, verify, is_known)
     return [
         chooser.advise(with_cause_as_trigger(each, workload, manifests), workload)
         for each in _drop_redundant_findings(list(findings), workloads, manifests)

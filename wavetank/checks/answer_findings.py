@@ -63,10 +63,8 @@ def findings_of_answers(
         reported = {each.about for each in known if each.is_a(kind, DRAIN_OUTAGE)} | cascading
         for each in (e for e in answers if e.question is question and e.service not in reported):
             service, found = services[each.service], each.counterexample
-            workloads, role = (
-                selected_workloads(manifests, service),
-                service_role(manifests, service),
-            )
+            workloads = selected_workloads(manifests, service)
+            role = service_role(manifests, service)
             if found and found.is_total and _has_several_pods(workloads, role):
                 is_warning = each.service not in warned and (
                     _is_likely(each, found, workloads, role)

@@ -281,10 +281,8 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
         return True
     if kind is OperationKind.ROLLOUT and is_same_object and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
         return True
-    reasons, namespace = (
-        reasons_in(failure.evidence),
-        failure.about.partition(" ")[2].partition("/")[0],
-    )
+    reasons = reasons_in(failure.evidence)
+    namespace = failure.about.partition(" ")[2].partition("/")[0]
     if FailureReason.REJECTED in reasons:
         is_its_quota = FailureReason.QUOTA in reasons and cause.about.startswith(
             f"ResourceQuota {namespace}/"

@@ -100,10 +100,8 @@ def _without_peaks(run: Run[Any]) -> tuple[Any, list[str]]:
             config = evolve(
                 state.config, patches=(ObjectPatch(kind, key, body),), user_operations=None
             )
-            allowed, patch = (
-                evolve(state, config=config, user_operations_left=1),
-                PatchObject(0, key),
-            )
+            allowed = evolve(state, config=config, user_operations_left=1)
+            patch = PatchObject(0, key)
             if run.model.why_not(allowed, patch) is None:
                 state = run.model.step(allowed, patch).state
                 undone.append(f"the load of {workload.metadata.name} back at {lowest}m")

@@ -165,10 +165,8 @@ def decide_placement(
     """
     manifests, problem = wanted.manifests, question.problem(wanted)
     unseen, with_jobs = list_skipped_workloads(manifests, SIMULATED_KINDS), with_next_jobs(wanted)
-    unasked, assumed = (
-        list_unevaluated_rules(with_jobs, question),
-        list_assumptions(with_jobs, question),
-    )
+    unasked = list_unevaluated_rules(with_jobs, question)
+    assumed = list_assumptions(with_jobs, question)
     outcome, confirmed = solve_feasibility_question(wanted, question, left), 0
     if isinstance(outcome.answer, Infeasible):
         named = {name for each in outcome.answer.reasons for name in facts_of(each).objects}

@@ -167,15 +167,11 @@ def read_object(
 def field_warnings(row: Kind, item: LocatedValue, place: SourceLocation) -> list[ReaderWarning]:
     """Return warnings about the fields of a valid object that a cluster may treat differently."""
     if row.schema is not None:
-        warning_id, found = (
-            "pattern-not-understood",
-            values_with_unsupported_pattern(item.plain(), row.schema.root),
-        )
+        warning_id = "pattern-not-understood"
+        found = values_with_unsupported_pattern(item.plain(), row.schema.root)
     elif row.kind == "StatefulSet" and not has_field(item, ("metadata", "uid")):
-        warning_id, found = (
-            "feature-gate-assumed",
-            off_by_default_field_warnings(item.plain(), "apps/v1/StatefulSet"),
-        )
+        warning_id = "feature-gate-assumed"
+        found = off_by_default_field_warnings(item.plain(), "apps/v1/StatefulSet")
     else:
         return []
     return [

@@ -123,10 +123,8 @@ class _ParsedDump:
         line, previous_offset, has_masks = 1, 0, any(each in text for each in MASK_HINTS)
         secrets = _secrets_in(name, text)
         for item in parse_items(text):
-            line, previous_offset = (
-                line + text.count("\n", previous_offset, item.starts),
-                item.starts,
-            )
+            line += text.count("\n", previous_offset, item.starts)
+            previous_offset = item.starts
             place = SourceLocation(name, item.document, line)
             try:
                 if has_masks and _may_have_needed_mask(item):

@@ -142,10 +142,8 @@ class ResourceEdits:
         """Yield the object with this value, if it differs and the update is valid in both
         directions.
         """
-        old, new = (
-            self._obj,
-            self._with_spec(with_value_at_path(self.spec, self._node, path, value)),
-        )
+        old = self._obj
+        new = self._with_spec(with_value_at_path(self.spec, self._node, path, value))
         if not new.spec and self._node.get("required"):
             return  # an empty spec is omitted when encoded, which bypasses required fields
         updates = ((new, old), (old, new))

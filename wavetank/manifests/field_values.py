@@ -57,10 +57,8 @@ def walk_fields(
     elif depth:
         present = value if isinstance(value, dict) else {}
         for name in {**present, **node.get("properties", {})}:
-            child, remaining_depth = (
-                property_schema(node, name) or EMPTY_SCHEMA,
-                depth - (name not in present),
-            )
+            child = property_schema(node, name) or EMPTY_SCHEMA
+            remaining_depth = depth if name in present else depth - 1
             yield from walk_fields(present.get(name, ABSENT), child, (*path, name), remaining_depth)
 
 

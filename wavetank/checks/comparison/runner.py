@@ -207,10 +207,8 @@ class _Comparison:
         versions = self.versions
         outside_releases = [each for each in versions.old.unread if not each.place.release]
         before = [*(old if pair.is_upgrade else ()), *outside_releases]
-        touched, untouched = (
-            [*removed_unread_releases(pair, versions.new), *repinned_releases(pair)],
-            [],
-        )
+        touched = [*removed_unread_releases(pair, versions.new), *repinned_releases(pair)]
+        untouched = []
         touched += (
             e for e in removed_unread_sources(pair, versions.new) if not versions.is_deferred(e)
         )

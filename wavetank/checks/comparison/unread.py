@@ -92,10 +92,8 @@ def removed_unread_releases(pair: EnvironmentPair, new: Repository) -> Iterator[
 
 def removed_unread_sources(pair: EnvironmentPair, new: Repository) -> Iterator[UnreadInput]:
     """Yield the remote bases and encrypted files that an otherwise unchanged release loses."""
-    new_releases, digests = (
-        {each.name: each for each in pair.new.releases},
-        {e.digest for e in new.unread},
-    )
+    new_releases = {each.name: each for each in pair.new.releases}
+    digests = {e.digest for e in new.unread}
     added = new_releases.keys() - {each.name for each in pair.old.releases}
     parents = {owner.place.release for name in added if (owner := new_releases[name].owner)}
     for release in (

@@ -106,11 +106,9 @@ class RepositoryVersions:
         self.old, old_keys = self._read(self._tree), renderer.seen
         renderer.is_wanted = lambda key: key not in old_keys
         self.new, new_keys = self._read(None), renderer.seen
-        self._deferred, self._replaced, self._current = (
-            old_keys & new_keys,
-            old_keys - new_keys,
-            new_keys,
-        )
+        self._deferred = old_keys & new_keys
+        self._replaced = old_keys - new_keys
+        self._current = new_keys
         renderer.is_wanted = lambda key: key not in self._deferred
         self._update_pairs(self._read(self._tree) if self._replaced else self.old)
         self._render_keys({key for each in self.pairs for key in self._redeployed_keys(each)})

@@ -92,11 +92,9 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
     """Check each metric. Utilization can be computed only if every container has a request."""
     for metric in scaler.spec.metrics:
         source = metric.get("resource") or metric.get("containerResource") or {}
-        resource, metric_target, container_name = (
-            source.get("name", ""),
-            source.get("target") or {},
-            source.get("container"),
-        )
+        resource = source.get("name", "")
+        metric_target = source.get("target") or {}
+        container_name = source.get("container")
         measured = [
             each
             for each in containers_and_sidecars(target.spec)

@@ -130,10 +130,8 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     """Return why the claim cannot bind, or "" if it may bind or the input does not tell."""
     class_name, name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
     volume_names = [each.metadata.name for each in manifests.of_kind("PersistentVolume")]
-    is_bound, has_storage = (
-        claim.status.phase == "Bound",
-        volume_names or manifests.of_kind("StorageClass"),
-    )
+    is_bound = claim.status.phase == "Bound"
+    has_storage = volume_names or manifests.of_kind("StorageClass")
     if name and name not in volume_names and has_storage and not is_bound:
         return f"PersistentVolume {name} is not in the manifests"
     if class_name is None or is_bound or name:

@@ -134,10 +134,8 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
         if kind in _DEVICE_CLAIM_KINDS and kind in manifests.skipped:
             problem, path, affected = "asks for devices, which are not simulated", "", "placement"
         elif path := find_pod_field(manifests, resource):
-            problem, affected = (
-                f"has pods ({path}) that are not simulated",
-                _affected_verdict_part(manifests, resource),
-            )
+            problem = f"has pods ({path}) that are not simulated"
+            affected = _affected_verdict_part(manifests, resource)
         else:
             continue
         # A sample that nothing deploys is no part of the repository's verdict.
@@ -179,10 +177,8 @@ def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
     has_nodes = bool(manifests.of_kind("Node"))
     if not (has_nodes or manifests.of_kind("ResourceQuota")):
         return
-    model, config = (
-        model_named(OPERATIONS_MODEL),
-        evolve(config, warm_up=WARM_UP_ROUNDS, max_user_operations=1),
-    )
+    model = model_named(OPERATIONS_MODEL)
+    config = evolve(config, warm_up=WARM_UP_ROUNDS, max_user_operations=1)
     for workload in top_level_workloads(manifests):
         owner = workload.template_of
         surge = owner.metadata.annotations.get(SURGE_PODS_ANNOTATION, "")

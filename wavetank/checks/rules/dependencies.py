@@ -192,10 +192,8 @@ def _with_similar_name_hint(
 ) -> ManifestFinding:
     """Name an object with a similar name that no pod uses. For a claim, that is an error."""
     name = needed.key.rpartition("/")[2]
-    prefix, unreferenced = (
-        needed.name.removesuffix(name),
-        declared_names(manifests) - _referenced_objects(manifests),
-    )
+    prefix = needed.name.removesuffix(name)
+    unreferenced = declared_names(manifests) - _referenced_objects(manifests)
     unused = sorted(each.removeprefix(prefix) for each in unreferenced if each.startswith(prefix))
     is_claim = needed.kind == PersistentVolumeClaim.kind
     # The last argument is the minimum similarity. It is more lenient for claims.
@@ -289,10 +287,8 @@ def _check_keys(
     for source, name, written_keys in declarations:
         if written_keys is None:
             return
-        keys, origin = (
-            [*keys, *sorted(written_keys)],
-            f", as {source.kind} {source.name} writes it,",
-        )
+        keys = [*keys, *sorted(written_keys)]
+        origin = f", as {source.kind} {source.name} writes it,"
         data = FrozenMap(dict.fromkeys(keys, BLANK_SECRET_VALUE))
         obj = Secret(ObjectMeta(name, workload.namespace), data=data)
     if jobs_that_may_create(manifests, needed.name) or (

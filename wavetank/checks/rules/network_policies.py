@@ -146,10 +146,8 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
         )
         if calls:
             call = min(service_calls or calls, key=lambda each: (each.in_file, each.is_imported))
-            expected_reason, why = (
-                FailureReason.DNS_DENIED if denial else None,
-                f"cannot resolve it: {why}",
-            )
+            expected_reason = FailureReason.DNS_DENIED if denial else None
+            why = f"cannot resolve it: {why}"
             is_certain = bool(denial and (service_calls or call.blocks)) and (
                 has_rules or not call.is_imported
             )
@@ -248,10 +246,8 @@ def _check_calls(
         service = called_service(manifests, call)
         if service is None or call.address.is_lookup or key_of(service) in unreachable:
             continue
-        source, is_self = (
-            _workload_as_peer(manifests, call.caller),
-            service_selects_caller(manifests, call, service),
-        )
+        source = _workload_as_peer(manifests, call.caller)
+        is_self = service_selects_caller(manifests, call, service)
         if is_self and (call.caller.replicas < 2 or service.spec.cluster_ip != "None"):
             continue
         ports = _candidate_service_ports(call, service)

@@ -80,10 +80,8 @@ def check_container_port_conflicts(manifests: Manifests) -> Iterator[ManifestFin
             )
             # Identical ports in both environments would be a shared block of settings.
             if _ports_from_env_vars(first) != _ports_from_env_vars(second):
-                first_ports, second_ports = (
-                    _ports_from_env_vars(first) | first_ports,
-                    _ports_from_env_vars(second) | second_ports,
-                )
+                first_ports = _ports_from_env_vars(first) | first_ports
+                second_ports = _ports_from_env_vars(second) | second_ports
             is_duplicate = evolve(first, name=second.name) == second
             for port in sorted(first_ports.keys() & second_ports.keys()):
                 is_certain = is_duplicate or (first_ports[port] and second_ports[port])
@@ -157,10 +155,8 @@ def _container_ports(
 
     An entry in ``ports`` alone is not certain. A probe, a setting or a behaviour annotation is.
     """
-    settings, probed = (
-        command_and_env_text(manifests, workload, container),
-        _probed_ports(container),
-    )
+    settings = command_and_env_text(manifests, workload, container)
+    probed = _probed_ports(container)
     behaviour = declared_behaviours(workload).get(container.name, Behaviour())
     bound = {
         *map(int, _LISTEN_FLAG_PATTERN.findall(settings)),

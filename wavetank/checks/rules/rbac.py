@@ -331,11 +331,9 @@ def _missing_accesses(
 
 def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
     """Return whether the input can be expected to hold all roles of the workload's account."""
-    policy, user, name = (
-        rbac_policy_of(manifests),
-        service_account_user_of(workload),
-        service_account_name_of(workload),
-    )
+    policy = rbac_policy_of(manifests)
+    user = service_account_user_of(workload)
+    name = service_account_name_of(workload)
     if workload.template_of.metadata.uid and not all(
         map(manifests.of_kind, ("RoleBinding", "ClusterRoleBinding"))
     ):
@@ -358,10 +356,8 @@ def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
 
 def _has_token(manifests: Manifests, workload: Workload) -> bool:
     """Return whether the pods get a token, automatically or through a volume."""
-    field, key = (
-        "automountServiceAccountToken",
-        f"{workload.namespace}/{service_account_name_of(workload)}",
-    )
+    field = "automountServiceAccountToken"
+    key = f"{workload.namespace}/{service_account_name_of(workload)}"
     accounts = (each.rest for each in manifests.of_kind("ServiceAccount") if key_of(each) == key)
     settings = (each[field] for each in (workload.spec.rest, *accounts) if field in each)
     return next(settings, True) is not False or any(

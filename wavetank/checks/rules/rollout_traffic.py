@@ -181,10 +181,8 @@ def _check_group(
     first = group[0]
     delay = _uncovered_health_check_seconds(manifests, first)
     reasons = next(filter(None, (_failure_reasons(each, rollouts) for each in group)), [])
-    hooks, grace = (
-        _hook_times(manifests, first),
-        first.workload.spec.termination_grace_period_seconds,
-    )
+    hooks = _hook_times(manifests, first)
+    grace = first.workload.spec.termination_grace_period_seconds
     quick = _hook_times(manifests, first, evolve(DEFAULT_CONTAINER_BEHAVIOUR, hook_takes=0))
     may_wait = hooks != quick and min(*hooks, grace) > DEFAULT_ENDPOINT_LAG
     if certain := [each for each in reasons if each != POD_STOPPED or not may_wait]:
@@ -347,10 +345,8 @@ def _with_trace(
     )
     if (run := failing_rollout(small, owner)) is None:
         return finding
-    trace, steps = (
-        build_trace(run, None, "ordinary day", None),
-        summarize_run(run, with_evidence=True),
-    )
+    trace = build_trace(run, None, "ordinary day", None)
+    steps = summarize_run(run, with_evidence=True)
     return evolve(finding, shown=trace, happened=steps[:-1])
 
 
@@ -375,10 +371,10 @@ def _report_failed_requests(
         why, suggestion = "a pod is ready, and receives requests, while it does not serve", advice
     hooks = (each.rest.get("lifecycle") or () for each in containers)
     needs_sleep = not is_ready_too_early or not any("preStop" in each for each in hooks)
-    all_have_commands = all(hook_command(each, PRE_STOP) for each in containers)
+    commands = (hook_command(each, PRE_STOP) for each in containers)
     if not is_ready_too_early and 0 < hook <= DEFAULT_ENDPOINT_LAG:
         suggestion = SHORT_SLEEP_SUGGESTION
-    elif not is_ready_too_early and all_have_commands and not hook:
+    elif not is_ready_too_early and all(commands) and not hook:
         why += ", because its preStop command does not wait"
     sleep = _health_check_suggestion(delay) if is_balanced else EARLY_EXIT_EXPLANATION[1]
     if is_ready_too_early and (needs_sleep or is_balanced):

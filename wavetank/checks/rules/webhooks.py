@@ -113,10 +113,8 @@ def _fail_closed_webhooks(manifests: Manifests) -> Iterator[_FailClosedWebhook]:
 
 def _pod_startup_requests(workload: Workload) -> Iterator[tuple[str, AdmissionAttributes]]:
     """Yield (description, request) for each request on the way to a ready pod of the workload."""
-    pod, bare_pod = (
-        representative_pod(workload.template_of),
-        Pod(ObjectMeta(workload.name, workload.namespace)),
-    )
+    pod = representative_pod(workload.template_of)
+    bare_pod = Pod(ObjectMeta(workload.name, workload.namespace))
     yield "the creation", AdmissionAttributes(CREATE, pod)
     yield (
         "the scheduling (pods/binding)",
@@ -179,10 +177,8 @@ def check_webhook_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 admission.calls(h.fields, r) for h in hooks for _, r in _pod_startup_requests(each)
             )
         ]
-        first, rules = (
-            hooks[0],
-            (rule for h in hooks for _, rule in enumerate_list_field(h.fields, "rules")),
-        )
+        first = hooks[0]
+        rules = (rule for h in hooks for _, rule in enumerate_list_field(h.fields, "rules"))
         resources = list(dict.fromkeys(name for rule in rules for name in rule["resources"]))
         is_own_namespace = f"Namespace {split_namespace_key(first.service_key)[0]}" in map(
             kind_and_key_of, manifests.objects

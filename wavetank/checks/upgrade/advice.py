@@ -296,10 +296,8 @@ def _check_helm_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             if is_leftover_hook and "before-hook-creation" not in (
                 new.annotation(HOOK_DELETE_POLICY_ANNOTATION) or "before-hook-creation"
             ):
-                why, fix = (
-                    "is left from the last run of its hook",
-                    f"add before-hook-creation to {HOOK_DELETE_POLICY_ANNOTATION}",
-                )
+                why = "is left from the last run of its hook"
+                fix = f"add before-hook-creation to {HOOK_DELETE_POLICY_ANNOTATION}"
             else:
                 continue
         elif is_leftover_hook or (old.is_live and release and not is_in_release(old, release)):
@@ -481,10 +479,8 @@ def _check_removed_fields(
 ) -> Iterator[ManifestFinding]:
     if new.obj.kind not in ("Deployment", "StatefulSet"):
         return
-    before, after = (
-        last_applied_manifest(old).get("spec", {}),
-        patchable_manifest_of(new).get("spec", {}),
-    )
+    before = last_applied_manifest(old).get("spec", {})
+    after = patchable_manifest_of(new).get("spec", {})
     if "replicas" in before and "replicas" not in after and old.obj.spec.replicas > 1:
         yield ManifestFinding(
             types.REPLICAS_RESET.id,

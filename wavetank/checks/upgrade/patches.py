@@ -50,10 +50,8 @@ def compute_upgrade_patch(
         return None
     current = encode_object(live)
     if live.kind == "Secret":
-        previous, desired = (
-            _mask_secret_values(old.obj, old.obj),
-            _mask_secret_values(new.obj, old.obj),
-        )
+        previous = _mask_secret_values(old.obj, old.obj)
+        desired = _mask_secret_values(new.obj, old.obj)
     if live.kind == "Service" and not desired.get("spec", {}).get("clusterIP"):
         # The real API server keeps allocated addresses that a manifest omits or leaves empty.
         previous, desired = (
@@ -114,10 +112,8 @@ def _without_floats(value: Any) -> Any:
 
 def _mask_secret_values(secret: Any, old: Any) -> ManifestData:
     """Return a Secret's manifest with values that only show whether they differ from ``old``."""
-    before, data = (
-        _encoded_secret_values(old),
-        _patchable_fields(encode_object(as_initial_object(secret))),
-    )
+    before = _encoded_secret_values(old)
+    data = _patchable_fields(encode_object(as_initial_object(secret)))
     data.pop("stringData", None)
     data["data"] = {
         key: BLANK_SECRET_VALUE if before.get(key, value) == value else CHANGED_SECRET_VALUE

@@ -40,12 +40,10 @@ def plan_upgrades_by_release(
 
     A single release is simulated whole, unless ``is_narrow``.
     """
-    before, after, old_releases, new_releases = (
-        manifest_entries(old),
-        manifest_entries(new),
-        ReleaseIndex(old),
-        ReleaseIndex(new),
-    )
+    before = manifest_entries(old)
+    after = manifest_entries(new)
+    old_releases = ReleaseIndex(old)
+    new_releases = ReleaseIndex(new)
     releases = {name: new_releases.of(name) for name in after}
     is_single = len(set(releases.values()) - {""}) <= 1
     if is_single and not is_narrow:

@@ -51,11 +51,9 @@ def evaluate_drain(
     inquiry: WhatIfEvaluation, names: Sequence[str], *, removes: bool = False
 ) -> None:
     """Drain these nodes, which all stay cordoned. With ``removes``, also delete them."""
-    base, answer, operation = (
-        inquiry.base,
-        inquiry.answer,
-        node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes,
-    )
+    base = inquiry.base
+    answer = inquiry.answer
+    operation = node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes
     event = partial(operation, names)
     after = inquiry.run(event, inquiry.play(event))
     answer.figures = _format_drain_stats(after.steps, after)
@@ -71,11 +69,9 @@ def _find_working_order(
     inquiry: WhatIfEvaluation, names: Sequence[str], after: PlannedCluster, *, removes: bool
 ) -> None:
     """Search for an order of nodes or of evictions in which every pod is scheduled."""
-    base, answer, operation = (
-        inquiry.base,
-        inquiry.answer,
-        node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes,
-    )
+    base = inquiry.base
+    answer = inquiry.answer
+    operation = node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes
     is_possible = check_placement_exists(inquiry, after)
     for order in _candidate_orders(names, len(after.steps)) if is_possible else ():
         if inquiry.works(partial(operation, order)):
@@ -349,11 +345,9 @@ def _report_blocked_wave(inquiry: WhatIfEvaluation, plan: _UpgradeProgress, surg
     """
     if not plan.blocked:
         return False
-    base, answer, event = (
-        inquiry.base,
-        inquiry.answer,
-        _smallest_blocked_operation(inquiry.base, plan, surge),
-    )
+    base = inquiry.base
+    answer = inquiry.answer
+    event = _smallest_blocked_operation(base, plan, surge)
     after = apply_to_fork(inquiry.running(), event)
     if has_succeeded(base, after):
         return False

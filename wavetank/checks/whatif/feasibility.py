@@ -131,10 +131,8 @@ def find_infeasible_loss(inquiry: WhatIfEvaluation, lose: int | str) -> tuple[st
     if _has_filters_unknown_to_solver(inquiry.base):
         return None
     inquiry.tell("searching for a placement after each node loss")
-    problem, deadline = (
-        _build_placement_problem(inquiry.base, inquiry.base, ()),
-        monotonic() + inquiry.left() / 2,
-    )
+    problem = _build_placement_problem(inquiry.base, inquiry.base, ())
+    deadline = monotonic() + inquiry.left() / 2
     found = check_node_loss(problem, lose, lambda: deadline - monotonic())
     if not isinstance(found.answer, Feasible):
         return found.nodes or None

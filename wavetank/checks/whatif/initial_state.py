@@ -304,10 +304,8 @@ class InitialStateBuilder:
         if not self._has_admission:
             return spec
         policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
-        class_name, rest = (
-            spec.rest.get("priorityClassName", ""),
-            UntypedFields({"preemptionPolicy": policy}),
-        )
+        class_name = spec.rest.get("priorityClassName", "")
+        rest = UntypedFields({"preemptionPolicy": policy})
         if not (class_name or spec.priority or policy == "Never"):
             return spec
         for name in filter(None, (class_name, f"{policy.lower()}{spec.priority}")):
@@ -361,10 +359,8 @@ class InitialStateBuilder:
         labels: FrozenMap[str, str],
         owners: tuple[OwnerReference, ...],
     ) -> Iterator[Pod]:
-        pending, prototype = (
-            self.base.pending,
-            Pod(ObjectMeta(uid=Uid("uid-0")), spec, READY_STATUS),
-        )
+        pending = self.base.pending
+        prototype = Pod(ObjectMeta(uid=Uid("uid-0")), spec, READY_STATUS)
         # Apply the defaults now, or defaulting on update would change the spec.
         spec = prepare_for_storage(prototype).spec
         running_status = generate_api_pod_status(

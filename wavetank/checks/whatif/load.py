@@ -220,12 +220,10 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
         not pod.spec.node_name or "priorityClassName" in pod.spec.rest or facts.admission.has_policy
     ):
         pod = evolve(pod, spec=admitted_spec_of(facts, pod))
-    key, node, status, owner = (
-        key_of(pod),
-        pod.spec.node_name,
-        pod.status,
-        top_level_owner(pod, facts.workloads, facts.members, facts.assume),
-    )
+    key = key_of(pod)
+    node = pod.spec.node_name
+    status = pod.status
+    owner = top_level_owner(pod, facts.workloads, facts.members, facts.assume)
     if is_deleting(pod) and node in nodes and is_node_unreachable(nodes[node]):
         facts.assume(
             "a Terminating pod on an unreachable node stays until the Node is deleted", key

@@ -65,10 +65,8 @@ def minimal_spec_of(pod: Pod, scheduler: str) -> PodSpec:
         )
         for index, c in enumerate(spec.containers)
     )
-    containers, totals = (
-        containers or (Container("app", DEFAULT_IMAGE),),
-        (effective_requests, effective_limits),
-    )
+    containers = containers or (Container("app", DEFAULT_IMAGE),)
+    totals = (effective_requests, effective_limits)
     has_more = spec.init_containers or spec.overhead or spec.resources
     if has_more and any(total_of(spec) != total_of(PodSpec(containers)) for total_of in totals):
         containers = _with_resource_totals(containers, spec)

@@ -52,11 +52,9 @@ from wavetank.model.scheduler.snapshot import (
 from wavetank.model.scheduler.storage import CachedStorage
 from wavetank.report.explanation.unschedulable import explain_unschedulable
 
-READY_STATUS, UNREADY_STATUS, PENDING_STATUS = (
-    PodStatus("Running", (Condition(READY),)),
-    PodStatus("Running"),
-    PodStatus(),
-)
+READY_STATUS = PodStatus("Running", (Condition(READY),))
+UNREADY_STATUS = PodStatus("Running")
+PENDING_STATUS = PodStatus()
 
 MAX_SCORED_NODES = 12
 """The number of feasible nodes that are scored, in clusters where kube-scheduler samples too."""

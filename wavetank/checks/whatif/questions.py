@@ -91,10 +91,8 @@ def resolve_question(
     if verb == "scale":
         return partial(scaling.evaluate_scale, wanted=_parse_scale_targets(question, cluster))
     if verb == "add":
-        numbers, likes = (
-            [w for w in words if w.isdecimal()],
-            [w for w in words if not w.isdecimal()],
-        )
+        numbers = [w for w in words if w.isdecimal()]
+        likes = [w for w in words if not w.isdecimal()]
         likes = [*likes, question.like] if question.like else likes
         if len(set(likes)) > 1:
             raise BadInput(f"{question}: expected a single node to copy")

@@ -62,9 +62,9 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
             )
             return
         answer.remarks.append(f"the trace contains only the objects related to {problem.about}")
-    model, name = (
-        after.driver.model,
-        "planned_node_drain_completes" if after.refused else "workload_reaches_desired_ready_pods",
+    model = after.driver.model
+    name = (
+        "planned_node_drain_completes" if after.refused else "workload_reaches_desired_ready_pods"
     )
     run = Run(model, after.driver.config, Checker.of(model, [lookup_invariant(model, name)]))
     short_run = Run.resume(run)
@@ -140,10 +140,8 @@ def _keep_only_pods(info: NodeInfo, keys: set[str]) -> NodeInfo:
     """Keep only these pods on the node, and reduce its capacity so that as much is free as
     before.
     """
-    reduced, status = (
-        with_only_pods(info, (p for p in info.pods if key_of(p) in keys)),
-        info.node.status,
-    )
+    reduced = with_only_pods(info, (p for p in info.pods if key_of(p) in keys))
+    status = info.node.status
     allocatable = {
         name: max(0, capacity - info.requested.get(name, 0)) + reduced.requested.get(name, 0)
         for name, capacity in status.allocatable.items()

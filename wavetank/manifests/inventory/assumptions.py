@@ -28,10 +28,8 @@ def is_more_demanding(template: PodSpec, spec: PodSpec) -> bool:
 
     Admission only adds to a pod, so the template has changed since the pod was created.
     """
-    pod_requests, rule_getters = (
-        effective_requests(spec),
-        (affinity_of, anti_affinity_of, hard_spread_constraints),
-    )
+    pod_requests = effective_requests(spec)
+    rule_getters = (affinity_of, anti_affinity_of, hard_spread_constraints)
     return (
         any(
             amount > pod_requests.get(name, 0)

@@ -223,10 +223,8 @@ class DeviceResources:
                     self.inexact[reference] = "device requests whose selectors overlap in part"
         for reference, suitable, count in needs:
             if reference[0] == ResourceClaim.kind:
-                name, sizes = (
-                    f"access to {' '.join(reference)}",
-                    Counter(node_name for node_name, _ in suitable),
-                )
+                name = f"access to {' '.join(reference)}"
+                sizes = Counter(node_name for node_name, _ in suitable)
                 self._requests.setdefault(reference, Counter())[name] = 1
                 self.inexact[reference] = "shared ResourceClaims (use whatif or check)"
                 for node, capacity in self._capacity.items():

@@ -131,10 +131,8 @@ def _with_unread_services(manifests: Manifests) -> Manifests:
         and (namespace := namespace_of(gap))
     }
     added = [each for key, each in stand_ins.items() if key not in present]
-    objects, places = (
-        (*manifests.objects, *(e for e, _ in added)),
-        (*manifests.places, *(e for _, e in added)),
-    )
+    objects = (*manifests.objects, *(e for e, _ in added))
+    places = (*manifests.places, *(e for _, e in added))
     return evolve(manifests, objects=objects, places=places) if added else manifests
 
 

@@ -65,10 +65,8 @@ def find_unlisted_file(manifests: Manifests, title: str, user: str) -> str:
 
     That is no evidence for Secrets and samples, which are left out in order to be applied by hand.
     """
-    kind_and_name, location = (
-        split_kind_and_key(title)[::2],
-        release_index_of(manifests).place_of(user),
-    )
+    kind_and_name = split_kind_and_key(title)[::2]
+    location = release_index_of(manifests).place_of(user)
     if location is None or kind_and_name[0] == "Secret":
         return ""
     files = (

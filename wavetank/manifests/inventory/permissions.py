@@ -190,11 +190,9 @@ def _leader_election_accesses(
         return next((each for name, each in settings.items() if pattern.fullmatch(name)), ("", ""))
 
     # Each is (value, the setting as written), or ("", "") if it is not set.
-    enable, namespace, name = (
-        find(_ENABLE_ELECTION_SETTING),
-        find(_LEASE_NAMESPACE),
-        find(_LEASE_NAME),
-    )
+    enable = find(_ENABLE_ELECTION_SETTING)
+    namespace = find(_LEASE_NAMESPACE)
+    name = find(_LEASE_NAME)
     evidence = namespace[1] or enable[1] or name[1]
     is_off = enable[0].lower() in _FALSE_STRINGS or find(_DISABLE_ELECTION_SETTING)[
         0
@@ -271,10 +269,8 @@ def _kubectl_accesses(script: str, pod_namespace: str) -> Iterator[RequiredAcces
         if kind_info is None:
             continue
         if verb == "create" or not name:
-            verb, name = (
-                "list" if verb == "get" else verb,
-                "" if verb in ("get", "create") else ANY_NAME,
-            )
+            name = "" if verb in ("get", "create") else ANY_NAME
+            verb = "list" if verb == "get" else verb
         elif not _OBJECT_NAME.fullmatch(name):
             name = ANY_NAME
         resource = f"{kind_info.plural}/scale" if words[0] == "scale" else kind_info.plural

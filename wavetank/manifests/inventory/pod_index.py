@@ -139,10 +139,8 @@ class PodIndex:
         for key, pod in self.pods.items() if self.objects[PodDisruptionBudget.kind] else ():
             keys_by_labels[pod.metadata.namespace][pod.metadata.labels].append(key)
         for budget in tuple(self.objects[PodDisruptionBudget.kind]):
-            groups, selector = (
-                keys_by_labels[budget.metadata.namespace].items(),
-                budget.spec.selector,
-            )
+            groups = keys_by_labels[budget.metadata.namespace].items()
+            selector = budget.spec.selector
             keys = [key for labels, group in groups if matches(selector, labels) for key in group]
             status = self._budget_status(budget, keys)
             if (

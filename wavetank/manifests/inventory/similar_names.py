@@ -16,10 +16,8 @@ def is_typo(one: str, other: str) -> bool:
         return False
     a, b = differing[0]
     edits = [each for each in SequenceMatcher(None, a, b).get_opcodes() if each[0] != "equal"]
-    distance, length = (
-        sum(max(i2 - i1, j2 - j1) for _, i1, i2, j1, j2 in edits),
-        max(len(a), len(b)),
-    )
+    distance = sum(max(i2 - i1, j2 - j1) for _, i1, i2, j1, j2 in edits)
+    length = max(len(a), len(b))
     # Short words often differ by a letter or two and are still different words, so each edit
     # distance needs a minimum length. Swapped letters count from three letters on.
     if distance == 1:

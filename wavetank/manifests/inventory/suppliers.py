@@ -122,10 +122,8 @@ def find_unchecked_declaration(manifests: Manifests, title: str, user: str) -> s
 
 def find_partly_read_release(manifests: Manifests, title: str, user: str) -> str:
     """Return the user's own release if a part was not read, such as a plugin that adds Secrets."""
-    (kind, namespace, name), user_release = (
-        split_kind_and_key(title),
-        release_index_of(manifests).of(user),
-    )
+    kind, namespace, name = split_kind_and_key(title)
+    user_release = release_index_of(manifests).of(user)
     parts = (each for each in manifests.unread if each.title == user_release or each.kinds)
     found = next((each.title for each in parts if each.may_supply(kind, namespace, name)), "")
     return found if name and found and find_supplier(manifests, title, user) else ""

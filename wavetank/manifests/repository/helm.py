@@ -127,10 +127,8 @@ def chart_files(
         if re.fullmatch(r"charts/[^/]+/Chart\.yaml", name)
     }
     subcharts = {target: f"{folder}/{target}" for target in vendored.values()}
-    dependency_file, local = (
-        _dependency_file(workspace, folder),
-        local_dependencies(workspace, folder),
-    )
+    dependency_file = _dependency_file(workspace, folder)
+    local = local_dependencies(workspace, folder)
     settings = workspace.settings(dependency_file)
     entries = []
     for each in settings.each("dependencies"):

@@ -207,10 +207,8 @@ class _ContainerExplainer:
         probe = probes_by_name(self._container).get(name)
         if probe is None or not plane.config.simulates_cascades:
             return None
-        seconds, timeout = (
-            last_probe_window(probe, self._now),
-            probe.rest.get("timeoutSeconds") or 1,
-        )
+        seconds = last_probe_window(probe, self._now)
+        timeout = probe.rest.get("timeoutSeconds") or 1
         unmet = unmet_needs(plane, self._pod).get(run.name, FrozenMap())
         if service := unmet.get(name) or service_lacked(run, name, seconds):
             return self._need_cause(f"fails its {name} probe", name, service)

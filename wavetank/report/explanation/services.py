@@ -322,10 +322,8 @@ def _is_open(run: ContainerRun) -> bool:
 
 
 def _why_hook_takes_no_time(container: Container, run: ContainerRun) -> str:
-    time, command = (
-        read_hook(container, PRE_STOP, run.hook_config),
-        hook_command(container, PRE_STOP),
-    )
+    time = read_hook(container, PRE_STOP, run.hook_config)
+    command = hook_command(container, PRE_STOP)
     if "sleep" not in " ".join(command):
         return "its preStop hook has no sleep, so it is assumed to take no time"
     if time.may_take_longer:

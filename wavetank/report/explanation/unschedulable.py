@@ -30,10 +30,8 @@ _REASON_BY_REJECTION = {
 
 def explain_unschedulable(pod: Pod, snapshot: Snapshot, profile: Profile, remark: str = "") -> str:
     """Return the scheduler's message and an autoscaler's ``remark``, with the reasons of both."""
-    refusals, filters = (
-        select_node(pod, snapshot, (), profile).refusals,
-        run_pre_filter_plugins(profile, pod, snapshot),
-    )
+    refusals = select_node(pod, snapshot, (), profile).refusals
+    filters = run_pre_filter_plugins(profile, pod, snapshot)
     samples = {refusals[each.name]: each for each in snapshot.nodes if each.name in refusals}
     reasons = (
         _REASON_BY_REJECTION.get(refusal)

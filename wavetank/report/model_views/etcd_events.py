@@ -130,10 +130,8 @@ class EtcdEventBuilder:
         elif isinstance(observation, ProgressSeen):
             text = f"progress notification: revision {observation.revision}"
         else:
-            text, fate = (
-                f"watch cancelled: compacted at {observation.compact_revision}",
-                Fate.REJECTED,
-            )
+            text = f"watch cancelled: compacted at {observation.compact_revision}"
+            fate = Fate.REJECTED
         client = self.client_lane(observation.client).identity
         watch = state.client(observation.client).watches.get(observation.watch)
         if watch is None:

@@ -160,11 +160,9 @@ class InteractiveSession:
 
     def options(self, at: int) -> dict[str, Any]:
         """Return the actions that are enabled after a step, and the state of the invariants."""
-        model, scene, state = (
-            self.timeline.model,
-            self.timeline.scene,
-            self.timeline.steps[at].state,
-        )
+        model = self.timeline.model
+        scene = self.timeline.scene
+        state = self.timeline.steps[at].state
         groups: dict[tuple[str, bool], list[tuple[int, str]]] = {}
         for index, action in enumerate(self._enabled(at)):
             rule = model.rule_of(action)

@@ -269,10 +269,8 @@ class AssumptionSpace:
         placement = self.placement_under(assumptions)
         config = self.config if placement is None else placement.config
         is_varied = DURATIONS in self.vary and assumptions != LUCKIEST
-        pick, accepts = (
-            partial(self.seconds, assumptions),
-            False if assumptions.closes_ports else None,
-        )
+        pick = partial(self.seconds, assumptions)
+        accepts = False if assumptions.closes_ports else None
         fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
         cluster = cluster_config(config)
         assert cluster is not None

@@ -134,10 +134,8 @@ def explore(
     """
     _check_options(limits, means, how, exact=exact, confluence=confluence, liveness=liveness)
     with put_back(defect), ExitStack() as stack:
-        method, checkpoint = (
-            _choose_method(question, "plain" if liveness else how, confluence),
-            None,
-        )
+        method = _choose_method(question, "plain" if liveness else how, confluence)
+        checkpoint = None
         if means.checkpoint is not None:
             identity = _checkpoint_identity(question, defect) | {
                 "options": [how, confluence, means.depth_first]

@@ -143,10 +143,8 @@ class ModelRuns:
         )
 
         max_steps = MAX_TIMELINE_STEP_SHARE * (self.loop.budget.steps or inf)
-        max_seconds, began = (
-            MAX_TIMELINE_STEP_SHARE * (self.loop.budget.seconds or inf),
-            self.loop.seconds,
-        )
+        max_seconds = MAX_TIMELINE_STEP_SHARE * (self.loop.budget.seconds or inf)
+        began = self.loop.seconds
 
         def is_too_long(steps: int) -> bool:
             now = self.loop.seconds

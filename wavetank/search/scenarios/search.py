@@ -146,10 +146,8 @@ class ScenarioSearch:
         start = self._start(build_cluster(scenario.recipe))
         if start is None:
             return None
-        self._trunk, self._trunk_checkpoints = (
-            scenario,
-            self._play_with_checkpoints(start, scenario.script),
-        )
+        self._trunk_checkpoints = self._play_with_checkpoints(start, scenario.script)
+        self._trunk = scenario
         return self._finish(self._trunk_checkpoints[-1])
 
     def new_branch(self, *commands: str) -> tuple[int, ScenarioOutcome]:

@@ -269,10 +269,8 @@ class PacedWalk(Generic[W]):
 
     def _pause(self, work: DelayScheduler[W], row: Row[W]) -> bool:
         """Run work until ``row`` is due and enabled; return True if the system converged first."""
-        began, steps = (
-            work.made,
-            self._random.randint(0, self._random.choice(STEPS_BETWEEN_DISTURBANCES)),
-        )
+        began = work.made
+        steps = self._random.randint(0, self._random.choice(STEPS_BETWEEN_DISTURBANCES))
 
         def is_due() -> bool:
             return work.made >= began + steps and any(row.enabled(work.run.state))

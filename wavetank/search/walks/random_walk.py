@@ -126,10 +126,8 @@ def generate_episodes(
     pool = pool or RunPool(random)
     start = Run(model, config, checker)
     while True:
-        sampler, slow = (
-            ActionSampler(model, draw_swarm_weights(model, random, start.state)),
-            random.choice(SLOW_ACTION_SHARES),
-        )
+        sampler = ActionSampler(model, draw_swarm_weights(model, random, start.state))
+        slow = random.choice(SLOW_ACTION_SHARES)
         if start.findings:
             yield Run.resume(start)
         elif not pool.runs or random.random() < FRESH_START_SHARE:

@@ -277,10 +277,8 @@ class MemoizedInvariantChecker:
             transition = evolve(asked.moved, state=filled(asked.moved.state))
             return check_transition(asked.invariant, filled(asked.before), asked.action, transition)
 
-        reader, bundles = (
-            self.readers[asked.invariant],
-            [place >> offset & FIELD_MASK for offset in others.values()],
-        )
+        reader = self.readers[asked.invariant]
+        bundles = [place >> offset & FIELD_MASK for offset in others.values()]
         try:
             reader.learning(self._check_combinations, reader, bundles, id(asked), check)
         except PlaceholderAccessed:

@@ -74,10 +74,8 @@ class LinkQueueSetTable:
 
     def _closure_delta(self, link: Link, place: int) -> int:
         places, offset = self.places, self.places.links[link]
-        backlog, bundle = (
-            place >> offset & FIELD_MASK,
-            place >> places.members[link[1]] & FIELD_MASK,
-        )
+        backlog = place >> offset & FIELD_MASK
+        bundle = place >> places.members[link[1]] & FIELD_MASK
         reachable = set(places.backlog.values[backlog])
         for queue in (pending := [each for each in reachable if each]):
             operations = self.ignored[

@@ -115,11 +115,9 @@ class Checkpoint:
                 f"different {' and '.join(differing)}; use a "
                 "new directory"
             )
-        self.method, self.saved, self._trails = (
-            header["method"],
-            header["figures"],
-            header["trails"],
-        )
+        self.method = header["method"]
+        self.saved = header["figures"]
+        self._trails = header["trails"]
         offset = 0
         for depth, count in header["waiting"]:
             self.waiting.setdefault(depth, array("Q")).extend(numbers[offset : offset + count])

@@ -51,10 +51,8 @@ def _metric_spec(type: str, kind: str, goal: int) -> Manifest:
         target = {"type": "AverageValue", "averageValue": _format_quantity(name, goal)}
     elif type in ("object", "otherObject", "external"):
         target = {"type": "Value", "value": _format_quantity(name, goal)}
-    resource, custom = (
-        {"name": name, "target": target},
-        {"metric": {"name": name}, "target": target},
-    )
+    resource = {"name": name, "target": target}
+    custom = {"metric": {"name": name}, "target": target}
     if type == "container":
         return {"type": "ContainerResource", "containerResource": resource | {"container": "web"}}
     described = {
@@ -121,10 +119,8 @@ def add_autoscaled_workload(choices: Choices, draft: ClusterDraft, *types: str |
     add_nodes(choices, draft, ("a",))
     kind = choices.pick("plane.kind", "ReplicaSet", "ReplicaSet", "Deployment")
     target = _add_scale_target(choices.within("web"), draft, kind)
-    goal, min_replicas = (
-        choices.pick("hpa.goal", 50, 50, 50, 150),
-        choices.pick("hpa.min", 1, 1, 1, 2),
-    )
+    goal = choices.pick("hpa.goal", 50, 50, 50, 150)
+    min_replicas = choices.pick("hpa.min", 1, 1, 1, 2)
     spec = {
         "scaleTargetRef": _scale_target_ref(kind, "web"),
         "minReplicas": min_replicas,

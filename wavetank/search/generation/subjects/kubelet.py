@@ -189,10 +189,8 @@ def node_pressure(choices: Choices, draft: ClusterDraft) -> None:
     initial_count = choices.pick("initialPods", 2, 3, 1)
     for number, name in enumerate(("a", "b", "c", "d")):
         pod = choices.within(name)
-        usage_bytes, growth_mib = (
-            pod.pick("uses", 500, 400, 450, 100, 0, 950) * MIB,
-            pod.pick("grows", 0, 0, 10),
-        )
+        usage_bytes = pod.pick("uses", 500, 400, 450, 100, 0, 950) * MIB
+        growth_mib = pod.pick("grows", 0, 0, 10)
         memory = (0, 0) if scarce == "disk" else (usage_bytes, growth_mib * MIB)
         disk = (0, 0) if scarce == "memory" else (usage_bytes, growth_mib * MIB)
         behaviour = Behaviour(

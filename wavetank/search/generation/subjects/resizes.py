@@ -70,11 +70,9 @@ def _resize_spec_patch(choices: Choices, size: int) -> Manifest:
 
 def _pod_spec(choices: Choices, name: str, sizes: Sequence[int]) -> Manifest:
     """Return the spec of a pod that has one of these sizes."""
-    pod_choices, layout, resource = (
-        choices.within(name),
-        _pick_resource_layout(choices),
-        _pick_resized_resource(choices),
-    )
+    pod_choices = choices.within(name)
+    layout = _pick_resource_layout(choices)
+    resource = _pick_resized_resource(choices)
     size_patch = _resize_spec_patch(choices, pod_choices.pick("size", *sizes))
     web: Manifest = {"name": "web", "image": "web:1"}
     helper: Manifest = {"name": "helper", "image": "helper:1"}
@@ -125,10 +123,8 @@ def scheduled_resize(choices: Choices, draft: ClusterDraft) -> None:
     draft.nodes += numbered_nodes("a" * choices.pick("nodes.count", 1, 1, 2), memory="2Gi")
     _allow_resizes(choices, draft)
     for name in "abcd"[: choices.pick("pods", 3, 2, 4)]:
-        pod_choices, spec = (
-            choices.within(name),
-            _pod_spec(choices, name, (*INITIAL_SIZE_PERCENTS, 100, 150)),
-        )
+        pod_choices = choices.within(name)
+        spec = _pod_spec(choices, name, (*INITIAL_SIZE_PERCENTS, 100, 150))
         add_priority(pod_choices, draft, spec, "", "", "high", "medium")
         draft.add("Pod", name, later=name != "a" and pod_choices.flag("later"), spec=spec)
     add_scheduler(choices, draft, "no preemption", "most allocated")
