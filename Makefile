@@ -68,9 +68,10 @@ mutants: $(READY)  ## Run mutation testing on the Kubernetes model (about 15 min
 	  --files model/apiserver model/controllers model/kubelet model/scheduler \
 	  --recordings tests/selftest/conformance/recorded tests/selftest/conformance/requests/recorded_1.20_and_1.34.jsonl.gz $(RECORDINGS)
 
-check: $(READY)  ## Check formatting, lint, types and import directions
+check: $(READY)  ## Check formatting, lint, statements, types and import directions
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
+	$(BIN)/python tools/check_statements.py
 	$(BIN)/mypy
 	PYTHONPATH=. $(BIN)/lint-imports
 
