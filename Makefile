@@ -51,7 +51,7 @@ check-workflows:  ## Check the GitHub Actions workflows
 	@$(call find_or_install,actionlint,actionlint)
 	$(call path_of,actionlint) .github/workflows/*.yml examples/ci/*.yml
 
-programs: $(PROGRAMS)/.ready $(NODE_CLIENT)  ## Install Go, helm, a control plane and the Node client
+programs: $(PROGRAMS)/.installed $(NODE_CLIENT)  ## Install Go, helm, kustomize, kubectl, a control plane and the Node client
 
 # Dask's operator pins its own dependencies, so it gets an environment of its own.
 real-programs: programs  ## Run all tests of real programs, including the slow ones
@@ -78,15 +78,17 @@ check: $(READY)  ## Check formatting, lint, statements, types and import directi
 .venv: $(READY)
 
 # Without micromamba or npm, the tests of these programs are skipped.
-$(PROGRAMS)/.ready:
+# The kustomize inside this kubectl cannot run Helm 4.
+$(PROGRAMS)/.installed:
 	@if command -v micromamba >/dev/null 2>&1; then \
-	  echo "Installing Go, helm and Kubernetes 1.34.3 into $(PROGRAMS)" && \
+	  echo "Installing Go, helm, kustomize and Kubernetes 1.34.3 into $(PROGRAMS)" && \
 	  micromamba create --yes --quiet --prefix "$(abspath $(PROGRAMS))" \
 	    --override-channels --channel conda-forge \
-	    go-nocgo kubernetes-helm=4.2.0 kubernetes-server=1.34.3 && \
+	    go-nocgo kubernetes-helm=4.2.0 kustomize=5.8.1 \
+	    kubernetes-client=1.34.3 kubernetes-server=1.34.3 && \
 	  touch $@; \
 	else \
-	  echo "micromamba not found: not installing Go, helm, kube-scheduler and kube-controller-manager"; \
+	  echo "micromamba not found: not installing Go, helm, kustomize, kubectl and the control plane"; \
 	fi
 
 $(NODE_CLIENT):

@@ -1,6 +1,7 @@
 """Settings and fixtures of the whole test suite."""
 
 import gc
+import os
 import signal
 import sys
 from collections.abc import Callable, Iterator
@@ -13,6 +14,7 @@ from hypothesis import HealthCheck, settings
 
 from tests.apart import ProcessResult, run_in_fork
 from tests.clock import HANG_SECONDS, ManualClock
+from tests.real_programs import find_program, require_program
 from tests.registries import restored_registries
 from wavetank.cli import GC_THRESHOLD, main
 from wavetank.core.runs.run import clear_initial_state_cache
@@ -140,6 +142,13 @@ def timed_steps(clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> ManualCl
     monkeypatch.setattr("wavetank.invariants.feasibility.deadline.monotonic", clock.now)
     monkeypatch.setattr("wavetank.core.runs.run.record_progress", record_step)
     return clock
+
+
+@pytest.fixture
+def kustomize(monkeypatch: pytest.MonkeyPatch) -> None:
+    """PATH has kustomize, or kubectl, which includes it."""
+    program = find_program("kustomize") or require_program("kubectl")
+    monkeypatch.setenv("PATH", str(Path(program).parent), prepend=os.pathsep)
 
 
 @pytest.fixture

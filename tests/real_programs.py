@@ -2,7 +2,7 @@
 
 ``make real-programs`` installs them under ``build/`` and includes the tests under ``@slow``.
 ``WAVETANK_PROGRAMS`` names another directory of binaries, and ``WAVETANK_NODE_MODULES`` another
-``node_modules``.
+``node_modules``. With ``WAVETANK_REQUIRE_PROGRAMS``, as in CI, a missing binary fails the test.
 """
 
 import os
@@ -28,10 +28,22 @@ def _skip(name):
     pytest.skip(f"needs {name}; `make real-programs` installs it")
 
 
-def require_program(name):
-    """Return the path of a binary, such as ``helm`` or ``kube-scheduler``, or skip the test."""
+def _missing_binary(name):
+    reason = f"needs {name}; put it on PATH, or run `make programs`, which needs micromamba"
+    if os.environ.get("WAVETANK_REQUIRE_PROGRAMS"):
+        pytest.fail(reason, pytrace=False)
+    pytest.skip(reason)
+
+
+def find_program(name):
+    """Return the path of a binary, or None."""
     folders = (BINARIES, Path(sys.executable).parent, os.environ.get("PATH", ""))
-    return shutil.which(name, path=os.pathsep.join(map(str, folders))) or _skip(name)
+    return shutil.which(name, path=os.pathsep.join(map(str, folders)))
+
+
+def require_program(name):
+    """Return the path of a binary, such as ``helm`` or ``kubectl``, or skip the test."""
+    return find_program(name) or _missing_binary(name)
 
 
 def require_control_plane():
@@ -39,7 +51,7 @@ def require_control_plane():
     folder = Path(require_program("kube-apiserver")).parent
     for name in ("kube-controller-manager", "kube-scheduler"):
         if not (folder / name).is_file():
-            _skip(f"{name} in {folder}")
+            _missing_binary(f"{name} in {folder}")
     return folder
 
 

@@ -429,9 +429,7 @@ def test_an_unchanged_chart_is_rendered_if_it_may_deploy_local_files(source, unr
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(
-    not (shutil.which("kustomize") or shutil.which("kubectl")), reason="needs kustomize"
-)
+@pytest.mark.usefixtures("kustomize")
 def test_a_directory_that_is_no_longer_listed_is_pruned(judge):
     url = "https://example.com/shop.git"
     git("remote", "add", "origin", url)
@@ -516,7 +514,7 @@ def test_a_service_name_of_a_stateful_set_does_not_excuse_a_new_call(judge):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.usefixtures("kustomize")
 @pytest.mark.parametrize(("deployed", "code"), [("other", 0), ("overlay", 2)])
 def test_deleting_a_base_fails_only_for_a_deployed_overlay(run, deployed, code):
     commit(
@@ -609,7 +607,7 @@ def test_a_damaged_or_removed_unread_file_is_stated(judge, old, new, code, part)
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.usefixtures("kustomize")
 @pytest.mark.parametrize(("flags", "code"), [((), 3), (("--skip-remote",), 0)])
 def test_dropping_a_remote_base_is_a_change(judge, flags, code):
     file = "k8s/kustomization.yaml"

@@ -336,7 +336,7 @@ def test_new_production_values_do_not_replace_the_defaults(check, defaults, expe
     assert code == expected and ("new assumption: chart web" in text) == (defaults == "{}")
 
 
-@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.usefixtures("kustomize")
 @pytest.mark.parametrize("is_merged", [False, True])
 def test_new_load_restrictor_option_leaves_a_warning(check, is_merged):
     readme = {"README.md": "kustomize build --load-restrictor LoadRestrictionsNone"}

@@ -2,19 +2,14 @@
 
 import json
 import os
-import shutil
 import subprocess
-import sys
-from pathlib import Path
 from random import Random
 
 import pytest
 
+from tests.real_programs import require_program
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
-
-KUBECTL = shutil.which("kubectl", path=Path(sys.executable).parent) or shutil.which("kubectl")
-pytestmark = pytest.mark.skipif(KUBECTL is None, reason="kubectl is not installed")
 
 HEAD = "apiVersion: example.com/v1\nkind: Thing\nmetadata: {name: t}\n"
 JSON_HEAD = '{"apiVersion": "example.com/v1", "kind": "Thing", "metadata": {"name": "t"}, "spec": '
@@ -72,7 +67,8 @@ FILES = {
 
 def read_by_kubectl(path):
     """Return the objects as kubectl would send them, or None if it refuses the file."""
-    command = [KUBECTL, "patch", "--local", "-f", path, "--type=merge", "-p", "{}", "-o", "json"]
+    kubectl = require_program("kubectl")
+    command = [kubectl, "patch", "--local", "-f", path, "--type=merge", "-p", "{}", "-o", "json"]
     environment = {"KUBECONFIG": os.devnull, "HOME": str(path.parent)}
     done = subprocess.run(command, capture_output=True, env=environment, check=False)
     if done.returncode:

@@ -1,7 +1,5 @@
 """A test does not pass on manifests that it has read only in part."""
 
-import shutil
-
 import pytest
 
 from tests.stateful.apps import deployment
@@ -68,7 +66,7 @@ def test_apply_refuses_a_kustomization(tank_simulation, tmp_path):
         tank_simulation().kubectl.apply(tmp_path)
 
 
-@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.usefixtures("kustomize")
 def test_a_field_that_an_overlay_sets_is_located_in_the_kustomization(tmp_path):
     (web,) = load(tmp_path, {"kustomization.yaml": OVERLAY})[0].config.objects
     assert format_location(origin_of(web, "spec.replicas")).endswith("kustomization.yaml:2")
@@ -78,7 +76,7 @@ def test_a_field_that_an_overlay_sets_is_located_in_the_kustomization(tmp_path):
 SECRET = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\n"
 
 
-@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.usefixtures("kustomize")
 @pytest.mark.parametrize(
     ("value", "patches"),
     [("*MARKER", ""), ("b", "patches: [patch: '{kind: Secret, data: {a: MARKER}}']")],

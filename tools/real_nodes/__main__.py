@@ -46,7 +46,7 @@ def record(path: Path, names: list[str]) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.real_nodes", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
-    commands.add_parser("fetch", help="unpack containerd, runc, iptables and kubectl under build/")
+    commands.add_parser("fetch", help="unpack containerd, runc and iptables under build/")
     recording = commands.add_parser("record", help="play scenarios, and append their recordings")
     recording.add_argument("file", type=Path, help="a YAML file of scenarios")
     recording.add_argument("names", nargs="*", help="the scenarios to play; by default, all")

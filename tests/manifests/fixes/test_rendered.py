@@ -1,7 +1,6 @@
 """A fix and a cause name the file that sets a field: in an overlay, or in a chart's values."""
 
 import os
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -23,9 +22,7 @@ from wavetank.manifests.overlay import reading_through
 
 pytestmark = pytest.mark.slow
 
-needs_kustomize = pytest.mark.skipif(
-    not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize"
-)
+needs_kustomize = pytest.mark.usefixtures("kustomize")
 
 WEB = """\
 apiVersion: apps/v1

@@ -19,8 +19,3 @@ def helm(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(Path(require_program("helm")).parent), prepend=os.pathsep)
     for name in ("CACHE", "CONFIG", "DATA"):
         monkeypatch.setenv(f"HELM_{name}_HOME", str(tmp_path / "helm"))
-
-
-@pytest.fixture
-def kustomize(monkeypatch):
-    monkeypatch.setenv("PATH", str(Path(require_program("kubectl")).parent), prepend=os.pathsep)

@@ -20,6 +20,7 @@ from tests.manifests.repository.layouts import (
     unread,
     write,
 )
+from tests.real_programs import require_program
 
 
 @pytest.fixture
@@ -196,6 +197,16 @@ def test_a_plugin_runs_only_on_request(kustomize, tmp_path):
     assert not (tmp_path / "ran").exists()
     if shutil.which("kustomize"):  # kubectl cannot run executables
         assert replicas(read({}, plugins=True)) == [{"default/shop": 3}]
+
+
+def test_kubectl_builds_an_overlay_if_kustomize_is_missing(tmp_path, monkeypatch):
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/kubectl").symlink_to(require_program("kubectl"))
+    monkeypatch.setenv("PATH", str(tmp_path / "bin"))
+    overlay = "resources: [../base]\nreplicas: [{name: shop, count: 3}]"
+    files = BASE | {"overlay/kustomization.yaml": overlay}
+    assert replicas(read(files)) == [{"default/shop": 3}]
+    assert replicas(read({}, plugins=True)) == [{"default/shop": 3}]
 
 
 REMOTE_BASE = "https://example.invalid/base"

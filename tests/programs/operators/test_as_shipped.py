@@ -1,7 +1,6 @@
 """What operators ship with: kustomizations, demanding samples, pod webhooks and strict clients."""
 
 import json
-import shutil
 import sys
 from unittest.mock import Mock
 
@@ -95,7 +94,7 @@ time.sleep(600)
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.usefixtures("kustomize")
 def test_a_kustomization_is_rendered(tmp_path):
     (tmp_path / "site.yaml").write_text(SITE)
     (tmp_path / "kustomization.yaml").write_text("namePrefix: my-\nresources: [site.yaml]")
