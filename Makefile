@@ -22,7 +22,7 @@ SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesi
 .PHONY: hunt test test-slow test-lowest test-newest pins site check-workflows programs \
   real-programs check docs mutants clean
 
-hunt: $(BASE)  ## Show an outage, find real bugs, and test every model (about a minute)
+hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
 
 unexport PYTHONDONTWRITEBYTECODE  # or every test process compiles the model again

@@ -1,19 +1,32 @@
-"""The demo shows an application's outage, and says which of its bugs are injected."""
+"""The demo begins with the whole stack, and ends by saying in words what it found."""
 
 import pytest
 
+from tests.docs.output import assert_documented
 from wavetank.cli import main, tour
 
 
 @pytest.mark.slow
-def test_tour_begins_with_an_outage_and_names_the_injected_bugs(capsys, monkeypatch, tmp_path):
+def test_tour_begins_with_the_whole_stack_and_describes_its_findings(capsys, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(tour, "_baseline_hunts", lambda seed: [])
     assert tour.run_tour(0, None, ("B2", "R3")) == 0
-    output = " ".join(capsys.readouterr().out.split())
-    assert output.startswith("An application's outage: Every rollout drops requests.")
-    assert "it has no preStop hook" in output
-    assert "Real bugs found: B2 (not injected); R3 (injected)" in output
+    output = capsys.readouterr().out
+    whole_stack, _, rest = output.partition("An application: Every rollout drops requests.")
+    assert whole_stack.startswith("The whole stack: A zone loss costs etcd its quorum")
+    assert "etcd has no quorum, which needs 2 of 3 members" in whole_stack
+    assert "2 pods of Deployment web (3 replicas) serve" in whole_stack
+    assert "it has no preStop hook" in rest
+    assert_documented(output)
+
+
+def test_tour_is_undecided_if_an_example_passes(capsys, monkeypatch):
+    monkeypatch.setattr(tour, "_baseline_hunts", lambda seed: [])
+    monkeypatch.setattr(tour, "_counterexample_of", lambda machine, manifests: None)
+    assert tour.run_tour(0, None, ()) == 3
+    output = capsys.readouterr().out
+    assert "not found: examples/lost_quorum.py has passed" in output
+    assert "Outages found" not in output
 
 
 @pytest.mark.parametrize(("command", "first"), [("check", "--base"), ("replay", "--with")])

@@ -164,8 +164,8 @@ def register_command(commands: Any) -> None:
     parser.add_argument(
         "--tour",
         action="store_true",
-        help="Run the demo: show an application's outage, find six known bugs (five are injected), "
-        "and test every model",
+        help="Run the demo: show a lost quorum and an application's outage, find six known bugs "
+        "(five are injected), and test every model",
     )
     add_save_options(parser)
     add_format_option(parser)

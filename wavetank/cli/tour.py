@@ -1,10 +1,10 @@
 """``wavetank hunt --tour`` (``make hunt``): a short demo.
 
-It prints an application's outage and the counterexample of one real bug. It then hunts more bugs,
-and every model unmodified.
+It first runs two tests that fail: one of the whole stack, and one of an application. It then hunts
+known bugs, and every model unmodified. Its closing lines say what it found.
 
-The exit code is 0 only if every unmodified model passed and every defect was found. It is 1 for a
-violation in an unmodified model, and 3 for a missed defect.
+The exit code is 0 only if every unmodified model passed, and every outage and bug was found. It is
+1 for a violation in an unmodified model, and 3 for a missed outage or bug.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import shlex
 import time
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 from attrs import define, evolve, field
 
@@ -25,13 +26,16 @@ from wavetank.cli.terminal import (
     is_verbose,
     print_detail,
     print_line,
+    print_lines,
     print_result,
+    status_line,
 )
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly, Defect
 from wavetank.core.models import huntable_model_names, model_entry_named
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.traces.saving import save_traces
+from wavetank.core.traces.trace import CAUSE_TITLE, Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.model.values import frozen
 from wavetank.report.hunt_summary import describe_defect, format_hunt_summary
@@ -39,6 +43,9 @@ from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.hunt import HuntResult
 from wavetank.search.hunts.request import HuntRequest
+
+if TYPE_CHECKING:
+    from wavetank.stateful.machines import ClusterMachine
 
 BASELINE_HUNT_SECONDS = 20.0
 """Time limit for an unmodified model. The step limit normally applies first, so the figures are the
@@ -52,7 +59,7 @@ MIN_SECONDS_PER_DEFECT = 40.0
 """Minimum time for each defect, including shrinking, however long earlier hunts took."""
 
 TOUR_DEFECTS = ("B2", "R2", "R3", "R6", "E5", "G3")
-"""Defects that are quick to find and have short traces. The first one's is printed."""
+"""Defects that are quick to find and have short traces."""
 
 TOUR_TRACE_DIR = Path("traces/tour")
 """Directory for the tour's traces. It is separate from saved traces, so pytest ignores it."""
@@ -61,7 +68,23 @@ EXAMPLE_MANIFESTS_PATH = "examples/port"
 """Bundled manifests of an application. The path resolves from any directory."""
 
 OUTAGE_PATH = "examples/outages/dropped_requests.py"
-"""The bundled test of an application that the tour begins with."""
+"""The bundled test of an application."""
+
+
+@frozen
+class TourExample:
+    """A bundled test that fails. The first line of its docstring says what it finds."""
+
+    subject: str
+    path: str
+    machine: str
+    prints_steps: bool
+
+
+EXAMPLES = (
+    TourExample("The whole stack", "examples/lost_quorum.py", "ZoneLoss", prints_steps=True),
+    TourExample("An application", OUTAGE_PATH, "Rollout", prints_steps=False),
+)
 
 
 @frozen
@@ -102,6 +125,26 @@ class _Tour:
     folder: Path | None
     began: float = field(factory=time.monotonic)
     stops: list[TourHunt] = field(factory=list)
+    outages: list[str] = field(factory=list)
+
+    def show_outage(self, example: TourExample) -> None:
+        """Run an example's test, and print its failure."""
+        path = resolve_bundled(Path(example.path))
+        names = runpy.run_path(str(path))
+        headline = f"{example.subject}: {names['__doc__'].splitlines()[0]}"
+        print_line(headline, style="bold")
+        with status_line(f"running {example.path}"):
+            trace = _counterexample_of(names[example.machine], path.with_suffix(".yaml"))
+        if trace is None:
+            print_line(f"  not found: {example.path} has passed")
+            return
+        if example.prints_steps or is_verbose():
+            print_counterexample(trace, None)
+        else:
+            print_lines(f"  {line}" for line in _cause_of(trace))
+        print_line(f"Run this test yourself: pytest {example.path}")
+        print_line()
+        self.outages.append(headline)
 
     def visit(self, order: HuntRequest, seconds: float, steps: int | None = None) -> bool:
         """Run one hunt, print it and save its traces. Return False if it was interrupted."""
@@ -112,7 +155,7 @@ class _Tour:
             result = evolve(order, budget=Budget(left, steps)).carry_out(1, on_progress)
         kept = save_traces(result.traces, self.folder)
         stop = TourHunt(order, result, kept.saved)
-        if is_verbose() or not self.stops or not (stop.as_it_should_be or result.interrupted):
+        if is_verbose() or not (stop.as_it_should_be or result.interrupted):
             if order.defect is not None:
                 label = describe_defect(order.defect.id)
                 title = title_with_confirmation(order.defect)
@@ -139,59 +182,69 @@ def _baseline_hunts(seed: int) -> list[HuntRequest]:
     return [HuntRequest.of(model=model_name, seed=seed) for model_name in model_names]
 
 
-def _show_outage() -> bool:
-    """Run the test of an application, and print its failure. Return whether it has failed."""
+def _counterexample_of(machine: type[ClusterMachine[Any]], manifests: Path) -> Trace | None:
+    """Run a machine's test without a search for a fix. Return its trace if it fails."""
     from hypothesis import settings
 
-    path = resolve_bundled(Path(OUTAGE_PATH))
-    example = runpy.run_path(str(path))
-    print_line(f"An application's outage: {example['__doc__'].splitlines()[0]}", style="bold")
-    machine = example["Rollout"]
-    machine.manifests, machine.fix_seconds = path.with_suffix(".yaml"), 0
+    if machine.manifests is not None:
+        machine.manifests = manifests
+    machine.fix_seconds = 0
     machine.TestCase.settings = settings(machine.TestCase.settings, database=None)
     try:
         machine.TestCase().runTest()
     except AssertionError as error:
-        print_counterexample(error.wavetank_trace, None)  # type: ignore[attr-defined]
-        print_line(f"Run this test, and get a fix: pytest {OUTAGE_PATH}")
-        print_line()
-        return True
-    return False
+        trace: Trace = vars(error)["wavetank_trace"]
+        return trace
+    return None
 
 
-def _describe_found(found: Sequence[Defect]) -> str:
-    """Name the bugs that were found, and say which of them were injected."""
-    present = ", ".join(each.id for each in found if isinstance(each, Anomaly))
-    injected = ", ".join(each.id for each in found if not isinstance(each, Anomaly))
-    parts = (present and f"{present} (not injected)", injected and f"{injected} (injected)")
-    return "; ".join(filter(None, parts)) or "none"
+def _cause_of(trace: Trace) -> Sequence[str]:
+    return [line for each in trace.explanation if each.title == CAUSE_TITLE for line in each.lines]
+
+
+def _print_findings(outages: Sequence[str], defects: Sequence[Defect]) -> None:
+    """Say in words what was found, and which of the bugs were injected."""
+    groups = {
+        "Outages found": outages,
+        "Real behaviour found, with no bug injected": [
+            f"{each.id}: {each.title}" for each in defects if isinstance(each, Anomaly)
+        ],
+        "Injected bugs found": [
+            f"{each.id}: {each.title}" for each in defects if not isinstance(each, Anomaly)
+        ],
+    }
+    for title, lines in groups.items():
+        if lines:
+            print_line(f"{title}:", style="bold")
+            print_lines(lines, prefix="  ")
 
 
 def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFECTS) -> int:
-    """Run all hunts. Print the first counterexample, anything unexpected, and a summary."""
+    """Run the examples and all hunts. Print the outages, anything unexpected, and a summary."""
     tour = _Tour(seed, folder)
-    has_outage = _show_outage()
+    for example in EXAMPLES:
+        tour.show_outage(example)
     bugs = [HuntRequest.of(defect=name, seed=seed) for name in defects]
+    print_line(f"Searching for {format_count(len(bugs), 'known bug')}, and testing each model")
     is_running = all(tour.visit(order, TOUR_SECONDS) for order in bugs) and all(
         tour.visit(order, BASELINE_HUNT_SECONDS, model_entry_named(order.model.name).look)
         for order in _baseline_hunts(seed)
     )
     for stop in tour.stops:
         print_detail(stop.line())
+    print_line()
     unmodified = [stop.result for stop in tour.stops if stop.order.defect is None]
     found = [stop.order.defect for stop in tour.stops if stop.order.defect and stop.result.traces]
-    passed = [
-        ", ".join(result.manifests) or result.model
-        for result in unmodified
-        if not result.traces and not result.interrupted
-    ]
-    print_line(f"Real bugs found: {_describe_found(found)}")
+    passed = [result for result in unmodified if not result.traces and not result.interrupted]
+    _print_findings(tour.outages, found)
     if passed:
-        print_line(f"No violation without an injected bug: {', '.join(passed)}")
+        names = ", ".join(", ".join(result.manifests) or result.model for result in passed)
+        searched = format_count(sum(result.steps for result in passed), "random step")
+        print_line(f"No violation in {searched} of the unmodified models: {names}")
     for path in [path for stop in tour.stops for path in stop.saved][:1]:
-        print_line(f"View the counterexample: wavetank show {shlex.quote(str(path))}")
+        print_line(f"View a counterexample: wavetank show {shlex.quote(str(path))}")
     violated = sum(bool(result.traces) for result in unmodified)
-    has_missed = len(found) < len(bugs) or not has_outage
+    has_missed = len(found) < len(bugs) or len(tour.outages) < len(EXAMPLES)
     code = exit_code(violated=violated, interrupted=not is_running, undecided=has_missed)
     steps = sum(stop.result.steps for stop in tour.stops)
     print_result(
