@@ -9,7 +9,6 @@ from wavetank.model.interface import Action, NotEnabled
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup
 from wavetank.model.raft.group.observed import Applied, BecameLeader, ReadConfirmed
 from wavetank.model.raft.group.rules import (
-    Apply,
     Crash,
     Cut,
     Deliver,
@@ -84,12 +83,17 @@ def test_an_entry_is_committed_when_a_majority_has_it_on_disk() -> None:
 
 
 def test_applying_shows_the_entries_in_order() -> None:
-    group = after_fair_rounds(run_actions((*ELECT_1, Propose(1)))[0], rounds=1)
-    while group.node(1).applied < group.node(1).commit:
-        moved = RAFT.step(group, Apply(1))
-        group = moved.state
-        applied = [s for s in moved.observed if isinstance(s, Applied)]
-        assert [entry.index for entry in applied[0].entries] == [1, 2]
+    group, _ = run_actions((*ELECT_1, Propose(1)))
+    applied = []
+    for _ in range(12):
+        for action in RAFT.recovery(group):
+            if RAFT.why_not(group, action) is None:
+                moved = RAFT.step(group, action)
+                group = moved.state
+                applied += [each for each in moved.observed if isinstance(each, Applied)]
+    for member in (1, 2, 3):
+        entries = [entry for each in applied if each.member == member for entry in each.entries]
+        assert [(entry.index, entry.data) for entry in entries] == [(1, ""), (2, "v1")]
 
 
 def test_crash_loses_unsynced_writes() -> None:

@@ -52,11 +52,14 @@ def test_transition_tables_match_the_rules(line: str) -> None:
         Random(0),
     )
     after = [tables.first()]
+    compared = set()
     for _ in range(50 if "raft" in line else 20):
         place = random.choice(after)
-        tables.look_again(place)
+        tables.look_again(place)  # raises ReductionFailed if the tables and the rules differ
+        compared.add(place)
         tables.ask([place])
         after = tables.after([place])[0] or after
+    assert len(compared) >= 10
 
 
 @pytest.mark.parametrize(
