@@ -13,6 +13,9 @@ NODE_CLIENT := build/node/node_modules/@kubernetes/client-node
 OPERATORS := build/operators
 PINS := requirements-dev.txt
 NEWEST_PYTHON := 3.15
+# CI prints the longest tests, and keeps the duration of every test.
+DURATIONS = $(if $(CI),--durations=20 --junit-xml=build/durations/$@.xml)
+PYTEST = $(BIN)/python -m pytest -q -n auto --dist worksteal $(DURATIONS)
 SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
   tests/compat/test_example_databases.py::test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed \
   tests/packaging/test_dependencies.py tests/invariants/feasibility/test_deciders.py \
@@ -28,10 +31,10 @@ hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about
 unexport PYTHONDONTWRITEBYTECODE  # or every test process compiles the model again
 
 test: $(READY)  ## Run the quick tests and the saved traces, on all cores
-	$(BIN)/python -m pytest -n auto --dist worksteal -m "not slow"
+	$(PYTEST)
 
 test-slow: $(READY)  ## Run the tests marked slow, on all cores
-	$(BIN)/python -m pytest -n auto --dist worksteal -m slow
+	$(PYTEST) -m slow
 
 test-lowest: $(READY)  ## Run a sample of the tests on the lowest declared dependencies
 	$(call test_sample,$(BIN)/python,lowest-direct)

@@ -16,6 +16,11 @@ from tests.apart import ProcessResult, run_in_fork
 from tests.clock import HANG_SECONDS, ManualClock
 from tests.real_programs import find_program, require_program
 from tests.registries import restored_registries
+from tests.selection import (  # noqa: F401
+    pytest_collection_modifyitems,
+    pytest_ignore_collect,
+    pytest_terminal_summary,
+)
 from wavetank.cli import GC_THRESHOLD, main
 from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.core.runs.step_failures import record_progress

@@ -32,3 +32,8 @@ jobs:
         with:
           name: documentation
           path: build/site
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: durations
+          path: build/durations

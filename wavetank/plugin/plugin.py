@@ -276,10 +276,9 @@ def pytest_pycollect_makeitem(
 
 
 @pytest.hookimpl(specname="pytest_collection_modifyitems", tryfirst=True)
-def pytest_skip_own_constants(config: pytest.Config) -> None:
+def pytest_skip_own_constants() -> None:
     """Precede Hypothesis's plugin, which would parse a clone of wavetank as the project's code."""
-    is_own_suite = config.rootpath == Path(__file__).parents[2]
-    if not is_own_suite and {"hypothesis", "wavetank.model"} <= sys.modules.keys():
+    if {"hypothesis", "wavetank.model"} <= sys.modules.keys():
         from wavetank.stateful.support.overhead import skip_wavetank_constant_scan
 
         skip_wavetank_constant_scan()

@@ -86,6 +86,7 @@ def test_wrong_model_is_detected(real: Any) -> None:
     assert isinstance(difference.request, Txn)
 
 
+@pytest.mark.filterwarnings("ignore:Generating overly large repr")
 def test_unreproducible_difference_is_reported(real: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     from wavetank.selftest.conformance.etcd.comparison import ResponseDifference, SequenceComparison
     from wavetank.selftest.conformance.etcd.differential import run_random_sequences

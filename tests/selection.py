@@ -1,0 +1,65 @@
+"""Runs the quick tests unless tests are chosen, and keeps the end of such a run short.
+
+``pytest`` and ``pytest tests`` leave out the tests marked ``slow``. A path, ``-k``, ``-m`` or
+``--last-failed`` chooses tests, and every chosen test runs.
+"""
+
+import re
+from pathlib import Path
+
+import pytest
+
+SLOW_MODULE = re.compile(r"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
+
+
+def names_paths(config):
+    """Return whether the command line names less than the whole suite."""
+    if config.args_source is not pytest.Config.ArgsSource.ARGS:
+        return False
+    whole = {config.rootpath, config.rootpath / "tests", config.rootpath / "traces"}
+    return any(
+        Path(config.invocation_params.dir, each).resolve() not in whole for each in config.args
+    )
+
+
+def is_quick_run(config):
+    options = ("keyword", "markexpr", "lf")
+    return not names_paths(config) and not any(config.getoption(each, None) for each in options)
+
+
+def pytest_ignore_collect(collection_path, config):
+    """Save the import of a module that has only slow tests."""
+    is_test_module = collection_path.match("test_*.py")
+    if is_test_module and is_quick_run(config):
+        return True if SLOW_MODULE.search(collection_path.read_text("utf-8")) else None
+    return None
+
+
+def pytest_collection_modifyitems(config, items):
+    if is_quick_run(config):
+        items[:] = [item for item in items if not item.get_closest_marker("slow")]
+
+
+def is_expected(warning):
+    """Tests of weak tests cause WeakPassWarnings, and tests of former names use deprecated ones."""
+    is_compat = (warning.nodeid or "").startswith("tests/compat/")
+    is_deprecation = "DeprecationWarning: wavetank." in warning.message
+    return "WeakPassWarning: " in warning.message or (is_compat and is_deprecation)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_terminal_summary(terminalreporter, config):
+    """Print expected warnings and the summaries of passed machines only for paths, or with -v."""
+    stats = terminalreporter.stats
+    if not names_paths(config) and config.get_verbosity() <= 0:
+        for report in (*stats.get("passed", ()), *stats.get("xfailed", ())):
+            report.user_properties = []
+        warnings = [each for each in stats.pop("warnings", ()) if not is_expected(each)]
+        if warnings:
+            stats["warnings"] = warnings
+    result = yield
+    if is_quick_run(config):
+        terminalreporter.write_line(
+            "Slow tests were left out: run `make test-slow`, or name a path."
+        )
+    return result
