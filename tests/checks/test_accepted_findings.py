@@ -35,6 +35,7 @@ def with_repeated(*names):
     return {"k8s/all.yaml": shop("replicas: 0", container=f"env: {variables}")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [".wavetank.yml", "wavetank.yaml", "wavetank.yml"])
 def test_misnamed_configuration_is_refused(check, name):
     write_files({name: "fail-on: note"})
@@ -43,11 +44,13 @@ def test_misnamed_configuration_is_refused(check, name):
     assert check(f"--config={name}")[0] == 1
 
 
+@pytest.mark.slow
 def test_manifest_may_be_named_after_wavetank(check):
     write_files({"wavetank.yaml": LOST})
     assert check(f"--accept={FINDING}")[0] == 0
 
 
+@pytest.mark.slow
 def test_configuration_in_an_input_directory_is_reported_as_unused(check, capsys):
     write_files({"k8s/.wavetank.yaml": "fail-on: note"})
     main(["check", "k8s", "--steps=1", "--no-save", "--jobs=1"])
@@ -79,6 +82,7 @@ def test_finding_that_does_not_fail_is_not_written(check):
     assert not Path(".wavetank.yaml").exists()
 
 
+@pytest.mark.slow
 def test_each_object_of_a_finding_gets_an_entry(check):
     write_files({"k8s/more.yaml": LOST.replace("lost", "gone")})
     checked = check_paths(["k8s"], budget="1")
@@ -123,6 +127,7 @@ def test_accepting_one_container_does_not_hide_another(check):
     assert check()[0] == 1
 
 
+@pytest.mark.slow
 def test_trigger_of_a_rejected_upgrade_is_its_field(check):
     write_files({"old.yaml": IDLE, "k8s/all.yaml": IDLE.replace("app: shop", "app: store")})
     (found,) = json.loads(check("--from=old.yaml", "--format=json")[1])["causes"]
@@ -162,6 +167,7 @@ def test_a_further_missing_permission_is_not_taken_for_that_of_the_base(check, v
     assert any(each["stable_id"].startswith("rbac-missing") for each in found) is is_new
 
 
+@pytest.mark.slow
 def test_trigger_in_a_custom_resource_names_the_list_item(check):
     tls = {"mode": "Terminate"}
     listeners = [{"name": f"p{n}", "port": n, "protocol": "HTTPS", "tls": tls} for n in (443, 444)]

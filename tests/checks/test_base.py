@@ -106,11 +106,13 @@ HARMLESS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_new_finding_that_stops_pods_or_traffic_is_an_error(name, judge):
     assert judge(*FAULTS[name])[:2] == (1, {name: "error"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_finding_of_the_base_does_not_fail(name, judge):
     code, found, change = judge(*HARMLESS[name], "--strict", "--apply-with=server-side")
@@ -126,6 +128,7 @@ def test_only_workloads_affected_by_the_change_are_simulated(judge):
     assert change["simulated"] == ["Deployment default/web"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "code", "part"),
     [
@@ -159,6 +162,7 @@ def test_unread_input_is_stated_and_a_change_to_it_never_passes(old, new, code, 
     assert (result, found, len(change[part])) == (code, {}, 1)
 
 
+@pytest.mark.slow
 def test_the_merge_base_is_used_and_git_is_left_alone(run):
     commit([LEFTOVER])
     commit([settings()])
@@ -173,6 +177,7 @@ def test_the_merge_base_is_used_and_git_is_left_alone(run):
     assert before == {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
 
 
+@pytest.mark.slow
 def test_a_base_that_cannot_be_found_is_bad_input(run, tmp_path, monkeypatch):
     commit([settings()])
     commit([settings("2")])
@@ -185,6 +190,7 @@ def test_a_base_that_cannot_be_found_is_bad_input(run, tmp_path, monkeypatch):
     assert "fetch-depth: 0" in text
 
 
+@pytest.mark.slow
 def test_the_summary_keeps_names_as_text(run):
     name = "x\n# a `b`` <img> [c](d) *e* @someone #1 www.example.com :smile:"
     fields = {
@@ -287,6 +293,7 @@ def test_application_determines_the_apply_method(options, code, judge):
     assert judge(old, {"web/all.yaml": [zero_replica_workload(**TWICE)]})[0] == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("tag", "value"), [("2", "1"), ("1", "2")])
 def test_a_change_to_the_source_or_values_of_a_remote_chart_is_undecided(tag, value, judge):
     def version(tag, value):
@@ -309,6 +316,7 @@ def test_a_new_rollout_in_one_release_replaces_nothing_in_another(judge):
     assert judge([settings("1", of("b"))], new)[:2] == (0, {})
 
 
+@pytest.mark.slow
 def test_removing_the_supplier_of_a_dependency_is_an_error(judge):
     database = obj("Cluster", "db", "postgresql.cnpg.io/v1", spec={"instances": 2})
     user = zero_replica_workload(envFrom=[{"secretRef": {"name": "db-app"}}])
@@ -356,6 +364,7 @@ def test_a_synced_secret_exists_only_while_its_volume_is_mounted(run):
     assert "SecretProviderClass default/vault is no longer mounted" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("where", "code"), [({}, 1), ({"targetNamespace": "default"}, 0)])
 def test_only_nearby_unread_input_excuses_a_redirected_reference(where, code, judge):
     spec = {"sourceRef": {"kind": "OCIRepository", "name": "r"}, **where}
@@ -370,6 +379,7 @@ def test_only_nearby_unread_input_excuses_a_redirected_reference(where, code, ju
     assert result[:2] == (code, {"missing-dependency": "error"} if code else {})
 
 
+@pytest.mark.slow
 def test_an_invalid_workload_is_neither_a_user_nor_simulated(judge):
     code, found, change = judge(
         [settings(), zero_replica_workload(**READS)], [zero_replica_workload(unknown=1)]
@@ -388,6 +398,7 @@ def test_a_class_is_simulated_with_its_users(is_default, count, judge):
     assert len(judge(old, [*old, added])[2]["simulated"]) == count
 
 
+@pytest.mark.slow
 def test_the_summary_names_the_changed_objects_and_a_rename(run):
     commit([settings(), zero_replica_workload(**READS)])
     write_files([settings(meta={"name": "options"}), zero_replica_workload(**READS)])
@@ -475,6 +486,7 @@ def test_a_new_claim_may_name_a_class_of_the_cluster(judge, name, code):
     assert judge([known], new)[0] == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", ["1", "2"])
 def test_verdict_reports_a_changed_remote_chart_as_unchecked(run, value):
     commit([remote_helm_release("1"), settings("1")])
@@ -568,6 +580,7 @@ BLANK = [zero_replica_workload() | {"kind": "CHANGE_ME"}]
 HEADLESS = "metadata: {name: web}\nspec: {}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "folder", "code"),
     [
@@ -584,6 +597,7 @@ def test_placeholder_file_passes_only_if_nothing_deploys_it(judge, old, folder, 
     assert result == code and change["unread" if code else "excluded"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "code", "part"),
     [
@@ -645,6 +659,7 @@ def test_an_unrelated_role_does_not_excuse_a_wrong_role_label(judge, pod, is_fou
     assert ("service-selects-no-pods" in found) == is_found
 
 
+@pytest.mark.slow
 def test_a_note_that_the_base_has_for_another_object_names_the_new_one(run):
     commit([remote_helm_release("1"), zero_replica_workload("api", **READS)])
     pods = template({"app": "b"}, **READS)

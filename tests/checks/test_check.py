@@ -7,6 +7,8 @@ import pytest
 from tests.paths import ROOT
 from wavetank.cli import main
 
+pytestmark = pytest.mark.slow
+
 EXAMPLES = ROOT / "examples"
 
 
@@ -15,7 +17,6 @@ def run(capsys, *arguments: str) -> tuple[int, str]:
     return code, capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
     code, out = run(capsys, "feasible", str(EXAMPLES / "port"))
     assert code == 0
@@ -28,7 +29,6 @@ def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
     assert "[node-loss-outage,zone-loss-outage]" in out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "cause", "words"),
     [
@@ -46,7 +46,6 @@ def test_broken_manifest_is_reported_with_its_cause(capsys, tmp_path, name, caus
     assert causes[cause]["suggestion"]
 
 
-@pytest.mark.slow
 def test_without_nodes_feasible_rejects_and_check_generates_nodes(capsys) -> None:
     alone = str(EXAMPLES / "port" / "harbour.yaml")
     assert main(["feasible", alone]) == 2

@@ -187,6 +187,7 @@ def test_feasible_counts_device_claims(tmp_path, capsys, objects, code):
     assert run_command(tmp_path, capsys, "feasible", *NODES, *objects)[0] == code
 
 
+@pytest.mark.slow
 def test_check_names_the_claim(tmp_path, capsys):
     code, text = run_command(tmp_path, capsys, "check", *NODES, claim({"count": 2}), trainer(1))
     assert code == 1
@@ -219,6 +220,7 @@ def test_a_surge_node_has_the_devices_of_its_original():
     assert run_whatif("upgrade", base, surge="1").verdict == "works"
 
 
+@pytest.mark.slow
 def test_serve_stores_the_kinds_and_schedules_when_a_device_appears():
     session, api = Session(empty_cluster_config()), f"/apis/{GROUP}/v1"
 

@@ -73,6 +73,7 @@ def test_an_outage_behind_two_services_is_one_warning(checked):
     assert [f.weight for f in found if f.type.id == "rollout-outage"] == [Severity.WARNING]
 
 
+@pytest.mark.slow
 def test_a_misspelt_claim_is_one_error(checked):
     (finding,) = checked(
         DISKS, claim(storageClassName="disks"), workload(pod=claim_volumes("date"))

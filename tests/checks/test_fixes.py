@@ -26,6 +26,7 @@ SCALER = obj(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "effect"), [(1, FixEffect.WORKS), ("100%", FixEffect.NONE), (-1, FixEffect.NONE)]
 )
@@ -98,6 +99,7 @@ def test_a_hook_deadlock_has_one_id():
     assert len(small.findings(job(HOOK, **READS), settings())) == 1
 
 
+@pytest.mark.slow
 def test_a_switch_to_recreate_needs_a_patch_of_the_live_object(tmp_path):
     new = workload(strategy={"type": "Recreate", "rollingUpdate": None})
     (found,) = upgrade_findings(tmp_path, [workload()], [new], "server-side")
@@ -105,6 +107,7 @@ def test_a_switch_to_recreate_needs_a_patch_of_the_live_object(tmp_path):
     assert [each.is_live for each in found.verified] == [True]
 
 
+@pytest.mark.slow
 def test_the_old_selector_alone_is_not_advised_if_the_labels_changed_too(tmp_path):
     new = workload(pods=template({"app": "shop"}), selector={"matchLabels": {"app": "shop"}})
     (found,) = upgrade_findings(tmp_path, [workload()], [new])
@@ -112,6 +115,7 @@ def test_the_old_selector_alone_is_not_advised_if_the_labels_changed_too(tmp_pat
     assert found.verified
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "twice",
     [
@@ -129,6 +133,7 @@ def test_server_side_apply_rejects_duplicate_keys(twice, tool, expected, tmp_pat
     assert all(each.verified and each.field_path.endswith("[1]") for each in found)
 
 
+@pytest.mark.slow
 def test_helm_deletes_in_install_order_and_runs_a_hook_for_each_event(tmp_path):
     notes = {
         "helm.sh/hook": "pre-upgrade,post-upgrade",
@@ -142,6 +147,7 @@ def test_helm_deletes_in_install_order_and_runs_a_hook_for_each_event(tmp_path):
     assert "already exists" in found.story[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("owner", "is_stuck"), [("web", True), ("shared", False)])
 def test_a_hook_waits_only_for_its_own_release(owner, is_stuck, tmp_path):
     def of(release, **more):

@@ -59,6 +59,7 @@ def test_errors_come_first_and_only_their_traces_are_saved(check):
     assert main(["replay", str(saved)]) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "options", "code"),
     [
@@ -107,6 +108,7 @@ def test_no_result_depends_on_the_order_of_documents_or_on_jobs(check):
     assert {"service-selects-no-pods", "rollout-outage"} <= {each["id"] for each in reports[0][1]}
 
 
+@pytest.mark.slow
 def test_a_finding_in_standard_input_names_its_helm_template(check, monkeypatch):
     text = "---\n# Source: shop/templates/lost.yaml" + DANGLING
     monkeypatch.setattr("sys.stdin", io.StringIO(text))
@@ -162,6 +164,7 @@ def test_a_workloads_annotation_accepts_the_findings_of_its_service(check):
     assert "app.yaml:2: no finding has the id 'drain-outtage'" in err
 
 
+@pytest.mark.slow
 def test_accepting_one_object_does_not_accept_those_simulated_with_it(check):
     first = with_accept_annotation(job().replace("load", "shop"), "job-deadline-missing")
     (cause,) = json.loads(check(first + job().replace("load", "zoo"), "--json")[1])["causes"]
@@ -216,6 +219,7 @@ def test_an_interrupt_keeps_the_findings_so_far(check, monkeypatch):
     assert out.splitlines()[-1].startswith("undecided")
 
 
+@pytest.mark.slow
 def test_a_job_with_many_completions_is_simulated_with_few():
     Path("app.yaml").write_text(job("completions: 1000, parallelism: 2,"))
     checked = entry_point.check(["app.yaml"], budget="1")

@@ -136,6 +136,7 @@ SHOWN = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "text", "ends"), SHOWN, ids=[each[2] for each in SHOWN])
 def test_a_finding_is_shown_by_a_run_that_can_be_replayed(name: str, text: str, ends: str) -> None:
     manifests, config = read(text or PAIRS[name].bad)
@@ -200,6 +201,7 @@ def test_harmless_manifest_is_not_reported(what: str) -> None:
     )
 
 
+@pytest.mark.slow
 def test_clients_of_a_headless_service_choose_their_pod() -> None:
     headless = SERVICE.replace("spec: {", "spec: {clusterIP: None, ")
     assert not list(
@@ -250,6 +252,7 @@ def test_a_manifest_with_braces_in_a_text_is_no_template(tmp_path) -> None:
     assert len(read_manifests([str(tmp_path)]).objects) == 1
 
 
+@pytest.mark.slow
 def test_warning_fails_the_check_with_strict(tmp_path) -> None:
     (tmp_path / "shop.yaml").write_text(shop("paused: true"))
     assert main(["check", str(tmp_path), "--budget", "1", "--no-save", "--strict"]) == 1

@@ -9,6 +9,8 @@ from wavetank.checks.hunt_options import HuntOptions
 from wavetank.compat.faults import parse_faults
 from wavetank.core.variants.restrictions import Restrictions
 
+pytestmark = pytest.mark.slow
+
 WEB = """
 apiVersion: apps/v1
 kind: Deployment
@@ -49,7 +51,6 @@ def manifest(tmp_path) -> str:
     return str(path)
 
 
-@pytest.mark.slow
 def test_faults_alone_make_the_same_runs_as_in_release_c07ea808(manifest) -> None:
     """That release set only ``HuntOptions.faults``, so healthy nodes could miss heartbeats."""
     old, new = (
@@ -64,14 +65,12 @@ def test_faults_alone_make_the_same_runs_as_in_release_c07ea808(manifest) -> Non
     assert (new.result.episodes, new.result.steps) == (old.result.episodes, old.result.steps)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("other", [{"start_converged": True}, {"user_operations": ["rollout"]}])
 def test_faults_with_another_restriction_make_heartbeats_timely(manifest, other) -> None:
     options = HuntOptions(restrictions=Restrictions(faults={}, **other))
     assert check([manifest], budget="1", conditions=options).config.timely_heartbeats
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operation", "violated"), [("rollout", []), ("delete_pod", ["web_is_available"])]
 )

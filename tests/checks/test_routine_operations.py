@@ -13,6 +13,8 @@ from wavetank.engine.operations.plans import OperationKind
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
 
+pytestmark = pytest.mark.slow
+
 NODE = """
 apiVersion: v1
 kind: Node
@@ -183,7 +185,6 @@ def test_pdb_is_not_blamed_for_unschedulable_replacement_pods(tmp_path) -> None:
     assert cause.story[1] == "the budget is waiting for 1 pod to be scheduled"
 
 
-@pytest.mark.slow
 def test_slow_cluster_is_not_judged_before_it_converges(tmp_path) -> None:
     """Each pod has to be ready for ten minutes before the next one is made."""
     slow = DB.split("---")[0].replace("replicas: 2", "replicas: 2\n  minReadySeconds: 600")
@@ -206,7 +207,6 @@ def test_quota_requires_resources_and_is_reported_once(tmp_path, more, names) ->
     assert [cause.name for cause in causes if cause.weight is Severity.WRONG] == names
 
 
-@pytest.mark.slow
 def test_outage_explanation_is_about_the_named_service(tmp_path) -> None:
     """One Service has one pod, the other two: only of the second it takes two drains."""
     alone = (SHOP % (1, 0, "100m")).replace("shop", "alone")
@@ -245,7 +245,6 @@ def test_storage_class_absent_from_manifests_is_assumed_to_exist(tmp_path, named
     assert not simulate_manifest_operations(tmp_path, CLAIMS % named).outcomes
 
 
-@pytest.mark.slow
 def test_node_count_is_not_assumed_without_node_manifests(tmp_path) -> None:
     """Three pods that keep apart, in three generated zones: a fourth may well be there."""
     term = "{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: shop}}}"

@@ -95,6 +95,7 @@ def test_unknown_behaviour_annotation_is_bad_input() -> None:
         list(all_suspected(read(shop_with_behaviour("opens=3"))))
 
 
+@pytest.mark.slow
 def test_rejected_pods_are_reported_with_the_api_server_message() -> None:
     (output,) = operation_outcomes(
         nodes(4) + shop(container="resources: {limits: {cpu: 1}}") + LIMIT
@@ -104,6 +105,7 @@ def test_rejected_pods_are_reported_with_the_api_server_message() -> None:
     )
 
 
+@pytest.mark.slow
 def test_replacing_the_pod_of_a_per_pod_service_is_no_outage() -> None:
     its = SERVICE.replace("app: shop", "statefulset.kubernetes.io/pod-name: shop-0")
     assert not operation_outcomes(nodes(4, 4) + shop("replicas: 1", kind="StatefulSet") + its)

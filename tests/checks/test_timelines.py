@@ -14,6 +14,8 @@ from wavetank.cli import main
 from wavetank.engine.operations.scope import Omission
 from wavetank.manifests.gated_fields import override_feature_gates
 
+pytestmark = pytest.mark.slow
+
 PARALLEL, ORDERED = map(CASES["parallel StatefulSet"].manifests, (False, True))
 OUTAGE = "overlapping-operations-outage"
 
@@ -37,7 +39,6 @@ def command(capsys, *flags):
     return code, capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_fault_is_reported_with_its_cause(name):
     case = CASES[name]
@@ -46,7 +47,6 @@ def test_fault_is_reported_with_its_cause(name):
     assert case.cause in " ".join(finding.story)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_corrected_twin_is_silent_after_all_its_timelines(name):
     result = checked(CASES[name].manifests(True))
@@ -56,7 +56,6 @@ def test_corrected_twin_is_silent_after_all_its_timelines(name):
     assert Omission.LIMIT not in dict(result.timelines.omitted)
 
 
-@pytest.mark.slow
 def test_parallel_rollout_waits_if_the_cluster_has_the_feature_gate():
     with override_feature_gates("MaxUnavailableStatefulSet=true"):
         result = checked(PARALLEL)
@@ -64,7 +63,6 @@ def test_parallel_rollout_waits_if_the_cluster_has_the_feature_gate():
     assert not timeline_findings(result)
 
 
-@pytest.mark.slow
 def test_saved_trace_replays(capsys, tmp_path):
     write_files(PARALLEL)
     command(capsys, "--save-all", "--save=traces")
@@ -73,7 +71,6 @@ def test_saved_trace_replays(capsys, tmp_path):
     assert "db-1 was its last ready pod" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["text", "json", "sarif", "junit", "markdown"])
 def test_every_format_says_what_was_played_and_left_out(capsys, name):
     write_files([*server("web"), *cron_job("0 * * * *", "report"), *quota({"pods": "9"})])
@@ -88,7 +85,6 @@ def test_no_timelines_says_that_none_were_played(capsys):
     assert "operation timelines: none played; not tried: pairs of operations" in text
 
 
-@pytest.mark.slow
 def test_limit_names_the_workloads_that_it_left_out(monkeypatch):
     monkeypatch.setattr("wavetank.checks.options.DEFAULT_TIMELINE_STEPS", 300)
     scope = checked(ORDERED).timelines
@@ -106,27 +102,23 @@ def compare(capsys, old, new):
     return code, found, data["operation_timelines"]["workloads"]
 
 
-@pytest.mark.slow
 def test_base_plays_only_the_touched_workloads(capsys):
     other = server("web", replicas=3)
     _, found, played = compare(capsys, other, [*other, *PARALLEL])
     assert (found, played) == ([OUTAGE], ["StatefulSet default/db"])
 
 
-@pytest.mark.slow
 def test_base_does_not_report_an_old_finding(capsys):
     larger = server("db", "StatefulSet", cpu="200m", podManagementPolicy="Parallel")
     assert compare(capsys, PARALLEL, larger) == (0, [], ["StatefulSet default/db"])
 
 
-@pytest.mark.slow
 def test_base_fails_on_a_cron_job_that_now_fills_the_quota(capsys):
     case = CASES["hourly Jobs fill a CPU quota"]
     code, found, _ = compare(capsys, case.manifests(True), case.manifests(False))
     assert (code, found) == (1, [case.finding])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "replicas"), [("DaemonSet", 0), ("Deployment", 2)])
 def test_timelines_begin_after_min_ready_seconds(kind, replicas):
     result = checked(server("web", kind, replicas, minReadySeconds=10)[:2])
@@ -134,7 +126,6 @@ def test_timelines_begin_after_min_ready_seconds(kind, replicas):
     assert not timeline_findings(result)
 
 
-@pytest.mark.slow
 def test_accepting_one_pair_of_operations_does_not_hide_another():
     result = checked(PARALLEL)
     for trigger, left in (("rollout then drain", 1), ("drain then rollout", 0), ("", 0)):

@@ -174,6 +174,7 @@ IMMEDIATE = {"volumeBindingMode": "Immediate"}
 TEMPLATE = {"metadata": {"name": "data"}, "spec": claim(storageClassName="near")["spec"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "objects",
     [
@@ -194,6 +195,7 @@ def test_generated_nodes_are_in_the_allowed_topology(tmp_path, capsys, objects):
     assert code == 0, output
 
 
+@pytest.mark.slow
 def test_pod_that_rejects_the_allowed_topology_does_not_pass(tmp_path, capsys):
     objects = storage_class({ZONE: ["x"]}), *archive(nodeSelector={ZONE: "y"})
     assert check(write(tmp_path / "app.yaml", *objects), capsys)[0] != 0
@@ -271,6 +273,7 @@ def may_create(resource):
     return obj("Role", "a", rules=rules) | version, binding | version
 
 
+@pytest.mark.slow
 def test_workloads_that_need_one_secret_do_not_supply_each_other(tmp_path, capsys):
     needs = {"name": "main", "image": "web:1", "envFrom": [{"secretRef": {"name": "db"}}]}
     users = (workload(needs, name=name) for name in ("web", "api"))
@@ -279,6 +282,7 @@ def test_workloads_that_need_one_secret_do_not_supply_each_other(tmp_path, capsy
     assert code == 1 and "missing-dependency" in output and "may supply" not in output
 
 
+@pytest.mark.slow
 def test_note_says_how_a_workload_may_create_its_own_service(tmp_path, capsys):
     user = workload(kind="StatefulSet", serviceName="peers")
     path = write(tmp_path / "app.yaml", user, *may_create("services"))

@@ -64,6 +64,7 @@ DEPLOYERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--base=main",)], ids=["whole", "base"])
 @pytest.mark.parametrize("target", ["../../out/a.yaml", "../../out", "../.git/a.yaml"])
 @pytest.mark.parametrize("deployer", DEPLOYERS)
@@ -74,6 +75,7 @@ def test_link_to_the_outside_is_not_read(check, deployer, target, flags):
     assert code in (2, 3) and "outside the repository" in text and MARK not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "links",
     [
@@ -90,6 +92,7 @@ def test_indirect_link_is_not_read(check, links):
     assert code in (2, 3) and MARK not in text
 
 
+@pytest.mark.slow
 def test_base_is_not_read_through_a_link_that_replaces_a_directory(check):
     commit({"k8s/more/lost.yaml": LOST})
     shutil.rmtree("k8s/more")
@@ -98,6 +101,7 @@ def test_base_is_not_read_through_a_link_that_replaces_a_directory(check):
     assert code == 3 and MARK not in text
 
 
+@pytest.mark.slow
 def test_links_inside_the_repository_are_followed(check):
     write_files({"k8s/..2026/lost.yaml": LOST})
     link("mounted/..data", "../k8s/..2026")
@@ -108,6 +112,7 @@ def test_links_inside_the_repository_are_followed(check):
     assert FINDING in text and "checked 1 workload" in text and "outside" not in text, code
 
 
+@pytest.mark.slow
 def test_link_is_followed_to_what_the_user_names_and_without_git(check):
     write_files({"../more/lost.yaml": LOST})
     link("k8s/lost.yaml", "../../more/lost.yaml")
@@ -127,6 +132,7 @@ def test_named_path_may_not_go_through_a_tracked_link(check, flags):
     assert Path("../out/a.yaml").read_text() == OUTSIDE
 
 
+@pytest.mark.slow
 def test_named_path_may_be_the_users_own_link(check):
     write_files({"../rendered/shop.yaml": IDLE})
     link("built", "../rendered")
@@ -158,6 +164,7 @@ def test_configuration_may_not_name_or_be_an_outside_file(check, setting, flags)
     assert code == 2 and "outside the repository" in text and MARK not in text
 
 
+@pytest.mark.slow
 @needs_helm
 def test_users_own_configuration_and_values_may_be_outside(check):
     write_files(PRINTS_VALUES | {"../ci.yaml": "version: 2\nvalues: {shop/chart: [out/a.yaml]}"})
@@ -165,6 +172,7 @@ def test_users_own_configuration_and_values_may_be_outside(check):
     assert MARK in check("chart", "--values=../out/a.yaml")[1]
 
 
+@pytest.mark.slow
 @needs_helm
 def test_values_of_the_base_may_not_become_a_link(check):
     settings = "version: 2\nvalues: {chart: [ci.yaml]}"
@@ -175,6 +183,7 @@ def test_values_of_the_base_may_not_become_a_link(check):
     assert code == 2 and MARK not in text
 
 
+@pytest.mark.slow
 def test_path_may_not_leave_a_source_that_has_no_git_directory(check):
     other = "https://example.com/other.git"
     application = gitops_object("Application", f"source: {{repoURL: '{other}', path: ../out}}")
@@ -193,6 +202,7 @@ EXEMPTIONS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [".wavetank.yaml", "ci/check.yaml"])
 @pytest.mark.parametrize("shown", EXEMPTIONS)
 def test_new_setting_is_shown_and_not_applied(check, shown, name):
@@ -216,6 +226,7 @@ def test_new_annotation_is_shown_in_every_format_and_not_applied(check):
     assert_documented(check("k8s", "--base=main", "--strict")[1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "base",
     [
@@ -231,6 +242,7 @@ def test_merged_exemption_applies(check, base):
     assert code == 0 and "not in effect" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -249,6 +261,7 @@ def test_other_files_do_not_exempt_a_change(check, monkeypatch, change):
     assert check(".", "--base=main")[0] == 1
 
 
+@pytest.mark.slow
 def test_change_may_repair_the_configuration_and_make_it_stricter(check):
     commit({".wavetank.yaml": "fail_on: warning"})
     write_files({".wavetank.yaml": "fail-on: warning", "k8s/lost.yaml": LOST})
@@ -256,6 +269,7 @@ def test_change_may_repair_the_configuration_and_make_it_stricter(check):
     assert code == 1 and "the base's settings are not used" in text and "not in effect" not in text
 
 
+@pytest.mark.slow
 @needs_helm
 def test_change_may_rename_its_values_and_add_a_chart_with_values(check):
     def files(name, *charts):
@@ -276,6 +290,7 @@ LOCAL = LOST.replace("lost}", "lost, annotations: {config.kubernetes.io/local-co
 WIDGET = "apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: a}\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "part"),
     [
@@ -336,6 +351,7 @@ def test_new_production_values_do_not_replace_the_defaults(check, defaults, expe
     assert code == expected and ("new assumption: chart web" in text) == (defaults == "{}")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("kustomize")
 @pytest.mark.parametrize("is_merged", [False, True])
 def test_new_load_restrictor_option_leaves_a_warning(check, is_merged):

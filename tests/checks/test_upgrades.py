@@ -251,6 +251,7 @@ def findings(folder, old, new, tool="auto"):
     return list(check_upgrade(plan_upgrade([write(folder, "old", old)], manifests, tool)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_fault_is_an_error_with_its_cause(name, tmp_path):
     old, new, expected, cause = FAULTS[name]
@@ -259,6 +260,7 @@ def test_a_fault_is_an_error_with_its_cause(name, tmp_path):
     assert cause in " ".join(found.story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SOUND)
 def test_valid_upgrade_has_no_findings(name, tmp_path):
     assert [each.story for each in findings(tmp_path, *SOUND[name])] == []
@@ -272,18 +274,21 @@ def test_the_trace_replays_without_secret_values(name, tmp_path):
     assert "two" not in repr(found.shown.config.patches) + repr(found.story)
 
 
+@pytest.mark.slow
 def test_a_rejection_by_a_quota_has_the_resource_as_its_trigger(tmp_path):
     old = [obj("ResourceQuota", "q", spec={"hard": {"services": 1}}), workload(), service()]
     (found,) = findings(tmp_path, old, [*old, service("db")])
     assert (found.type.id, found.triggers) == (REJECTED, {"quota services"})
 
 
+@pytest.mark.slow
 def test_the_tool_decides_about_deletions_and_defaulted_fields(tmp_path):
     assert not findings(tmp_path, *FAULTS["used ConfigMap"][:2], "kubectl")
     (found,) = findings(tmp_path, *SOUND["Recreate with a patch"], "server-side")
     assert (found.weight, found.field_path[:13]) == (Severity.WRONG, "spec.strategy")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "expected"),
     [

@@ -188,6 +188,7 @@ def test_statefulset_and_daemonset_pods_are_checked(capsys) -> None:
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3, "on nodes that are made up"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "kind"),
     [

@@ -32,6 +32,7 @@ def trace(folder: Path, capsys: pytest.CaptureFixture[str]) -> Path:
     return saved
 
 
+@pytest.mark.slow
 def test_defect_is_found_reported_and_saved(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -46,6 +47,7 @@ def test_defect_is_found_reported_and_saved(
     assert any(str(saved.relative_to(folder)) in line for line in lines)
 
 
+@pytest.mark.slow
 def test_clean_hunt_exits_0_and_reports_coverage(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -54,11 +56,13 @@ def test_clean_hunt_exits_0_and_reports_coverage(
     assert not (folder / "traces").exists()
 
 
+@pytest.mark.slow
 def test_no_save_saves_nothing(folder: Path) -> None:
     assert main(["hunt", "--defect", "R3", "--budget", "5000", "--no-save"]) == 1
     assert not list(folder.iterdir())
 
 
+@pytest.mark.slow
 def test_the_same_seed_is_the_same_hunt(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     hunt = ["hunt", "--defect", "R3", "--budget", "5000", "--no-save", "--json"]
     found = []
@@ -114,6 +118,7 @@ def test_an_extension_that_cannot_be_imported_is_named_with_its_line(
     assert f"mine.py:{line}: cannot be imported: " in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_replay_prints_each_step_with_its_changes(
     trace: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -126,12 +131,14 @@ def test_replay_prints_each_step_with_its_changes(
     assert "still violated" in out.splitlines()[-1]
 
 
+@pytest.mark.slow
 def test_replay_json_output(trace: Path, capsys: pytest.CaptureFixture[str]) -> None:
     main(["replay", str(trace), "--json"])
     outcome = json.loads(capsys.readouterr().out)
     assert (outcome["outcome"], outcome["drifted"]) == ("same", None)
 
 
+@pytest.mark.slow
 def test_disabled_step_is_explained_and_rebase_repairs_the_trace(
     trace: Path, folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -147,6 +154,7 @@ def test_disabled_step_is_explained_and_rebase_repairs_the_trace(
     assert stale.exists()
 
 
+@pytest.mark.slow
 def test_show_writes_one_page_beside_the_trace(
     trace: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -154,6 +162,7 @@ def test_show_writes_one_page_beside_the_trace(
     assert trace.with_suffix(".html").read_text().startswith("<!doctype html>")
 
 
+@pytest.mark.slow
 def test_shrink_reports_an_already_minimal_trace(
     trace: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

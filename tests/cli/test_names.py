@@ -51,6 +51,7 @@ def test_listed_models_are_accepted(output):
         assert request("--model", name, "--plain").model.name == name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
 def test_listed_faults_are_accepted(model, output):
     listed = dict(
@@ -70,6 +71,7 @@ def test_listed_faults_are_accepted(model, output):
         assert build_search_problem(only.model, [], [], without=[name]).without
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
 def test_listed_settings_actions_and_variants_are_accepted(model, output):
     fields, built_model = fields_of(output("models", model)), model_named(model)
@@ -84,6 +86,7 @@ def test_listed_settings_actions_and_variants_are_accepted(model, output):
             assert request(model, "--variant", spelling).config == variants_of(model)[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["kube", "network", "full"])
 def test_listed_user_operations_are_accepted(model, output):
     fields = fields_of(output("models", model))
@@ -136,6 +139,7 @@ def test_listed_drivers_are_accepted(name):
     assert request("--plain", "--driver", name).driver == DRIVER_ALIASES.get(name, name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model, bounds", [("raft", "crash=1"), ("kube", "lose_readiness=1")])
 def test_bounds_printed_by_explore_are_accepted(model, bounds, capsys):
     def printed(*words):

@@ -44,6 +44,7 @@ def test_help_describes_everything_and_hides_old_spellings(command):
     assert not OLD_FLAGS & set(re.findall(r"--[a-z-]+", parser.format_help()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 def test_released_abbreviations_keep_their_meaning(release):
     renamed = {"worlds": "models", "bench": "bench defects" if release == RELEASES[0] else ""}
@@ -146,6 +147,7 @@ def test_help_is_also_a_command(capsys):
     assert capsys.readouterr().out == PARSERS["conform raft"].format_help()
 
 
+@pytest.mark.slow
 def test_quiet_prints_only_the_result_and_verbose_adds_details(capsys):
     def lines(*arguments):
         assert main([*arguments, "--steps", "50", "--plain"]) == 0
@@ -168,6 +170,7 @@ def test_long_lines_wrap_between_words_and_commands_do_not_wrap():
     assert wrap_line(command, 30) == command
 
 
+@pytest.mark.slow
 def test_serve_says_that_its_command_failed(capsys):
     pytest.importorskip("h11")
     assert main(["serve", "--", sys.executable, "-c", "exit(4)"]) == 4
@@ -204,6 +207,7 @@ def test_linearizable_warns_of_an_empty_history_unless_quiet(folder, capsys, opt
     assert capsys.readouterr().err == ("" if options else warning)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("bash"), reason="needs bash")
 def test_bash_completes_commands_options_and_names(folder, capsys):
     assert main(["completion", "bash"]) == 0

@@ -9,6 +9,8 @@ import pytest
 
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 
 def check(root, script):
     """Run a generator in a new process, in which no test has registered an extension."""
@@ -20,14 +22,12 @@ def check(root, script):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("subject", ["cli", "catalogue", "guarantees", "detection"])
 def test_the_pages_are_current(subject):
     done = check(ROOT, f"{subject}_reference.py")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_a_stale_page_is_reported_and_left_alone(tmp_path):
     shutil.copytree(ROOT / "tools", tmp_path / "tools")
     page = tmp_path / "docs/reference/cli.md"

@@ -29,6 +29,7 @@ def subcommands(parser):
     return next((action.choices for action in actions), {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES, ids=label)
 def test_every_command_accepts_its_flags(release):
     top = cli.build_parser(*cli.COMMANDS)
@@ -76,6 +77,7 @@ def copies(tmp_path_factory):
     return folder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release, old", OUTPUTS)
 def test_a_json_output_has_all_its_keys(release, old, copies, monkeypatch, capsys):
     monkeypatch.chdir(copies / release.name)

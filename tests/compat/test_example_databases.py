@@ -16,6 +16,8 @@ from hypothesis.stateful import get_state_machine_test, run_state_machine_as_tes
 from tests.compat.fixtures import FIFTH, FOURTH, SIXTH, frozen
 from wavetank.stateful.runner import run_machine_test
 
+pytestmark = pytest.mark.slow
+
 STORED = [
     pytest.param(release, name, id=f"{release.name}-{name}")
     for release in (FOURTH, FIFTH, SIXTH)
@@ -61,7 +63,6 @@ def only_reuse(database):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release, name", STORED)
 def test_a_stored_failure_is_repeated_without_a_search(stored, release, name):
     machine, database = stored(release, name)
@@ -74,7 +75,6 @@ def test_a_stored_failure_is_repeated_without_a_search(stored, release, name):
     assert failure.value.wavetank_trace.invariant in machine.own_names()
 
 
-@pytest.mark.slow
 def test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed(stored):
     machine, database = stored(FOURTH, "Timeline")
     machine.faults = {"crash_node": 0}

@@ -23,6 +23,7 @@ PLAIN = settings(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["backend", "binary"])
 def test_a_former_driver_is_the_machine(name):
     (trace,) = HuntRequest.of(defect="R26", driver=name, budget="5000").carry_out().traces
@@ -33,6 +34,7 @@ def test_a_former_driver_is_the_machine(name):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("calm", [True, False])
 def test_a_binary_test_keeps_to_its_steps_and_reports_each_run(calm):
     runs = []

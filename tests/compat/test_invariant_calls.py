@@ -66,6 +66,7 @@ def fold(monitor, state, observed):
     return state, messages
 
 
+@pytest.mark.slow
 def test_the_invariants_on_one_state():
     for defect, check, read in (
         ("T4", old("beliefs_of_workloads", "a_job_of_one_pod_runs_once"), lambda plane: plane),
@@ -103,6 +104,7 @@ def test_a_monitor_needs_no_new_ghost(defect, module, name, types, by):
     assert fold(monitor, FrozenMap(), observations(steps, types, by))[1]
 
 
+@pytest.mark.slow
 def test_expired_expectations_are_given_up():
     start, types = old("decisions", "Unseen")(), (ReconcileBegan, Asked, Answered, ApiEvent)
     lenient = old("decisions", "expectations_prevent_surplus_pods")
@@ -153,6 +155,7 @@ def test_owners_are_excused_by_uid():
     assert not list(check(plane, frozenset({("uid", True)})))
 
 
+@pytest.mark.slow
 def test_ghosts_that_only_add_a_check_or_an_excuse_are_optional():
     steps = steps_of("L3")
     observed = observations(steps, (ReconcileBegan, Answered, ReconcileRan), "horizontal")

@@ -6,8 +6,9 @@ import pytest
 
 from tests.compat.fixtures import FIFTH, FOURTH, SIXTH, THIRD, label
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(
     "release, last", [(THIRD, 2), (FOURTH, 1), (FIFTH, 1), (SIXTH, 1)], ids=label
 )
@@ -19,7 +20,6 @@ def test_traces_of_machines_reproduce_their_violations(release, last, wavetank):
     assert [(each["outcome"], each["step"]) for each in results] == [("same", 3), ("same", last)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release, count", [(FOURTH, 5), (FIFTH, 8), (SIXTH, 8)], ids=label)
 def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(release, count, wavetank):
     folder = release / "example_database"
@@ -28,7 +28,6 @@ def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(release, co
     assert [json.loads(line)["outcome"] for line in done.stdout.splitlines()] == ["same"] * count
 
 
-@pytest.mark.slow
 def test_an_old_trace_replays_on_its_machine_with_its_own_configuration(wavetank):
     """A precise kubelet would change its course, and drop its saved margins and fixes."""
     folder = FIFTH / "example_database"

@@ -19,6 +19,7 @@ HUNTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", TRACES, ids=label)
 def test_an_example_loads_and_reproduces_the_trace_that_it_gave(path, wavetank):
     example = json.loads(path.read_text())["made_by"]["extensions"]
@@ -42,6 +43,7 @@ def test_an_example_of_the_first_release_works_inside_a_program(example, tmp_pat
     assert f"{present_name(invariant)} in " in done.stdout
 
 
+@pytest.mark.slow
 def test_the_command_line_shows_the_warnings_of_an_extension_file(tmp_path):
     def command():
         warnings.resetwarnings()
@@ -55,6 +57,7 @@ def test_the_command_line_shows_the_warnings_of_an_extension_file(tmp_path):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("example", ["own_plugin.py", "own_world.py"])
 @pytest.mark.parametrize("release", RELEASES[1:], ids=label)
 def test_the_other_examples_load(release, example, wavetank):
@@ -103,6 +106,7 @@ assert plane.processes["old"].memory == (201, 409)
 """
 
 
+@pytest.mark.slow
 def test_old_controllers_keep_their_memory_and_stop_at_the_first_failed_write(wavetank, tmp_path):
     (tmp_path / "old.py").write_text(COUNTER)
     done = wavetank("worlds", "--with", "old.py")

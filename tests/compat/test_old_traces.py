@@ -57,6 +57,7 @@ DRIFTED = [only(release, "kube-F5-*") for release in (SECOND, THIRD)]
 """Their warm-up synced both of two overlapping budgets, which Kubernetes does not (anomaly F21)."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", DRIFTED, ids=label)
 def test_a_trace_whose_states_were_corrected_keeps_its_violation(path):
     outcome = replay(read_trace(path))
@@ -69,6 +70,7 @@ def test_a_trace_reproduces_its_violation_without_drift(path):
     assert (outcome.outcome, outcome.drifted) == ("same", None), outcome.why
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["raft-R3-leader*", "etcd-E5-*", "kube-B7-*", "kube-G3-*"])
 def test_drift_in_a_trace_of_the_second_release_is_detected(pattern):
     fields = json.loads(only(SECOND, pattern).read_text())
@@ -78,6 +80,7 @@ def test_drift_in_a_trace_of_the_second_release_is_detected(pattern):
         assert replay(load_trace(json.dumps(fields), "x.json")).drifted == first
 
 
+@pytest.mark.slow
 def test_saving_an_old_trace_again_keeps_it_valid_and_rebasing_gives_the_present_format():
     for release in RELEASES:
         old = read_trace(only(release, "kube-G3-*"))
@@ -96,6 +99,7 @@ def old_trace(**fields):
     return load_trace(json.dumps(base | fields), "x.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("run", frozen(FIRST, "random_runs"), ids=lambda run: run["layer"])
 def test_positions_select_what_they_selected_in_the_first_release(run):
     trace = old_trace(**{name: value for name, value in run.items() if name != "selected"})

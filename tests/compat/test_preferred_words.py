@@ -86,6 +86,7 @@ def test_former_words_are_found_in_fields_parameters_annotations_and_docstrings(
     assert found == {"Old", "Old.rare_wishes", "Old.step", "Old.etcd", "Old.heal"}
 
 
+@pytest.mark.slow
 def test_manual_and_examples_have_no_former_word():
     allowed = re.compile(
         r"Stored field names and JSON keys keep older words.*"

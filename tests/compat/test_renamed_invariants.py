@@ -50,6 +50,7 @@ def test_every_former_name_leads_to_one_present_name():
     assert [old for old in names if old in present or present_name(old) not in present] == []
 
 
+@pytest.mark.slow
 def test_every_former_variant_leads_to_its_configuration():
     for old, new in (row for row in ROWS if "/" in row[0]):
         model, _, name = new.partition("/")
@@ -185,6 +186,7 @@ def test_hunt_takes_either_name_and_reports_both(name, as_json):
     assert (found["invariant"], found["invariant_name"]) == (OLD_RAFT, NEW_RAFT)
 
 
+@pytest.mark.slow
 def test_hunt_takes_a_former_variant_and_reports_targets_by_both_names(as_json):
     result = as_json("hunt", "raft", "--variant", "left-behind", "--steps", "20", "--seed", "0")
     pairs = dict(zip(result["never_reached"], result["unreached_targets"], strict=True))
@@ -202,6 +204,7 @@ def test_listings_report_both_names(as_json):
     )
 
 
+@pytest.mark.slow
 def test_a_users_invariant_keeps_a_name_that_a_built_in_one_has_got(tmp_path):
     def child():
         built_in = lookup_invariant(KUBE, OLD).check

@@ -21,6 +21,7 @@ COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
 each_release = pytest.mark.parametrize("release", RELEASES[1:], ids=label)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["raft", "etcd", "kube"])
 @each_release
 def test_a_corpus_opens_whole(release, model):
@@ -87,6 +88,7 @@ def test_a_checkpoint_of_another_search_is_rejected_and_kept(arguments, differen
     assert resume("raft", "raft", "members=2", "--depth", "14")[1]["resumed"] == 235
 
 
+@pytest.mark.slow
 def test_a_checkpoint_of_a_newer_format_is_rejected(resume, tmp_path):
     shutil.copytree(SECOND / "checkpoints" / "raft", tmp_path / "raft")
     path = tmp_path / "raft" / "checkpoint"
@@ -109,6 +111,7 @@ FIRST = {}
 '''
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_changed", [False, True])
 def test_the_states_of_an_old_checkpoint_are_verified_with_the_present_files(
     is_changed, wavetank, tmp_path
@@ -127,6 +130,7 @@ def test_the_states_of_an_old_checkpoint_are_verified_with_the_present_files(
         assert "different code" in wavetank("explore", "polite", "candidates=3", *options).stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(SECOND.parent.glob("*/recordings/session*")), ids=label)
 def test_a_served_session_replays_without_drift(path):
     trace = read_trace(path)
@@ -134,6 +138,7 @@ def test_a_served_session_replays_without_drift(path):
     assert (outcome.outcome, outcome.step, outcome.drifted) == ("holds", len(trace.actions), None)
 
 
+@pytest.mark.slow
 def test_a_served_session_is_served_again_with_its_fault(wavetank):
     folder = SECOND / "recordings"
     again = ("--again", str(folder / "session_with_faults.json"), "--no-save")
@@ -156,6 +161,7 @@ def test_histories_get_their_verdicts(release):
     assert main(["linearizable", str(release / "histories" / "stale_read.jsonl")]) == 1
 
 
+@pytest.mark.slow
 def test_cached_measurements_of_older_code_are_neither_reused_nor_lost(tmp_path, capsys):
     from wavetank.selftest.mutants.campaign import VerdictCache
 

@@ -18,6 +18,7 @@ def syntax_trees():
     gc.enable()
 
 
+@pytest.mark.slow
 def test_every_file_has_a_module_docstring() -> None:
     silent = [name for name in TEXTS if not ast.get_docstring(parsed_module(name))]
     assert not silent, f"no docstring: {silent}"
@@ -27,6 +28,7 @@ def test_no_module_is_named_util_helper_or_common() -> None:
     assert not [name for name in TEXTS if any(w in name for w in ("util", "helper", "common"))]
 
 
+@pytest.mark.slow
 def test_the_model_never_iterates_over_an_unordered_set() -> None:
     """A set literal or call as the iterable of a loop differs between hash seeds."""
     found = []
@@ -46,6 +48,7 @@ def test_the_model_never_iterates_over_an_unordered_set() -> None:
     assert not found, f"sort it first: {found}"
 
 
+@pytest.mark.slow
 def test_private_names_stay_in_their_file() -> None:
     """What begins with an underscore is nobody else's to import."""
     found = [
@@ -68,6 +71,7 @@ def test_only_packages_define_dunder_all() -> None:
     assert not found, f"no list of names: {found}"
 
 
+@pytest.mark.slow
 def test_only_the_command_line_prints() -> None:
     """What is found is a value; only the command line writes it to a terminal.
 
@@ -99,6 +103,7 @@ def test_only_the_former_backend_imports_hypothesis_internals() -> None:
     assert users == {"wavetank/compat/hypothesis_modes.py"}
 
 
+@pytest.mark.slow
 def test_only_the_deadlines_module_uses_sigalrm() -> None:
     users = {name for name, text in TEXTS.items() if "SIGALRM" in text or "setitimer" in text}
     assert users == {"wavetank/core/support/deadlines.py"}

@@ -1,5 +1,6 @@
 """A workload that never becomes ready is removed with its own budgets, and with no others."""
 
+import pytest
 from attrs import evolve
 
 from wavetank.core.models import model_named
@@ -11,6 +12,7 @@ from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
 
+@pytest.mark.slow
 def test_the_budget_of_another_namespace_stays():
     stuck = with_pod_template(web_deployment(), node_selector=FrozenMap({"pool": "none"}))
     own = web_pdb(min_available=1)

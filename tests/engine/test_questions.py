@@ -226,6 +226,7 @@ def test_a_main_port_that_is_also_scraped_is_not_only_for_metrics(name, port, ro
     assert service_role(manifests, manifests.of_kind("Service")[0]) is role
 
 
+@pytest.mark.slow
 def test_zone_loss_is_undecided_if_the_cluster_with_further_nodes_does_not_start(monkeypatch):
     monkeypatch.setattr(QuestionClusters, "_variant", lambda *_: None)
     objects = app(replicas=2, pod=spread(HOST))

@@ -61,6 +61,7 @@ class Cluster:
         return self.follow(self.schedule.run_for(seconds))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["kube", "network", pytest.param("full", marks=pytest.mark.slow)])
 def test_every_second_of_the_fair_schedule_counts(model):
     cluster = Cluster(200, model=model)
@@ -69,6 +70,7 @@ def test_every_second_of_the_fair_schedule_counts(model):
     assert cluster.run_for(1) == ("it has not recovered", "false for 201 s, and the limit is 200 s")
 
 
+@pytest.mark.slow
 def test_time_does_not_count_while_a_component_has_work():
     cluster = Cluster(0)
     cluster.take(DeletePod(cluster.key))
@@ -102,6 +104,7 @@ def test_a_failing_probe_is_no_work():
     assert cluster.run_for(1)
 
 
+@pytest.mark.slow
 def test_the_time_starts_again_once_the_condition_has_held():
     cluster = Cluster(30)
     assert not cluster.take(LoseReadiness(cluster.key)) + cluster.run_for(25)
@@ -116,6 +119,7 @@ def test_a_condition_that_is_false_at_the_start_has_its_deadline():
     assert cluster.run_for(1)
 
 
+@pytest.mark.slow
 def test_shrinking_keeps_the_steps_that_make_time_fair():
     cluster = Cluster(20)
     cluster.take(CrashNode(cluster.pod.spec.node_name))

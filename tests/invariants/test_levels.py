@@ -159,6 +159,7 @@ def levels_violated_by_pod_garbage_collector():
     return violated
 
 
+@pytest.mark.slow
 def test_another_period_of_the_pod_garbage_collector_violates_no_guarantee(monkeypatch):
     assert levels_violated_by_pod_garbage_collector() == set()
     monkeypatch.setattr(pod_gc, "GC_CHECK_PERIOD", 15)
@@ -169,6 +170,7 @@ def levels_of(invariants):
     return {each.level for each in invariants if each.kind is not Kind.SOMETIMES}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", [Level.GUARANTEE, Level.REFERENCE])
 def test_a_level_is_selected_by_name(level, wavetank):
     request = HuntRequest.of(model="raft", budget=Budget(steps=1), invariant=level.selector)
@@ -185,6 +187,7 @@ def test_a_level_is_selected_by_name(level, wavetank):
     assert {row["level"] for row in json.loads(listed.stdout)} == {level.value}
 
 
+@pytest.mark.slow
 def test_a_level_without_invariants_is_an_error(wavetank):
     done = wavetank("hunt", "--model", "raft", "--invariant", "custom", "--steps", "10")
     assert done.returncode == 2
@@ -199,6 +202,7 @@ def test_a_failure_shows_its_level(wavetank):
     assert [each["level"] for each in data["counterexamples"]] == ["guarantee"]
 
 
+@pytest.mark.slow
 def test_the_page_and_pytest_show_the_level_of_a_reference_check():
     trace = read_trace(next((ROOT / "traces").glob("kube-B1-*")))
     assert describe_outcome(trace, EventRanker.of(trace))["level"].startswith("reference check")
@@ -222,6 +226,7 @@ def test_an_excused_anomaly_has_the_level_of_its_folder():
     assert excused["K1"].level is Level.REFERENCE
 
 
+@pytest.mark.slow
 def test_the_listing_marks_anomalies(wavetank):
     rows = json.loads(wavetank("invariants", "--model", "kube", "--format", "json").stdout)
     assert all((row["level"] == "anomaly") == bool(row["anomaly"]) for row in rows)

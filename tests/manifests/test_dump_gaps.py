@@ -79,6 +79,7 @@ HARMLESS = [
 ]
 
 
+@pytest.mark.slow
 def test_harmless_parts_are_all_listed_and_stop_nothing(tmp_path):
     (tmp_path / "widgets.yaml").write_text(BROKEN_WIDGET)
     path = write(tmp_path, *HARMLESS)
@@ -108,6 +109,7 @@ def damages(name):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", range(5))
 def test_only_a_claim_that_depends_on_a_part_is_an_error(tmp_path, number):
     path = write(tmp_path, damages("other")[number])

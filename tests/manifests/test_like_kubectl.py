@@ -11,6 +11,8 @@ from tests.real_programs import require_program
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
 
+pytestmark = pytest.mark.slow
+
 HEAD = "apiVersion: example.com/v1\nkind: Thing\nmetadata: {name: t}\n"
 JSON_HEAD = '{"apiVersion": "example.com/v1", "kind": "Thing", "metadata": {"name": "t"}, "spec": '
 

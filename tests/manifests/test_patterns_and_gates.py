@@ -65,6 +65,7 @@ def test_a_pattern_that_is_not_understood_is_a_warning():
     assert (warning.id, warning.place.path) == ("pattern-not-understood", "host")
 
 
+@pytest.mark.slow
 def test_patterns_agree_with_python_where_the_two_syntaxes_agree():
     random = Random(0)
 

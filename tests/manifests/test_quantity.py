@@ -42,11 +42,13 @@ def test_too_large_quantity_is_rejected() -> None:
         parse_quantity("9223372036854775808")
 
 
+@pytest.mark.slow
 @given(st.integers(0, 10**9))
 def test_cpu_prints_canonically_and_reads_back(millicores: int) -> None:
     assert parse_quantity(format_cpu(millicores), 1000) == millicores
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**50))
 def test_bytes_print_canonically_and_read_back(count: int) -> None:
     assert parse_quantity(format_bytes(count)) == count

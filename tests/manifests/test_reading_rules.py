@@ -93,6 +93,7 @@ def test_a_byte_order_mark_selects_the_encoding(encoding, tmp_path, monkeypatch)
     assert read_dump([str(tmp_path)], large=0).objects[0].data["a"] == "é"
 
 
+@pytest.mark.slow
 def test_input_beyond_the_limits_is_refused_before_it_is_parsed(tmp_path):
     with (tmp_path / "a.yaml").open("wb") as file:
         file.truncate(MAX_FILE_BYTES + 1)
@@ -164,6 +165,7 @@ def test_the_fast_parser_agrees_with_the_regular_one(seed):
     assert compared > 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_damaged_manifest_is_read_or_refused_in_one_line(seed):
     random, refused = Random(seed), 0

@@ -64,6 +64,7 @@ def test_a_type_without_a_canonical_form_is_refused() -> None:
         digest((1, 0.5))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hash_seed", ["0", "1"])
 def test_digest_does_not_depend_on_the_hash_seed(hash_seed: str) -> None:
     program = (

@@ -15,6 +15,7 @@ CHANGES = st.lists(
 )
 
 
+@pytest.mark.slow
 @given(ITEMS, CHANGES)
 @settings(max_examples=50)
 def test_frozen_list_agrees_with_tuple(items, changes) -> None:
@@ -35,6 +36,7 @@ def test_frozen_list_agrees_with_tuple(items, changes) -> None:
     assert made.append("more") == FrozenList((*items, "more"))
 
 
+@pytest.mark.slow
 @given(ITEMS, st.integers(0, 200), st.integers(-400, 400), st.integers(-400, 400))
 def test_items_by_position(items, dropped, first, last) -> None:
     made, left = FrozenList(items).drop(dropped), items[dropped:]
@@ -61,6 +63,7 @@ def test_after_matches_bisection() -> None:
             assert one.after(value, lambda item: item) == tuple(i for i in one if i > value)
 
 
+@pytest.mark.slow
 def test_range_query_works_in_any_chunk() -> None:
     for size, dropped in ((0, 0), (5, 2), (900, 0), (900, 301)):
         items = FrozenList(n // 3 for n in range(size)).drop(dropped)

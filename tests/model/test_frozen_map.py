@@ -87,6 +87,7 @@ def test_changes_from_lists_differing_entries(entries, changes) -> None:
     assert list(FrozenMap(entries).changes_from(before)) == []
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(ENTRIES, KEYS)
 def test_views_and_look_ups(entries, key) -> None:

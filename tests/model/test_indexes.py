@@ -23,6 +23,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.map_index import MapIndex
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [20, 600])
 def test_index_follows_updates_and_jumps_between_versions(size):
     random, index = Random(size), MapIndex(lambda value: value)
@@ -58,6 +59,7 @@ def random_meta(random):
     return ObjectMeta(name=name, namespace=namespace, labels=random_labels(random))
 
 
+@pytest.mark.slow
 def test_selection_by_label_follows_relabelled_and_deleted_pods():
     random, cache = Random(0), InformerCache()
     for version in range(300):
@@ -71,6 +73,7 @@ def test_selection_by_label_follows_relabelled_and_deleted_pods():
         assert cache.selected("one", LabelSelector(labels)) == expected
 
 
+@pytest.mark.slow
 def test_services_of_a_pod_follow_changed_selectors():
     random, services = Random(0), FrozenMap()
     for version in range(200):
@@ -100,6 +103,7 @@ def walk():
     return [*states, *random.sample(states, 60)]
 
 
+@pytest.mark.slow
 def test_store_index_agrees_with_listing(walk):
     kinds = tuple(WORKLOAD_DEPENDENTS)
     for state in walk:

@@ -152,6 +152,7 @@ def test_slow_start_of_500_is_linear_without_backtracking():
     assert len(runs) == 1, "it is not run again while it goes straight on"
 
 
+@pytest.mark.slow
 def test_dropping_a_program_state_frees_its_generator():
     programs._generator_cache.cache_clear()
     step = assert_waiting(start_program(slow_start, "pod", 3))

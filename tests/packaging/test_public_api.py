@@ -44,6 +44,7 @@ def test_every_kind_is_exported():
     assert missing == ["Role", "PodTemplate"]
 
 
+@pytest.mark.slow
 def test_names_are_imported_on_first_use():
     loaded = "print(*sorted(m for m in sys.modules if m.startswith(('wavetank.', 'attr'))))"
     before, after = run_python(

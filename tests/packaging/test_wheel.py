@@ -14,6 +14,8 @@ import pytest
 from tests.paths import ROOT
 from wavetank import __version__
 
+pytestmark = pytest.mark.slow
+
 SOURCES = ("wavetank", "model", "invariants", "examples", "traces")
 FILES = ("pyproject.toml", "setup.py", "README.md", "LICENSE")
 PROJECT = ROOT / "tests" / "cli" / "regressions" / "project_with_a_model_package"
@@ -83,7 +85,6 @@ def installed_python(site: Path, folder: Path, *arguments: str) -> Run:
     )
 
 
-@pytest.mark.slow
 def test_wheel_installs_exactly_one_package(site: Path) -> None:
     names = {path.name for path in site.iterdir() if path.suffix != ".dist-info"}
     assert names - {"bin"} == {"wavetank"}
@@ -92,7 +93,6 @@ def test_wheel_installs_exactly_one_package(site: Path) -> None:
     assert (site / "wavetank" / "compat" / "aliases.txt").exists()
 
 
-@pytest.mark.slow
 def test_the_sdist_has_each_file_once_and_builds_the_same_wheel(
     clone: Path, wheel: Path, tmp_path: Path
 ) -> None:
@@ -107,7 +107,6 @@ def test_the_sdist_has_each_file_once_and_builds_the_same_wheel(
         assert sorted(first.namelist()) == sorted(set(second.namelist()))
 
 
-@pytest.mark.slow
 def test_projects_own_tests_run_with_the_plugin_installed(site: Path, project: Path) -> None:
     done = installed_python(site, project, "-m", "pytest", "-p", "no:cacheprovider", "tests")
     assert done.returncode == 0, done.stdout + done.stderr
@@ -125,7 +124,6 @@ def pytest_unconfigure(config):
 """
 
 
-@pytest.mark.slow
 def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: Path) -> None:
     """Its modules are those of the plugin itself, and of nothing that is heavy."""
     (project / "conftest.py").write_text(LOADED)
@@ -163,7 +161,6 @@ def query(cluster: ControlPlane, full: FullState, view: View, group: RaftGroup) 
 """
 
 
-@pytest.mark.slow
 def test_mypy_sees_the_public_names_and_their_types(site: Path, tmp_path: Path) -> None:
     pytest.importorskip("mypy")
     (tmp_path / "typed.py").write_text(TYPED)
@@ -175,7 +172,6 @@ def test_mypy_sees_the_public_names_and_their_types(site: Path, tmp_path: Path) 
     assert 'no attribute "nodeName"' in errors[1]
 
 
-@pytest.mark.slow
 def test_installed_wheel_is_usable(site: Path, project: Path) -> None:
     shown = installed_python(site, project, "-m", "wavetank", "--version")
     assert shown.stdout == f"wavetank {__version__}\n"
@@ -190,7 +186,6 @@ def test_installed_wheel_is_usable(site: Path, project: Path) -> None:
     assert "saved traces" in found.stdout
 
 
-@pytest.mark.slow
 def test_an_editable_clone_works_beside_a_folder_of_its_name(tmp_path: Path) -> None:
     """As in the folder that the clone lies in: Python takes the folder for the package."""
     (tmp_path / "wavetank").mkdir()
@@ -206,7 +201,6 @@ def test_an_editable_clone_works_beside_a_folder_of_its_name(tmp_path: Path) -> 
 NAMED = "traces/raft-R3-leader_completeness-cdc549ab.json"
 
 
-@pytest.mark.slow
 def test_wheel_ships_the_examples_and_traces_named_in_the_docs(site: Path, project: Path) -> None:
     """The examples and the traces, by the names that they have in a clone."""
     port = ("check", "examples/port", "--budget", "200", "--no-save")

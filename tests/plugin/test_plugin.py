@@ -76,6 +76,7 @@ def test_a_trace_with_a_defect_is_two_tests(session: pytest.Pytester, found: Tra
     result.assert_outcomes(passed=2)
 
 
+@pytest.mark.slow
 def test_traces_are_chosen_by_path_and_by_name(session: pytest.Pytester, found: Trace) -> None:
     path = save_trace(found, session.path / "traces")
     _run_pytest(session, f"traces/{path.name}", "-k", "without").assert_outcomes(
@@ -83,6 +84,7 @@ def test_traces_are_chosen_by_path_and_by_name(session: pytest.Pytester, found: 
     )
 
 
+@pytest.mark.slow
 def test_trace_that_no_longer_reproduces_fails_with_advice(
     session: pytest.Pytester, found: Trace
 ) -> None:
@@ -118,6 +120,7 @@ def test_a_trace_that_breaks_without_its_defect_fails(session: pytest.Pytester) 
     )
 
 
+@pytest.mark.slow
 def test_a_truncated_trace_is_one_failing_test_with_one_message(
     session: pytest.Pytester, found: Trace
 ) -> None:
@@ -151,12 +154,14 @@ def test_unrelated_json_files_are_not_collected(session: pytest.Pytester) -> Non
     )
 
 
+@pytest.mark.slow
 def test_a_reformatted_trace_is_still_collected(session: pytest.Pytester, found: Trace) -> None:
     path = save_trace(found, session.path / "traces")
     path.write_text(json.dumps(json.loads(path.read_text()), sort_keys=True, separators=",:"))
     _run_pytest(session).assert_outcomes(passed=2)
 
 
+@pytest.mark.slow
 def test_an_emptied_trace_fails(session: pytest.Pytester, found: Trace) -> None:
     save_trace(found, session.path / "traces").write_text("")
     _run_pytest(session).assert_outcomes(failed=1)
@@ -199,6 +204,7 @@ def test_the_configuration_file_has_the_same_options(session: pytest.Pytester) -
     result.stdout.fnmatch_lines(["PASSED: * (model raft; * steps*, seed 9)"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options, said",
     [
@@ -305,6 +311,7 @@ def test_traces_run_under_xdist_workers(session: pytest.Pytester, found: Trace) 
     _run_pytest(session, "-n1").assert_outcomes(passed=2)
 
 
+@pytest.mark.slow
 def test_wavetank_hypothesis_profiles_can_be_selected(session: pytest.Pytester) -> None:
     session.makepyfile(
         "from hypothesis import settings\n"
@@ -313,6 +320,7 @@ def test_wavetank_hypothesis_profiles_can_be_selected(session: pytest.Pytester) 
     _run_pytest(session, "--hypothesis-profile", "soak").assert_outcomes(passed=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("asked", ["quick", "soak"])
 def test_projects_own_hypothesis_profile_is_preserved(session: pytest.Pytester, asked: str) -> None:
     with (session.path / "conftest.py").open("a") as conftest:
@@ -327,6 +335,7 @@ def test_projects_own_hypothesis_profile_is_preserved(session: pytest.Pytester, 
     _run_pytest(session, "--hypothesis-profile", asked).assert_outcomes(passed=1)
 
 
+@pytest.mark.slow
 def test_the_quick_profile_shortens_every_machine(session: pytest.Pytester) -> None:
     session.makepyfile(
         """
@@ -342,6 +351,7 @@ def test_the_quick_profile_shortens_every_machine(session: pytest.Pytester) -> N
     _run_pytest(session, "--hypothesis-profile", "quick").assert_outcomes(passed=1)
 
 
+@pytest.mark.slow
 def test_a_hunt_that_checked_nothing_fails(session: pytest.Pytester) -> None:
     options = ("--tank-model", "raft", "--tank-invariant", "two_leaders_at_once")
     session.makepyfile(
@@ -354,6 +364,7 @@ def test_a_hunt_that_checked_nothing_fails(session: pytest.Pytester) -> None:
     result.stdout.fnmatch_lines(["*a coverage target cannot be violated*"])
 
 
+@pytest.mark.slow
 def test_help_has_one_group(session: pytest.Pytester) -> None:
     result = _run_pytest(session, "--help")
     result.stdout.fnmatch_lines(
@@ -361,6 +372,7 @@ def test_help_has_one_group(session: pytest.Pytester) -> None:
     )
 
 
+@pytest.mark.slow
 def test_the_root_conftest_loads_the_plugin_where_it_is_not_installed(
     session: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -390,6 +402,7 @@ def test_it(nothing):
 """
 
 
+@pytest.mark.slow
 def test_hypothesis_takes_constants_from_the_project_only(session: pytest.Pytester) -> None:
     session.makepyfile(test_property=PROPERTY)
     _run_pytest(session).assert_outcomes(passed=1)

@@ -100,6 +100,7 @@ def test_a_trace_causes_no_import(project):
     assert not (project / "imported").exists()
 
 
+@pytest.mark.slow
 def test_replay_takes_several_files(wavetank):
     traces = [str(path) for path in sorted((ROOT / "traces").glob("raft-R3-*.json"))]
     done = wavetank("replay", *traces, "missing.json")

@@ -9,6 +9,8 @@ from tests.docs.output import assert_documented
 from tests.stateful.test_assumptions import web
 from wavetank.cli import main
 
+pytestmark = pytest.mark.slow
+
 TESTS = """
 from hypothesis.stateful import invariant
 from wavetank import Deployment, evolve
@@ -46,7 +48,6 @@ def test_typo(tank_simulation):
 """
 
 
-@pytest.mark.slow
 def test_simulation_fixture_failures_are_explained(tmp_path):
     (tmp_path / "test_plain.py").write_text(TESTS)
     output = run_pytest_in_fork(tmp_path, "-q", "test_plain.py").stdout.str()
@@ -70,7 +71,6 @@ def test_outage(tank_simulation):
 """
 
 
-@pytest.mark.slow
 def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys):
     (tmp_path / "test_plain.py").write_text(OUTAGE)
     result = run_pytest_in_fork(tmp_path, "-q")
@@ -95,7 +95,6 @@ def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys
     assert main(["shrink", str(path)]) == 2
 
 
-@pytest.mark.slow
 def test_an_exception_in_a_plain_test_keeps_its_traceback(tmp_path):
     test = "def test_it(tank_simulation):\n    tank_simulation().state.ready_pods('web')[9]"
     (tmp_path / "test_plain.py").write_text(test)
@@ -117,7 +116,6 @@ def test_fails(tank_simulation):
 """
 
 
-@pytest.mark.slow
 def test_a_pass_says_what_it_assumed(tmp_path):
     (tmp_path / "test_plain.py").write_text(PASSES)
     (tmp_path / "web.yaml").write_text(web("envFrom: [{secretRef: {name: db}}]"))
@@ -128,7 +126,6 @@ def test_a_pass_says_what_it_assumed(tmp_path):
     assert "1 failed, 2 passed" in output and "did you mean 'kubectl.set_load'?" in output
 
 
-@pytest.mark.slow
 def test_passes_with_the_same_assumptions_share_a_line(tmp_path):
     tests = (f"def test_{name}(tank_simulation): tank_simulation().run_for(1)\n" for name in "ab")
     (tmp_path / "test_plain.py").write_text("".join(tests))

@@ -67,14 +67,17 @@ def report_from():
         yield report
 
 
+@pytest.mark.slow
 def test_the_namespaces_have_no_route_and_cannot_write_to_the_kernel(report_from):
     assert report_from("exec") == {"gaps": [], "routes": []}
 
 
+@pytest.mark.slow
 def test_an_unexpected_interface_is_noticed(report_from):
     assert report_from("ip link set lo up; exec")["gaps"] == ["the interface lo may lead out"]
 
 
+@pytest.mark.slow
 def test_a_shared_pid_namespace_is_noticed(report_from):
     gaps = report_from("trap : EXIT;")["gaps"]
     assert gaps == ["this is not the first process of its PID namespace"]

@@ -11,6 +11,8 @@ from wavetank.core.traces.trace import MachineRecord, RuleCall, with_section
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.run_report import ReportedFinding, write_report
 
+pytestmark = pytest.mark.slow
+
 MARKUP = "</script><img src=x onerror=alert(1)><b>bold</b>"
 
 
@@ -26,7 +28,6 @@ def visible_steps(tab):
     return tab.evaluate("[...document.querySelectorAll('.row')].map(r => Number(r.dataset.step))")
 
 
-@pytest.mark.slow
 def test_a_stale_cache_bug_shows_its_cause_on_opening(opened):
     tab = opened("kube-B1-")
     assert selected_step(tab) == 4
@@ -41,7 +42,6 @@ def test_a_stale_cache_bug_shows_its_cause_on_opening(opened):
     assert cache.count("absent") == 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("address", "step"), [("#step=2", 2), ("#step=99", 15), ("#step=x", 15)])
 def test_url_selects_a_step(opened, address, step):
     tab = opened("raft-R3-leader", address)
@@ -49,7 +49,6 @@ def test_url_selects_a_step(opened, address, step):
     assert tab.inner_text("#position") == f"step {step} of 15"
 
 
-@pytest.mark.slow
 def test_keys_step_search_and_expand(opened):
     tab = opened("kube-B1-")
     for key, step in (("Home", 0), ("ArrowDown", 1), ("j", 2), ("k", 1), ("End", 4)):
@@ -68,7 +67,6 @@ def test_keys_step_search_and_expand(opened):
     assert tab.evaluate("document.activeElement.id") == "tab-Objects"
 
 
-@pytest.mark.slow
 def test_the_cluster_and_the_yaml_follow_the_selected_step(opened):
     tab = opened("kube-B1-")
     assert tab.locator(".unscheduled .pod.Pending").count() == 3
@@ -84,7 +82,6 @@ def test_the_cluster_and_the_yaml_follow_the_selected_step(opened):
     assert '-   resourceVersion: "10"' in diff.locator("del").all_inner_texts()
 
 
-@pytest.mark.slow
 def test_a_write_can_be_followed_through_raft_and_back(opened):
     tab = opened("full-R3-")
     tab.click("[data-step='2'] .follow")
@@ -105,7 +102,6 @@ def test_a_write_can_be_followed_through_raft_and_back(opened):
     assert layout_problems(tab) == []
 
 
-@pytest.mark.slow
 def test_routine_steps_are_collapsed_until_clicked(opened):
     tab = opened("kube-C7-")
     before = visible_steps(tab)
@@ -114,7 +110,6 @@ def test_routine_steps_are_collapsed_until_clicked(opened):
     assert set(before) < set(visible_steps(tab))
 
 
-@pytest.mark.slow
 def test_rule_calls_of_a_machine_are_shown_and_users_text_stays_text(opened):
     calls = (
         RuleCall("scale", f"scale({MARKUP})", None, 1, 3),
@@ -129,7 +124,6 @@ def test_rule_calls_of_a_machine_are_shown_and_users_text_stays_text(opened):
     assert tab.locator("img").count() == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("prefix", "scheme"), [("kube-B1-", "light"), ("full-R3-", "dark")])
 def test_axe_finds_nothing_serious(opened, prefix, scheme):
     tab = opened(prefix)
@@ -139,7 +133,6 @@ def test_axe_finds_nothing_serious(opened, prefix, scheme):
         assert serious_axe_findings(tab) == []
 
 
-@pytest.mark.slow
 def test_a_report_lists_every_finding_and_opens_its_trace(tab, tmp_path):
     findings = [
         ReportedFinding.of_trace(shipped_trace("kube-B1-")),
@@ -158,7 +151,6 @@ def test_a_report_lists_every_finding_and_opens_its_trace(tab, tmp_path):
         tab.click("#findings")
 
 
-@pytest.mark.slow
 def test_a_cell_of_the_table_leads_to_its_cause_and_its_trace(tab, tmp_path):
     objects = [small.workload(small.container(ports=[{"containerPort": 80}])), small.service()]
     (tmp_path / "app.yaml").write_text(small.as_text(objects))

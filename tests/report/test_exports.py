@@ -12,6 +12,8 @@ from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.itf import render_itf
 from wavetank.report.mermaid import MAX_LINES, render_mermaid
 
+pytestmark = pytest.mark.slow
+
 SPREAD = ("raft-R31-", "etcd-E17-", "full-R3-", "kube-K1-", "kube-C7-", "network-N1-")
 PARSE = "async (text) => (await mermaid.parse(text)).diagramType"
 COUNT_DRAWN = """async (text) => {
@@ -40,7 +42,6 @@ def parse_itf():
     return lambda text: trace_from_json(json.loads(text))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("prefix", SPREAD)
 def test_mermaid_parses_the_diagram(parse_mermaid, prefix):
     text = render_mermaid(shipped_trace(prefix))
@@ -58,7 +59,6 @@ def test_users_text_cannot_add_mermaid_statements(parse_mermaid):
         parse_mermaid("sequenceDiagram\n    Note over p0: a; end")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("prefix", SPREAD)
 def test_itf_py_parses_the_trace(parse_itf, prefix):
     trace = shipped_trace(prefix)
@@ -88,7 +88,6 @@ def test_itf_holds_typed_objects_and_no_bare_numbers_or_nulls(parse_itf):
     assert {type(leaf) for leaf in leaves(json.loads(text)["states"])} <= {str, bool}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("format", "start"), [("mermaid", "sequenceDiagram"), ("itf", '{"#meta"')])
 def test_an_export_replaces_only_an_earlier_export(format, start, tmp_path, capsys):
     command = ["show", str(shipped_traces("raft-R26-")[0]), "--format", format, "-o"]

@@ -46,6 +46,7 @@ def take_action(session, at, action):
     return session.take(at, enabled.index(action))
 
 
+@pytest.mark.slow
 def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
     trace = shipped_trace("kube-B1-")
     with InteractiveSession(empty_trace("kube", trace.config, "B1"), tmp_path) as session:
@@ -75,6 +76,7 @@ def test_a_livelock_found_by_converging_is_saved_as_one(tmp_path):
     assert replay(saved).outcome == "same"
 
 
+@pytest.mark.slow
 def test_a_fault_limit_can_be_raised():
     with InteractiveSession(shipped_trace("raft-R31-"), None) as session:
         assert "crash" in session.options(3)["spent"]

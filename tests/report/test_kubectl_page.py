@@ -16,6 +16,8 @@ from wavetank.report.page import _read_asset
 from wavetank.report.page_data import build_page_data
 from wavetank.report.viewer.session import InteractiveSession
 
+pytestmark = pytest.mark.slow
+
 MARKUP = "<img/src=x>"
 
 
@@ -66,7 +68,6 @@ def test_only_the_services_of_the_claim_are_followed(outage, claim):
     assert involved == {"deployment/db": 1}, "the workload behind the Service"
 
 
-@pytest.mark.slow
 def test_a_step_holds_only_what_it_changed(outage):
     data = build_page_data(outage)
     parts = [step.get(name) for step in data["steps"] for name in ("pods", "reported", "services")]
@@ -82,7 +83,6 @@ def test_an_update_of_the_interactive_page_repeats_no_event(outage):
         assert [s.get(name) for s in update["steps"]] == [s.get(name) for s in whole["steps"][5:]]
 
 
-@pytest.mark.slow
 def test_a_click_on_the_bar_goes_to_the_outage_and_the_tables_follow(opened, outage):
     tab = opened(outage)
     assert tab.locator("#services b").all_inner_texts() == ["Service web"]
@@ -115,7 +115,6 @@ def test_a_click_on_the_bar_goes_to_the_outage_and_the_tables_follow(opened, out
     assert layout_problems_in_every_view(tab) == []
 
 
-@pytest.mark.slow
 def test_the_page_formats_ages_as_the_terminal_does(tab):
     seconds = [-2, -1, *(int(1.13**power) for power in range(170)), 119, 120, 599, 600, 10800]
     script = f"(all) => {{ {_read_asset('kubectl.js')}; return all.map(formatDuration); }}"

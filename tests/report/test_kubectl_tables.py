@@ -70,6 +70,7 @@ def start(tank_simulation, tmp_path):
     return start_cluster
 
 
+@pytest.mark.slow
 def test_a_container_that_is_oom_killed_goes_into_crash_loop_back_off(start):
     cache = deployment("cache", resources={"limits": {"memory": "90Mi"}})
     cluster = start(cache, cache_v1=Behaviour(memory=50 << 20, leaks=1 << 20))
@@ -86,6 +87,7 @@ def test_a_container_that_is_oom_killed_goes_into_crash_loop_back_off(start):
     )
 
 
+@pytest.mark.slow
 def test_a_terminating_pod_has_a_note_once_its_containers_have_exited(start):
     cluster = start(deployment("web"))
     (pod,) = cluster.state.pods_of("web")
@@ -99,6 +101,7 @@ def test_a_terminating_pod_has_a_note_once_its_containers_have_exited(start):
     assert terminating[-1].endswith(note)
 
 
+@pytest.mark.slow
 def test_a_pod_that_is_not_restarted_shows_oom_killed(start):
     cluster = start(deployment("web"), job_v1=Behaviour(memory=200 << 20))
     container = {"name": "job", "image": "job:v1", "resources": {"limits": {"memory": "90Mi"}}}
@@ -110,6 +113,7 @@ def test_a_pod_that_is_not_restarted_shows_oom_killed(start):
     assert [pod["STATUS"] for pod in rows(cluster.kubectl.get_pods())] == ["OOMKilled", "Running"]
 
 
+@pytest.mark.slow
 def test_init_containers_are_counted_and_a_started_sidecar_is_not_one(start):
     sidecar = {"name": "proxy", "image": "proxy", "restartPolicy": "Always"}
     cluster = start(deployment("web", {"initContainers": [sidecar]}), slow=Behaviour(ends_after=99))
@@ -120,6 +124,7 @@ def test_init_containers_are_counted_and_a_started_sidecar_is_not_one(start):
     assert (web["READY"], web["STATUS"]) == ("2/2", "Running")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("probe", "behaviour"),
     [("liveness", Behaviour(hangs_after=5)), ("startup", Behaviour(opens_after=999))],
@@ -133,6 +138,7 @@ def test_a_failed_probe_kills_the_container(start, probe, behaviour):
     assert ("Normal", "Killing", f"Container web failed {probe} probe, will be restarted") in found
 
 
+@pytest.mark.slow
 def test_a_readiness_probe_fails_until_the_container_responds(start):
     cluster = start(deployment("web", readinessProbe=PROBE), web_v2=Behaviour(opens_after=25))
     cluster.kubectl.set_image("web", "web:v2")
@@ -142,6 +148,7 @@ def test_a_readiness_probe_fails_until_the_container_responds(start):
     assert ages["Stopping container web"] == "27s"
 
 
+@pytest.mark.slow
 def test_a_pod_that_does_not_fit_preempts_another(start):
     large = {"requests": {"cpu": "1500m"}}
     priority = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 100}
@@ -153,6 +160,7 @@ def test_a_pod_that_does_not_fit_preempts_another(start):
     assert ("Warning", "FailedScheduling", "0/1 nodes are available: 1 Insufficient cpu.") in found
 
 
+@pytest.mark.slow
 def test_a_quota_gives_failed_create(start):
     quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "few"}}
     cluster = start(quota | {"spec": {"hard": {"pods": "1"}}}, deployment("web"))
@@ -163,6 +171,7 @@ def test_a_quota_gives_failed_create(start):
     assert failed[1] == "FailedCreate" and "exceeded quota: few" in failed[2]
 
 
+@pytest.mark.slow
 def test_a_kubelet_without_power_reports_nothing(start):
     cluster = start(node("n2"), deployment("web"))
     (pod,) = cluster.state.pods_of("web")
@@ -202,6 +211,7 @@ def show(capsys, *arguments, trace="kube-B1-"):
     return code, printed.out + printed.err
 
 
+@pytest.mark.slow
 def test_show_prints_the_tables_after_a_step(capsys):
     heading, pods, reported = show(capsys, "--step", "2")[1].split("\n\n")
     assert heading.startswith("step 2 of 4, after 0 s: ")
@@ -211,6 +221,7 @@ def test_show_prints_the_tables_after_a_step(capsys):
     assert show(capsys, "--get", "events")[1].startswith("step 4 of 4")
 
 
+@pytest.mark.slow
 def test_show_prints_the_events_of_other_objects_on_request(capsys, tmp_path):
     trace = evolve(read_trace(shipped_traces("kube-B1-")[0]), objects_read=("Pod default/db",))
     path = save_trace(trace, tmp_path)

@@ -12,6 +12,8 @@ from tests.report.browser import layout_problems, layout_problems_in_every_view
 from tests.shipped_traces import shipped_traces
 from wavetank.core.traces.trace_file import read_trace
 
+pytestmark = pytest.mark.slow
+
 SPREAD = ("raft-R5-", "etcd-E17-", "full-R3-", "kube-A1-", "kube-C2-", "kube-G1-", "network-N1-")
 PATHS = (
     shipped_traces()
@@ -20,7 +22,6 @@ PATHS = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", PATHS, ids=lambda path: path.stem)
 def test_no_label_overlaps_or_is_clipped(opened, path):
     tab = opened(read_trace(path))
@@ -30,7 +31,6 @@ def test_no_label_overlaps_or_is_clipped(opened, path):
     assert layout_problems_in_every_view(tab) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("style", "problem"),
     [

@@ -1,5 +1,6 @@
 """A card that lists everything would push the next cards out of sight."""
 
+import pytest
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
@@ -24,6 +25,7 @@ def test_short_list_is_shown_in_full() -> None:
     )
 
 
+@pytest.mark.slow
 def test_the_cards_of_many_objects_are_short_on_the_page() -> None:
     path = next(path for path in shipped_traces() if path.name.startswith("kube-"))
     objects = tuple(

@@ -29,6 +29,7 @@ def data(trace: Trace) -> dict[str, Any]:
     return build_page_data(trace)
 
 
+@pytest.mark.slow
 def test_the_page_needs_no_network(trace: Trace) -> None:
     text = render_page(trace)
     assert not re.search(r"""(src|href)\s*=\s*["']|@import|url\((?!#)""", text)
@@ -42,6 +43,7 @@ def test_each_script_stays_small() -> None:
         assert len(script.read_text(encoding="utf-8").splitlines()) <= 250
 
 
+@pytest.mark.slow
 def test_text_in_a_trace_cannot_end_the_script_or_run(trace: Trace) -> None:
     evil = "</script><script>alert(1)</script><!-- $title ${x}"
     text = render_page(evolve(trace, evidence=(evil,), driver=evil, actions=()))
@@ -91,6 +93,7 @@ def test_page_warns_if_the_trace_cannot_be_replayed(trace: Trace) -> None:
     assert warning.startswith("Step 1 is not enabled in the current model: ")
 
 
+@pytest.mark.slow
 def test_trace_violated_in_mid_schedule_is_not_reported_as_drifted() -> None:
     trace = read_trace(shipped_traces("kube-B1")[0])
     assert build_page_data(trace)["warning"] == ""

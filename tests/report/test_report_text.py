@@ -46,6 +46,7 @@ def of_full() -> Trace:
     return trace_of_first_steps("full", config, "elect_first", *["work_off"] * 4)
 
 
+@pytest.mark.slow
 def test_full_model_report_names_writes_and_has_no_python_reprs(of_full: Trace) -> None:
     lines = format_counterexample(of_full)
     assert not [line for line in lines if REPR.search(line)]
@@ -54,6 +55,7 @@ def test_full_model_report_names_writes_and_has_no_python_reprs(of_full: Trace) 
     assert re.search(r"api-1 writes ReplicaSet default/web-\w+ \(create\)", said)
 
 
+@pytest.mark.slow
 def test_full_model_page_has_no_python_reprs(of_full: Trace) -> None:
     data = build_page_data(of_full)
     texts = [text for fact in data["facts"] for text in (fact[0], fact[1], fact[4])]
@@ -139,6 +141,7 @@ def test_overlong_line_is_truncated_with_a_marker() -> None:
     assert truncate_line("short") == "short"
 
 
+@pytest.mark.slow
 def test_consecutive_identical_small_steps_are_shown_once() -> None:
     path = shipped_traces("kube-B1")[0]
     seen = [

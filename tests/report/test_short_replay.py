@@ -7,6 +7,8 @@ import pytest
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
 
+pytestmark = pytest.mark.slow
+
 
 def replay_output(capsys, path, *options):
     assert main(["replay", str(path), *options]) == 1

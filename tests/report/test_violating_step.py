@@ -1,5 +1,6 @@
 """A compound action that violates an invariant names the small step at which it does."""
 
+import pytest
 from attrs import evolve
 
 from tests.search.explore.questions import invariant
@@ -15,6 +16,7 @@ def no_replica_sets(plane):
     return ["there is one"] if plane.objects("ReplicaSet") else []
 
 
+@pytest.mark.slow
 def test_only_a_compound_action_names_its_small_step(monkeypatch):
     known = (invariant(no_replica_sets, of="kube"),)
     for lookup in ("invariants_for", "invariants_named"):

@@ -62,6 +62,7 @@ def groups(causes):
     return [numbers[c] if c in numbers else numbers.setdefault(c, next(counter)) for c in causes]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wording", WORDINGS)
 def test_each_statement_of_an_invariant_is_one_symptom(wording):
     runs = [failing_run(seconds, WORDINGS[wording]) for seconds in range(1, 7)]
@@ -84,6 +85,7 @@ def test_an_invariant_of_raft_inputs_has_a_symptom():
     assert symptom.location
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wording", WORDINGS)
 def test_alarms_of_real_components_are_grouped_by_symptom_component_and_release(
     wording, monkeypatch

@@ -91,6 +91,7 @@ def test_a_wide_claim_needs_a_disturbance_and_is_refuted():
     assert default_verdict(application, claims[0]) == (REFUTED, "")
 
 
+@pytest.mark.slow
 def test_a_sampled_run_stays_within_the_limits_of_the_machine():
     application = generate(DRAINED)
     seconds = dict.fromkeys(application.ranges, 0)
@@ -101,6 +102,7 @@ def test_a_sampled_run_stays_within_the_limits_of_the_machine():
     assert [each.node for each in run.played] == ["n1"]
 
 
+@pytest.mark.slow
 def test_samples_stay_within_the_ranges_that_the_default_test_prints():
     for seed in range(len(KINDS)):
         application = generate(seed)

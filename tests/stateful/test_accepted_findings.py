@@ -67,6 +67,7 @@ def play(tank_simulation, tmp_path):
     return play
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "step", "is_accepted"),
     [
@@ -87,6 +88,7 @@ def test_an_entry_accepts_one_service_question_and_cause(play, entry, step, is_a
     assert (play(step) is not None) == is_accepted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "options", "is_accepted"),
     [
@@ -103,6 +105,7 @@ def test_the_failures_of_a_rollout_have_the_ids_of_check(play, entry, options, i
     assert (play(rollout, documents=app("db", **options)) is not None) == is_accepted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("trigger", "is_accepted"), [("early exit", True), ("placement", False)])
 def test_requests_that_a_drain_drops_beside_a_serving_pod_have_their_own_trigger(
     play, trigger, is_accepted
@@ -111,17 +114,20 @@ def test_requests_that_a_drain_drops_beside_a_serving_pod_have_their_own_trigger
     assert (play(drain, documents=app("db", sleep=0)) is not None) == is_accepted
 
 
+@pytest.mark.slow
 def test_an_accepted_outage_does_not_excuse_a_later_one(play):
     accept("drain-outage")
     documents = app("db", 1, strategy="Recreate")
     assert play(drain, documents=documents) and not play(drain, rollout, documents=documents)
 
 
+@pytest.mark.slow
 def test_a_harmless_operation_does_not_revoke_an_acceptance(play):
     accept("drain-outage")
     assert play(rollout, drain) and play(lambda cluster: (drain(cluster), rollout(cluster)))
 
 
+@pytest.mark.slow
 def test_another_rollout_during_a_surge_does_not_revoke_an_acceptance(play):
     def overlap(cluster):
         rollout(cluster)
@@ -132,12 +138,14 @@ def test_another_rollout_during_a_surge_does_not_revoke_an_acceptance(play):
     assert play(overlap, documents=app("db", 1, probe=False) + app("web", 1))
 
 
+@pytest.mark.slow
 def test_an_accepted_outage_may_outlast_a_deadline(play):
     assert not play(crash, within=30)
     accept("node-loss-outage")
     assert play(crash, within=30)
 
 
+@pytest.mark.slow
 def test_an_annotation_accepts_unless_the_option_is_off(play):
     documents = app("db", 1)
     documents[0]["metadata"]["annotations"] = {"wavetank.dev/accept": "node-loss-outage"}
@@ -146,6 +154,7 @@ def test_an_annotation_accepts_unless_the_option_is_off(play):
     assert not play(crash, documents=documents, accepted_findings=False)
 
 
+@pytest.mark.slow
 def test_the_option_names_another_file_whose_namespace_applies(play):
     accept("node-loss-outage=Service shop/db", name="known.yaml", namespace="shop")
     assert play(crash, accepted_findings="known.yaml") and not play(crash)
@@ -153,6 +162,7 @@ def test_the_option_names_another_file_whose_namespace_applies(play):
         play(accepted_findings="unknown.yaml")
 
 
+@pytest.mark.slow
 def test_an_invalid_file_that_the_test_does_not_name_only_warns(play):
     accept({"id": "node-loss-outage", "expires": "never"})
     causes = causes_of(type(play(rollout)))

@@ -56,6 +56,7 @@ def test_generated_machine_finds_an_injected_bug_and_reports_the_run(name: str) 
     assert len(caught.value.trace.actions) < 40
 
 
+@pytest.mark.slow
 def test_on_run_gets_a_passing_run_without_the_steps_of_its_recovery() -> None:
     model, runs = model_named("raft"), []
     built = machine_for(model, model.config(), invariants_for(model), on_run=runs.append)
@@ -68,6 +69,7 @@ def test_on_run_gets_a_passing_run_without_the_steps_of_its_recovery() -> None:
         assert (state, run.recovery.verdict, run.inherited) == (run.state, "reached", 0)
 
 
+@pytest.mark.slow
 def test_without_invariants_it_tests_nothing_unless_on_run_is_given() -> None:
     model = model_named("raft")
 
@@ -81,6 +83,7 @@ def test_without_invariants_it_tests_nothing_unless_on_run_is_given() -> None:
         run()
 
 
+@pytest.mark.slow
 def test_applying_a_raft_entry_is_not_counted_as_a_user_operation() -> None:
     runs, model = [], model_named("raft")
     built = machine_for(model, model.config(), invariants_for(model), on_run=runs.append)
@@ -89,6 +92,7 @@ def test_applying_a_raft_entry_is_not_counted_as_a_user_operation() -> None:
     assert not pop_totals()[-1].operations
 
 
+@pytest.mark.slow
 def test_a_run_begins_with_the_counterexample_of_a_corpus(tmp_path) -> None:
     model = model_named("raft")
     config, asked = model.config(), [i for i in invariants_for(model) if i.kind.value == "always"]
@@ -101,6 +105,7 @@ def test_a_run_begins_with_the_counterexample_of_a_corpus(tmp_path) -> None:
             run_machine(machine_for(model, config, asked, corpus=tmp_path), short)
 
 
+@pytest.mark.slow
 def test_failing_machine_carries_a_shrunk_run() -> None:
     model = model_named("raft")
     with put_back(defect_named("R3")):
@@ -112,6 +117,7 @@ def test_failing_machine_carries_a_shrunk_run() -> None:
         assert len(shrink(run).run.actions) == len(run.actions) <= 12
 
 
+@pytest.mark.slow
 def test_a_subclass_keeps_its_teardown_and_the_recovery_phase() -> None:
     model, runs, ends = model_named("raft"), [], []
 

@@ -18,6 +18,7 @@ def cluster(tank_simulation, tmp_path):
     return tank_simulation(write(tmp_path, documents()))
 
 
+@pytest.mark.slow
 def test_null_replicas_return_to_the_default(cluster):
     cluster.kubectl.scale("web", 4)
     assert cluster.kubectl.apply(documents()[0])

@@ -32,6 +32,7 @@ spec:
 """
 
 
+@pytest.mark.slow
 def test_converge_waits_for_slow_containers(tank_simulation, app):
     cluster = tank_simulation(app(web(PROBE)).manifests, durations={"startup": 200})
     cluster.kubectl.set_image("web", "web:v2")
@@ -39,6 +40,7 @@ def test_converge_waits_for_slow_containers(tank_simulation, app):
     assert cluster.converge()
 
 
+@pytest.mark.slow
 def test_converge_gives_up_on_a_container_that_never_starts_in_time(tank_simulation, app):
     manifests = app(
         web(f"{PROBE}, livenessProbe: {{tcpSocket: {{port: 80}}}}", replicas=1)
@@ -58,6 +60,7 @@ def test_a_long_job_violates_no_built_in_invariant(tank_simulation, app, exit_co
     assert (status.succeeded, status.failed) == ((0, 2) if exit_code else (1, 0))
 
 
+@pytest.mark.slow
 def test_a_long_shutdown_violates_no_built_in_invariant(tank_simulation, app):
     manifest = web(PROBE, strategy="Recreate", pod="\n      terminationGracePeriodSeconds: 900")
     cluster = tank_simulation(app(manifest).manifests, durations={"shutdown": 800})
@@ -66,6 +69,7 @@ def test_a_long_shutdown_violates_no_built_in_invariant(tank_simulation, app):
     assert len(cluster.state.serving_pods("web")) == 2
 
 
+@pytest.mark.slow
 def test_apply_merges_alike_under_all_assumptions(app):
     test = app(web())()._wavetank_test
     assert test.setup_under(Assumptions(("startup",))).sources == test.setup().sources != {}
@@ -112,6 +116,7 @@ def test_a_trace_stays_packed_if_its_placement_is_renamed(app):
     assert machine.replay_trace(evolve(trace, machine=renamed)).outcome == "same"
 
 
+@pytest.mark.slow
 def test_the_summary_says_what_the_search_for_placements_left_out(app, monkeypatch):
     monkeypatch.setattr("wavetank.search.assumptions.placement.MAX_CLASSES", 0)
     summary = run_test(released(app(web(PROBE)), vary=["placement"]))
@@ -121,6 +126,7 @@ def test_the_summary_says_what_the_search_for_placements_left_out(app, monkeypat
     )
 
 
+@pytest.mark.slow
 def test_a_generated_cluster_says_that_nothing_was_varied():
     class Generated(KubeMachine):
         pass
@@ -128,6 +134,7 @@ def test_a_generated_cluster_says_that_nothing_was_varied():
     assert "neither durations nor placement were varied" in run_test(Generated)
 
 
+@pytest.mark.slow
 def test_a_claim_in_a_plain_test_says_that_it_assumes_no_lag(tank_simulation, app):
     manifests = app(web(), SERVICE).manifests
     with pytest.warns(UserWarning, match="a missing preStop hook or readiness probe") as caught:

@@ -68,6 +68,7 @@ def test_a_rollout_needs_a_readiness_probe(app):
     assert "with slow start-up" in run_test(released(app(web(PROBE))))
 
 
+@pytest.mark.slow
 def test_the_former_assumptions_pass_and_say_so(app):
     summary = run_test(released(app(web()), vary=()))
     assert "not tried: other durations; other placements" in summary
@@ -81,6 +82,7 @@ def test_a_pass_states_its_ranges_and_placements(app):
     assert "packed on node n1: the one disturbance" in summary
 
 
+@pytest.mark.slow
 def test_a_test_without_timelines_says_that_nothing_was_varied(app):
     summary = run_test(released(app(web()), max_disturbances=0), examples=5, stateful_step_count=20)
     assert "neither durations nor placement were varied" in summary
@@ -135,6 +137,7 @@ def test_the_example_database_keeps_the_assumptions(app):
     assert again.actions == first.actions
 
 
+@pytest.mark.slow
 def test_a_plain_test_is_instant_unless_it_asks(tank_simulation, app):
     def seconds_to_recover(**options):
         cluster = tank_simulation(app(web(PROBE, strategy="Recreate")).manifests, **options)

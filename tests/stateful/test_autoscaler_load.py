@@ -44,6 +44,7 @@ def replicas_under(tank_simulation, tmp_path):
 NO_WINDOW = {"stabilizationWindowSeconds": 0}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cpu", "behavior", "replicas"),
     [
@@ -58,6 +59,7 @@ def test_each_direction_has_its_own_tolerance(replicas_under, cpu, behavior, rep
     assert replicas_under(cpu, **behavior) == replicas
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("resources", "container", "replicas"),
     [

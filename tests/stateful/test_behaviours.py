@@ -24,6 +24,7 @@ def test_sizes_are_bytes_or_quantities():
         Behaviour(memory="100MB")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "neighbour, limits, evicted",
     [("1500Mi", "{}", "leaky"), ("2500Mi", "{}", "web"), ("2500Mi", "{memory: 512Mi}", None)],
@@ -54,6 +55,7 @@ def test_a_wrong_form_is_explained(tank_simulation, app, behaviours, message):
         tank_simulation(machine=app(deployment()), behaviours=behaviours)
 
 
+@pytest.mark.slow
 def test_only_an_image_that_nothing_uses_is_reported(app):
     class Release(app(deployment(replicas=1))):
         behaviours = {"web:v2": Behaviour(opens_after=1), "wbe:v1": Behaviour()}
@@ -82,6 +84,7 @@ def restarts(cluster):
     return cluster.state.pods_of("web")[0].status.container_statuses[0].restart_count
 
 
+@pytest.mark.slow
 def test_slow_responses_fail_only_the_probes_that_follow(tank_simulation, app):
     cluster = tank_simulation(machine=loaded_app(app, f"readinessProbe: {PROBE}"))
     cluster.run_for(100)
@@ -98,6 +101,7 @@ def test_slow_responses_fail_only_the_probes_that_follow(tank_simulation, app):
     assert cluster.run_until(lambda state: state.serving_pods("web"), within=10)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "expected"), [(15, 0), (35, 1)])
 def test_only_lasting_load_trips_a_liveness_probe(tank_simulation, app, seconds, expected):
     cluster = tank_simulation(machine=loaded_app(app, f"livenessProbe: {PROBE}"))

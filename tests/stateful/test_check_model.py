@@ -81,6 +81,7 @@ def checks_built_ins(machine):
     return not all(map(is_users, load_machine_setup(machine).start.checker.invariants))
 
 
+@pytest.mark.slow
 def test_pass_says_that_the_model_was_not_checked(shop):
     summary = run_test(shop())
     assert summary.splitlines()[0].endswith(" steps, 1 invariant checked")
@@ -107,6 +108,7 @@ def test_users_controller_keeps_the_built_in_invariants(shop, monkeypatch):
     assert checks_built_ins(shop())
 
 
+@pytest.mark.slow
 def test_flag_overrides_the_option_which_overrides_the_setting(shop):
     assert not checks_built_ins(shop(web_exists=None, check_model=False))
     with check_model_settings(forced=False, configured=True):
@@ -115,6 +117,7 @@ def test_flag_overrides_the_option_which_overrides_the_setting(shop):
         assert checks_built_ins(shop(check_model=False))
 
 
+@pytest.mark.slow
 def test_invalid_options_are_reported(shop):
     with pytest.raises(BadInput, match="check_model: expected True, False or None"):
         load_machine_setup(shop(check_model="yes"))
@@ -138,6 +141,7 @@ def test_application_that_cannot_recover_fails_and_its_trace_replays(shop):
     assert machine.replay_trace(trace).outcome == "same"
 
 
+@pytest.mark.slow
 def test_pass_says_what_did_not_converge(shop):
     nowhere = deployment("big", 1, pod="\n      nodeSelector: {disk: none}")
     node = "\napiVersion: v1\nkind: Node\nmetadata: {name: n1}\n"
@@ -146,6 +150,7 @@ def test_pass_says_what_did_not_converge(shop):
     assert "not converged at the end of" in summary and "Deployment default/big" in summary
 
 
+@pytest.mark.slow
 def test_teardown_sees_the_recovered_cluster(shop):
     seen = []
 
@@ -156,6 +161,7 @@ def test_teardown_sees_the_recovered_cluster(shop):
     assert set(seen[-4:]) == {1}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("faulty_model")
 def test_counterexample_that_violates_a_built_in_invariant_has_a_warning(shop):
     @invariant()
@@ -172,6 +178,7 @@ def test_counterexample_that_violates_a_built_in_invariant_has_a_warning(shop):
     assert machine.replay_trace(evolve(trace, version=6)).outcome == "other"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("faulty_model")
 @pytest.mark.parametrize("max_disturbances", [0, 1], ids=["random run", "timeline"])
 @pytest.mark.parametrize("has_runner", [True, False])

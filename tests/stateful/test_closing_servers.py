@@ -41,12 +41,14 @@ def in_behaviours(accepts):
     return {"behaviours": {"web:1": behaviour}, "durations": {"endpoints": 2}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("declare", [in_durations, for_all_workloads, in_behaviours])
 def test_a_closing_server_needs_a_pre_stop_hook(start, declare):
     assert failures_after_a_deletion(start(**declare(False))) == {"pod not listening"}
     assert not failures_after_a_deletion(start(**declare(True)))
 
 
+@pytest.mark.slow
 def test_a_closing_server_finishes_its_open_requests(start):
     cluster = start(sleep=5, **in_durations(False))
     assert not failures_after_a_deletion(cluster, connection_seconds=20)
@@ -76,6 +78,7 @@ PLAIN_SHUTDOWN = {"durations": {"web": {"shutdown": 25}, "endpoints": 2}}
 UNDECLARED = [(PLAIN_SHUTDOWN, IN_DURATIONS), (in_behaviours(None), IN_BEHAVIOUR)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "advice"), UNDECLARED)
 def test_a_plain_test_warns_only_if_an_answer_depends_on_accepting(start, options, advice):
     with pytest.warns(WeakPassWarning, match=advice) as caught:
@@ -84,6 +87,7 @@ def test_a_plain_test_warns_only_if_an_answer_depends_on_accepting(start, option
     assert not failures_after_a_deletion(start(sleep=5, **options))
 
 
+@pytest.mark.slow
 def test_a_claim_warns_only_if_the_outage_would_be_too_long(start):
     def delete_under_claim(within):
         cluster = start(**PLAIN_SHUTDOWN)

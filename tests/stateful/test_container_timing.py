@@ -58,6 +58,7 @@ def is_ready(state):
     return state.ready_pods("web")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "seconds"),
     [
@@ -73,12 +74,14 @@ def test_creating_a_container_takes_time_if_any_timing_is_declared(start, option
     assert seconds_until(scaled_up(start(web(0), **options)), running) == seconds
 
 
+@pytest.mark.slow
 def test_a_container_after_a_sidecar_takes_a_second_more(start):
     cluster = scaled_up(start(web(0, pod=SIDECAR), durations={"creation": 2}))
     assert seconds_until(cluster, running) == 2
     assert seconds_until(cluster, lambda state: "web" in running(state)) == 1
 
 
+@pytest.mark.slow
 def test_a_pod_that_is_deleted_during_its_creation_goes_at_once(start):
     cluster = scaled_up(start(web(0, sleep=9), durations={"creation": 5}))
     cluster.run_for(2)
@@ -86,6 +89,7 @@ def test_a_pod_that_is_deleted_during_its_creation_goes_at_once(start):
     assert seconds_until(cluster, lambda state: not state.objects("Pod")) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("phase", "seconds"), [("early", 13), ("usual", 20), ("late", 22)])
 def test_the_phase_of_a_startup_probe_decides_when_a_pod_is_ready(start, phase, seconds):
     """Any phase is possible. Real nodes took 21 s."""
@@ -97,6 +101,7 @@ def test_the_phase_of_a_startup_probe_decides_when_a_pod_is_ready(start, phase, 
 SLOW_LIVENESS = HTTP | {"initialDelaySeconds": 15, "periodSeconds": 30, "failureThreshold": 2}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("probe", "startup", "restarting_phases"),
     [(TCP, 20, ()), (TCP, 24, ("early", "late")), (SLOW_LIVENESS, 58, ("usual", "late"))],
@@ -112,6 +117,7 @@ def test_the_phase_of_a_liveness_probe_decides_on_a_restart(
     assert is_restarted == (phase in restarting_phases)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("probe", "behaviour", "seconds"),
     [
@@ -129,6 +135,7 @@ def test_a_probe_of_a_hung_process_connects_and_waits(start, probe, behaviour, s
     assert seconds_until(cluster, lambda state: not is_ready(state), 100) == seconds
 
 
+@pytest.mark.slow
 def test_a_restart_after_a_failed_probe_backs_off_from_the_exit_before(start):
     behaviours = {"web:1": Behaviour(opens_after=60)}
     cluster = scaled_up(start(web(0, livenessProbe=FAST), behaviours=behaviours))
@@ -140,6 +147,7 @@ def test_a_restart_after_a_failed_probe_backs_off_from_the_exit_before(start):
     assert waits == [1, 1, 11]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sleep", "stops_in", "seconds"), [(0, 0, 0), (15, 0, 1), (0, None, 2), (15, None, 3)]
 )
@@ -152,6 +160,7 @@ def test_a_force_deleted_pod_has_a_second_for_its_hook_and_two_after_sigterm(
     assert seconds_until(cluster, lambda state: not running(state)) == seconds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("lag", "fails"), [(1, False), (2, True)])
 def test_the_hook_of_a_force_deleted_pod_covers_only_quick_endpoints(start, lag, fails):
     cluster = start(web(2, sleep=15, readinessProbe=TCP), durations={"endpoints": lag})
@@ -159,6 +168,7 @@ def test_the_hook_of_a_force_deleted_pod_covers_only_quick_endpoints(start, lag,
     assert bool(cluster.run_until(lambda s: s.failing_requests("web"), within=9)) == fails
 
 
+@pytest.mark.slow
 def test_a_force_deleted_pod_leaves_its_room_to_its_namesake(start):
     workload, service = web(resources={"requests": {"cpu": 3}})
     workload["kind"] = "StatefulSet"
@@ -174,6 +184,7 @@ def test_a_force_deleted_pod_leaves_its_room_to_its_namesake(start):
     assert len(runs(cluster.state)) == len(cluster.state.ready_pods("web")) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("pod", "grace", "seconds"), [({}, 1, 2), ({}, 8, 8), (SIDECAR, 8, 10)])
 def test_every_container_has_two_seconds_after_sigterm(start, pod, grace, seconds):
     images = ("web:1", "log:1") if pod else ("web:1",)
@@ -183,6 +194,7 @@ def test_every_container_has_two_seconds_after_sigterm(start, pod, grace, second
     assert seconds_until(cluster, lambda state: not state.objects("Pod")) == seconds
 
 
+@pytest.mark.slow
 def test_only_a_probe_notices_an_exit_in_a_terminating_pod(start):
     behaviours = {"log:1": Behaviour(ports=(9001,), stops_in=20)}
     cluster = start(web(sleep=5, pod=SIDECAR, readinessProbe=FAST), behaviours=behaviours)

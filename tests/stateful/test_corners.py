@@ -222,6 +222,7 @@ def claims_little(app):
     return Web
 
 
+@pytest.mark.slow
 def test_an_instance_in_a_given_test_leaves_the_draws_to_that_test(claims_little):
     @settings(deadline=None, database=None, derandomize=True)
     @given(st.data())

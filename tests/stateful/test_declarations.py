@@ -57,6 +57,7 @@ def times_of_new_pod(cluster):
     return [(run.behaviour.opens_after, run.behaviour.stops_in) for run in newest.containers]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("annotations", "behaviours", "expected"),
     [
@@ -79,6 +80,7 @@ def test_undeclared_durations_stay(tank_simulation, manifest, annotations, behav
     assert times_of_new_pod(tank_simulation(manifest(**annotations), **options)) == expected
 
 
+@pytest.mark.slow
 def test_the_annotation_of_an_applied_manifest_is_read(tank_simulation, manifest):
     cluster = tank_simulation(manifest())
     cluster.run_for(1)
@@ -86,10 +88,12 @@ def test_the_annotation_of_an_applied_manifest_is_read(tank_simulation, manifest
     assert times_of_new_pod(cluster) == [(9, 0), (0, 0)]
 
 
+@pytest.mark.slow
 def test_a_converged_start_waits_for_a_long_declared_start_up(tank_simulation, manifest):
     assert tank_simulation(manifest(web="opens_after=400")).state.serving_pods("web")
 
 
+@pytest.mark.slow
 def test_a_bad_release_does_not_do_what_its_annotation_declares(tank_simulation, manifest):
     cluster = tank_simulation(manifest(web="memory=100Mi"))
     cluster.kubectl.set_image("web", "web:1-bad")
@@ -104,6 +108,7 @@ def test_only_a_duration_that_a_behaviour_names_is_refused(tank_simulation, mani
         tank_simulation(manifest(), behaviours=behaviours, durations={"web": {"startup": 5}})
 
 
+@pytest.mark.slow
 def test_the_durations_of_a_workload_override_its_annotation(tank_simulation, manifest):
     durations = {"web": {"startup": 20, "accepts_after_sigterm": False}}
     path = manifest(web="opens_after=3 stops_in=4", worker="opens_after=1 stops_in=2")
@@ -128,6 +133,7 @@ def test_an_invalid_annotation_is_a_warning_that_names_its_file(tank_simulation,
     causes_of(type(cluster)).clear()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("probe", [HTTP, None])
 @pytest.mark.parametrize("declared", ["memory=100Mi", "opens_after=2"])
 def test_a_declared_pod_can_lose_readiness(tank_simulation, manifest, probe, declared):

@@ -167,6 +167,7 @@ VERDICTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", VERDICTS)
 def test_a_default_cluster_has_its_parts(start, scenario):
     assert scenario(start) == VERDICTS[scenario]
@@ -253,6 +254,7 @@ def test_an_applied_object_replaces_the_assumed_one(start):
     assert cluster.state.get("StorageClass", "fast").provisioner == "efs.csi.aws.com"
 
 
+@pytest.mark.slow
 def test_an_applied_default_class_provisions_later_claims(start):
     cluster = start(database())
     own = obj("StorageClass", "own", provisioner="ebs.csi.aws.com")
@@ -278,6 +280,7 @@ def test_a_later_version_of_a_service_gets_zone_hints(start):
     assert "endpointslice-controller/Node" in cluster.state.streams
 
 
+@pytest.mark.slow
 def test_an_applied_spread_that_honours_taints_ignores_a_cordoned_node(start):
     spread = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "nodeTaintsPolicy": "Honor"}
     spread |= {"whenUnsatisfiable": "DoNotSchedule"}

@@ -38,6 +38,7 @@ UNMANAGED = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*kubectl cannot delete")
 @pytest.mark.parametrize(
     ("documents", "flags", "is_drained"),
@@ -65,6 +66,7 @@ def budget(name):
     return manifest("policy/v1", "PodDisruptionBudget", name, spec)
 
 
+@pytest.mark.slow
 def test_an_error_ends_the_eviction_of_that_pod(tank_simulation, tmp_path):
     cluster = tank_simulation(write(tmp_path, [*UNMANAGED, budget("one"), budget("two")]))
     cluster.kubectl.drain("n1")

@@ -116,6 +116,7 @@ def test_pass_counts_the_checked_and_names_the_others(tmp_path):
     assert_documented("\n".join(lines))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "exclude", "options", "message"),
     [
@@ -137,6 +138,7 @@ def test_exclude_needs_a_pattern_and_names():
         requests_succeed("*", exclude=[1])
 
 
+@pytest.mark.slow
 def test_each_service_has_its_own_deadline(tmp_path, tank_simulation):
     cluster = tank_simulation(write(tmp_path, app("a") + app("b")), durations={"endpoints": 1})
     cluster.claim(requests_succeed("*", within=60))

@@ -46,6 +46,7 @@ PATHS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("service", "paths"), PATHS)
 def test_rollout_needs_a_pre_stop_hook_that_outlasts_the_lag(start, service, paths):
     config = timing(opens_after=3, ports=(8080,))
@@ -55,6 +56,7 @@ def test_rollout_needs_a_pre_stop_hook_that_outlasts_the_lag(start, service, pat
     assert causes_during_rollout(start(app(sleep=3, **service), config)) == set()
 
 
+@pytest.mark.slow
 def test_pod_without_a_probe_gets_requests_before_it_listens(start):
     cluster = start(app(probe=False), timing(opens_after=10))
     cluster.kubectl.scale("web", 3)
@@ -68,6 +70,7 @@ def test_pod_without_a_probe_gets_requests_before_it_listens(start):
     assert repr(failure) == f"<FailingRequest: {failure}>"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lag", [None, 2])
 def test_crashed_node_fails_some_requests_until_it_is_not_ready(start, lag):
     cluster = start(app(), timing(lag))
@@ -106,6 +109,7 @@ def test_local_policy_drops_requests_on_nodes_without_a_pod(start, service, path
     assert "TrafficPolicy is Local" in failure.message
 
 
+@pytest.mark.slow
 def test_load_balancer_keeps_cordoned_nodes_and_drops_excluded_ones(start):
     cluster = start(app(replicas=1, type="LoadBalancer", externalTrafficPolicy="Local"))
     node = node_of(cluster)
@@ -128,6 +132,7 @@ def test_load_balancer_membership():
     )
 
 
+@pytest.mark.slow
 def test_ingresses_and_routes_are_targets_and_paths_of_their_service(start):
     route = http_route({"name": "web", "port": 80}, {"name": "canary", "port": 80, "weight": 0})
     cluster = start([*app(sleep=0), ingress(), route])
@@ -151,6 +156,7 @@ def test_ingresses_and_routes_are_targets_and_paths_of_their_service(start):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("proxy", "message"),
     [
@@ -164,6 +170,7 @@ def test_missing_backend(start, proxy, message):
     assert (failure.reason, failure.message) == ("not found", message)
 
 
+@pytest.mark.slow
 def test_deleted_service_fails_and_external_name_answers(start):
     external = manifest(
         "v1", "Service", "db", {"type": "ExternalName", "externalName": "a.example"}
@@ -174,6 +181,7 @@ def test_deleted_service_fails_and_external_name_answers(start):
     assert causes(cluster) == {("DNS", "not found")}
 
 
+@pytest.mark.slow
 def test_needs_are_transitive_and_may_form_a_cycle(start):
     cluster = start([*app(), *app("cart"), *app("redis", replicas=1)])
     needs = {"web": ["cart"], "cart": ["redis:80", "web"]}
@@ -187,6 +195,7 @@ def test_needs_are_transitive_and_may_form_a_cycle(start):
         assert (failure.path, failure.service) == ("call from default/cart", "default/redis")
 
 
+@pytest.mark.slow
 def test_needs_follow_the_pods_into_their_other_services(start):
     public = manifest("v1", "Service", "public", app()[1]["spec"])
     cluster = start([*app(), *app("cart", replicas=0), public])
@@ -194,6 +203,7 @@ def test_needs_follow_the_pods_into_their_other_services(start):
     assert causes(cluster, "public", needs={"web": ["cart"]}) == expected
 
 
+@pytest.mark.slow
 def test_policy_applies_to_the_calling_pod(start):
     spec = {
         "podSelector": {"matchLabels": {"app": "cart"}},
@@ -205,6 +215,7 @@ def test_policy_applies_to_the_calling_pod(start):
     assert causes(cluster, needs={"web": ["cart"]}) == {("call from default/web", "denied")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stops_in", "seconds", "is_cut"),
     [(0, 3, False), (0, 4, True), (20, 23, False), (None, 29, True)],
@@ -215,6 +226,7 @@ def test_connection_must_end_before_the_pod_exits(start, stops_in, seconds, is_c
     assert causes_during_rollout(cluster, connection_seconds=seconds) == expected
 
 
+@pytest.mark.slow
 def test_query_agrees_with_the_requests_of_the_network_model(start):
     ports = [{"port": 80, "targetPort": 8080, "nodePort": 30080}]
     documents = [*app(sleep=1, probe=False, type="NodePort", ports=ports), ingress()]
@@ -244,6 +256,7 @@ def test_query_agrees_with_the_requests_of_the_network_model(start):
     assert verdicts == {False, True}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "options", "message"),
     [

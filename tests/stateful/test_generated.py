@@ -43,6 +43,7 @@ def test_a_trace_replays_in_the_cluster_that_was_drawn():
     assert NoJobPods.replay_trace(trace).outcome == "same"
 
 
+@pytest.mark.slow
 def test_the_cluster_of_a_failure_is_simplified():
     trace = failure_trace(FewPods)
     assert trace.config.edits == ()

@@ -6,6 +6,8 @@ import pytest
 
 from wavetank import Behaviour
 
+pytestmark = pytest.mark.slow
+
 WEB = """
 apiVersion: apps/v1
 kind: Deployment
@@ -37,7 +39,6 @@ spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "fails"),
     [
@@ -61,7 +62,6 @@ def restart_on(operator, *codes):
     return {"restartPolicy": "Never", "restartPolicyRules": [rule]}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pod_policy", "field", "own", "code", "phase", "restarts"),
     [

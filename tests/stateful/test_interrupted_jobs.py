@@ -19,6 +19,7 @@ spec:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "exit_code"),
     [

@@ -28,6 +28,7 @@ def replicas_of(cluster):
     return cluster.state.get("Deployment", "web").spec.replicas
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "first, second, expected", [(None, None, 4), (None, 1, 1), (1, 1, 1), (2, 2, 2), (2, None, 1)]
 )
@@ -42,6 +43,7 @@ def test_apply_keeps_replicas_only_if_neither_manifest_has_them(
     assert {pod.spec.containers[0].image for pod in cluster.state.pods_of("web")} == {"web:v2"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "machine", [KubeMachine, pytest.param(FullMachine, marks=pytest.mark.slow)]
 )
@@ -104,6 +106,7 @@ def test_an_explicit_apply_with_wins(tank_simulation, app):
     assert replicas_of(cluster) == 1
 
 
+@pytest.mark.slow
 def test_a_release_keeps_the_replicas_that_the_load_needs(tank_simulation, app):
     cluster = tank_simulation(machine=app(web(None), AUTOSCALER))
     assert cluster.kubectl.set_load("web", cpu="400m")
@@ -112,6 +115,7 @@ def test_a_release_keeps_the_replicas_that_the_load_needs(tank_simulation, app):
     assert not cluster.run_until(lambda state: len(state.serving_pods("web")) < 3, within=30)
 
 
+@pytest.mark.slow
 def test_rollout_restart_replaces_every_pod(tank_simulation):
     cluster = tank_simulation()
     before = {pod.metadata.uid for pod in cluster.state.pods_of("web")}
@@ -150,6 +154,7 @@ def test_bad_arguments_are_explained(tank_simulation, call, message):
         call(tank_simulation().kubectl)
 
 
+@pytest.mark.slow
 def test_a_trace_with_a_merged_apply_replays(app, tmp_path):
     class Release(app(web(2))):
         @rule()

@@ -4,6 +4,8 @@ import pytest
 
 from wavetank.stateful import requests_succeed
 
+pytestmark = pytest.mark.slow
+
 WEB = """
 apiVersion: apps/v1
 kind: Deployment
@@ -45,7 +47,6 @@ def test_requests_fail_from_the_first_moment_to_the_last(start):
     cluster.run_for(1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("target", "lag"), [("web", 0), ("web", 3), ("*", 3)])
 def test_pods_that_flap_are_one_outage(start, target, lag):
     cluster = start(lag)
@@ -63,7 +64,6 @@ def overload_twice(cluster, pause):
         cluster.run_for(seconds)
 
 
-@pytest.mark.slow
 def test_only_a_relief_that_lasts_restarts_the_deadline(start):
     overload_twice(start(), pause=1)
     with pytest.raises(AssertionError, match="the limit is 5 s"):

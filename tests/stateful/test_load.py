@@ -20,6 +20,7 @@ def start(tank_simulation, tmp_path):
     )
 
 
+@pytest.mark.slow
 @SCRIPTED
 def test_an_overloaded_pod_fails_its_probes_at_their_thresholds_and_recovers(start, behaviours):
     slow = HTTP | {"initialDelaySeconds": 300 * (not behaviours), "failureThreshold": 5}
@@ -36,6 +37,7 @@ def test_an_overloaded_pod_fails_its_probes_at_their_thresholds_and_recovers(sta
     assert (ready(cluster, "api"), restarts(cluster, "api")) == (1, 0)
 
 
+@pytest.mark.slow
 @SCRIPTED
 def test_a_liveness_probe_restarts_an_overloaded_pod_of_two_containers(start, behaviours):
     documents = server(replicas=1, readinessProbe=None, livenessProbe=HTTP)
@@ -49,6 +51,7 @@ def test_a_liveness_probe_restarts_an_overloaded_pod_of_two_containers(start, be
     assert (ready(cluster, "api"), restarts(cluster, "api")) == (1, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sidecar", "annotations"),
     [
@@ -69,6 +72,7 @@ def test_the_load_falls_on_the_server_alone(start, sidecar, annotations):
     assert not restarts(cluster, "api")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("probe", [TCP, HTTP | {"timeoutSeconds": 4}, None])
 def test_requests_notice_an_overload_that_probes_do_not(start, probe):
     cluster = start(server(readinessProbe=probe), cpu_load={"api": "1200m"})
@@ -100,6 +104,7 @@ def test_a_node_bounds_pods_without_a_limit(start, loads, capacities):
     assert [each.capacity for each in shortages if each.is_node_bound] == capacities
 
 
+@pytest.mark.slow
 def test_a_generated_node_bounds_no_pod(start):
     cluster = start(server(replicas=1, limit="20"))
     cluster.kubectl.set_load("api", cpu="20")
@@ -107,6 +112,7 @@ def test_a_generated_node_bounds_no_pod(start):
     assert not cpu_shortages(start(server(replicas=1, limit=None), cpu_load={"api": 20}).state)
 
 
+@pytest.mark.slow
 def test_an_autoscaler_sees_only_the_cpu_that_the_node_gives(start):
     fields = {"replicas": 1, "resources": {"requests": {"cpu": "1"}}, "readinessProbe": TCP}
     cluster = start(
@@ -136,6 +142,7 @@ def test_set_load_overloads_autoscaled_pods_only_if_a_load_is_declared(start):
         assert bool(cluster.state.failing_requests("api")) == is_overloaded
 
 
+@pytest.mark.slow
 def test_a_daemon_set_takes_a_load(start):
     daemons, service = server()
     daemons["kind"] = "DaemonSet"
@@ -145,6 +152,7 @@ def test_a_daemon_set_takes_a_load(start):
     assert cpu_shortages(cluster.state)
 
 
+@pytest.mark.slow
 def test_the_declared_load_outlasts_an_apply(start, tmp_path):
     cluster = start(server(), cpu_load={"api": "1200m"})
     cluster.kubectl.apply(write(tmp_path, server(replicas=2)))

@@ -43,6 +43,7 @@ def seconds_with_failures(cluster, within):
     return failing
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sleep", "durations", "failing"),
     [
@@ -60,6 +61,7 @@ def test_a_hook_must_outlast_the_lag_and_the_health_checks(start, sleep, duratio
     assert seconds_with_failures(cluster, 13) == set(failing)
 
 
+@pytest.mark.slow
 def test_with_the_cluster_policy_a_node_needs_no_pod(start):
     cluster = start(balanced(5, type="LoadBalancer"), endpoints=2, load_balancer=30)
     cluster.kubectl.drain(node_of(cluster))
@@ -77,6 +79,7 @@ def test_a_crashed_node_gets_requests_until_its_checks_fail(start, service, fail
     assert seconds_with_failures(cluster, 5) == failing
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("checks", "is_cut_off"), [(30, False), ((6, 30), True), (0, True)])
 def test_a_terminating_pod_serves_only_until_its_node_is_dropped(start, checks, is_cut_off):
     cluster = start(balanced(40, replicas=1), startup=15, load_balancer=checks)
@@ -85,6 +88,7 @@ def test_a_terminating_pod_serves_only_until_its_node_is_dropped(start, checks, 
     assert bool(failed) is is_cut_off
 
 
+@pytest.mark.slow
 def test_an_outage_ends_when_the_node_is_dropped(start):
     cluster = start(balanced(5), endpoints=2, load_balancer=20)
     began = cluster.state.clock

@@ -26,6 +26,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 """
 
 
+@pytest.mark.slow
 def test_apply_tries_the_working_directory_and_then_the_test_file(app, tmp_path, monkeypatch):
     tests, elsewhere = tmp_path / "tests", tmp_path / "elsewhere"
     tests.mkdir()
@@ -53,6 +54,7 @@ def test_a_machine_has_every_field_that_its_manifests_set(app):
     assert [n for n in names if getattr(loaded, n) != getattr(config.start.config, n)] == []
 
 
+@pytest.mark.slow
 def test_a_spread_that_honours_taints_ignores_a_cordoned_node(tank_simulation, app):
     config = KubeConfig(extra_controllers=("pod-garbage-collector",))
     cluster = tank_simulation(app(deployment(replicas=1, pod=SPREAD)).manifests, config=config)
@@ -65,6 +67,7 @@ def test_a_spread_that_honours_taints_ignores_a_cordoned_node(tank_simulation, a
     assert cluster.converge()
 
 
+@pytest.mark.slow
 def test_a_trace_saved_without_the_taint_controller_replays(app, monkeypatch):
     def machine():
         class Drained(app(deployment(replicas=1, pod=SPREAD))):
@@ -89,6 +92,7 @@ def test_a_trace_saved_without_the_taint_controller_replays(app, monkeypatch):
     assert machine().replay_trace(trace).outcome == "same"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_a_deleted_claim_stays_until_its_pod_has_gone(tank_simulation, app, machine):
     manifests = app(deployment(replicas=1, pod=VOLUME), CLAIM).manifests

@@ -73,6 +73,7 @@ def test_a_packed_failure_says_how_a_cluster_gets_there(app):
     assert sections(trace)["Assumed"][0] == "Both pods of Deployment web are on node n1."
 
 
+@pytest.mark.slow
 def test_a_failure_that_needs_no_assumption_has_no_margin(app):
     assert "Margin" not in sections(counterexample(released(app(web(strategy="Recreate")))))
 

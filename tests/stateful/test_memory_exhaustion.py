@@ -83,6 +83,7 @@ def test_an_unused_result_does_not_warn_if_the_limit_fits(simulate_documents):
     assert cluster.state.serving_pods("proxy")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("capacity", ["4Gi", "4196Mi"])
 def test_a_node_that_reserves_nothing_hangs_until_it_is_healed(simulate_documents, capacity):
     proxy = with_resources(deployment("proxy", 1), GUARANTEED)
@@ -177,6 +178,7 @@ def test_the_fix_limits_the_pod_that_grows(neighbours, limits, fix):
     assert fix_of(neighbours(PROXY, culprit, *nodes))[0] == f"Deployment build: {fix}"
 
 
+@pytest.mark.slow
 def test_a_placement_of_a_slice_is_planned_anew_for_the_whole_cluster(app, monkeypatch):
     monkeypatch.setattr("wavetank.search.assumptions.placement.MAX_NEIGHBOUR_PLANS", 0)
     size = "requests: {cpu: 900m}, limits: {memory: 256Mi}"

@@ -9,6 +9,7 @@ from tests.stateful.test_running_start import node, obj, pod, workload
 from wavetank.stateful import KubeMachine, requests_succeed
 
 
+@pytest.mark.slow
 def test_node_with_all_claimed_endpoints_crashes_first(tmp_path):
     objects = [node(f"n{number}") for number in range(1, 8)]
     for app, on in (("cache", "n3"), ("dns", "n7")):

@@ -40,6 +40,7 @@ def serving(cluster):
     return len(cluster.state.serving_pods("web"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "machine", [KubeMachine, pytest.param(FullMachine, marks=pytest.mark.slow)]
 )
@@ -56,6 +57,7 @@ def test_a_pool_adds_the_nodes_that_the_pending_pods_need_after_its_delay(
     assert node_names(cluster) == ["n1", "n1-added", "n1-added-2"]
 
 
+@pytest.mark.slow
 def test_a_pool_stops_at_its_maximum(simulate_documents):
     cluster = simulate_documents(WEB, node("n1"), node_pools=pool(2))
     cluster.kubectl.scale("web", 5)
@@ -63,6 +65,7 @@ def test_a_pool_stops_at_its_maximum(simulate_documents):
     assert (len(node_names(cluster)), serving(cluster)) == (2, 4)
 
 
+@pytest.mark.slow
 def test_no_node_is_added_for_a_pod_that_would_not_fit_beside_its_daemons(simulate_documents):
     agent = with_resources(AGENT, "requests: {cpu: 500m}")
     large = with_resources(deployment(replicas=0), "requests: {cpu: 1600m}")
@@ -72,6 +75,7 @@ def test_no_node_is_added_for_a_pod_that_would_not_fit_beside_its_daemons(simula
     assert node_names(cluster) == ["n1"]
 
 
+@pytest.mark.slow
 def test_only_a_declared_pool_that_suits_the_pod_grows(simulate_documents):
     web = WEB + "      nodeSelector: {pool: b}\n"
     nodes = node("n1", "pool: a"), node("n2", "pool: b"), node("n3", "pool: c")
@@ -81,6 +85,7 @@ def test_only_a_declared_pool_that_suits_the_pod_grows(simulate_documents):
     assert node_names(cluster) == ["n1", "n2", "n2-added", "n3"]
 
 
+@pytest.mark.slow
 def test_a_pool_without_capacity_grows_once_it_is_healed(simulate_documents):
     cluster = simulate_documents(WEB, node("n1"), node_pools=pool(2))
     assert cluster.inject("out_of_capacity", "*")
@@ -92,6 +97,7 @@ def test_a_pool_without_capacity_grows_once_it_is_healed(simulate_documents):
     assert serving(cluster) == 3
 
 
+@pytest.mark.slow
 def test_no_node_boots_in_a_lost_zone(simulate_documents):
     nodes = node("n1", f"{ZONE}: a"), node("n2", f"{ZONE}: b")
     cluster = simulate_documents(WEB, *nodes, node_pools=pool(4))
@@ -114,6 +120,7 @@ def test_a_wrong_declaration_is_an_error(simulate_documents, pools, message):
         simulate_documents(WEB, node("n1", "pool: web"), node_pools=pools)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("label", "notice", "kept"), [(KARPENTER, 120, 2), (GKE, 30, 0)])
 def test_spot_nodes_go_after_their_notice_whatever_the_budget(
     simulate_documents, label, notice, kept
@@ -159,6 +166,7 @@ def stored(state, pod):
     return state.get("Pod", pod.metadata.name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("durations", [{}, {"startup": 1, "shutdown": 0}])
 def test_a_shutdown_cuts_the_hook_and_replaces_the_pod_only_afterwards(
     simulate_documents, durations
@@ -175,6 +183,7 @@ def test_a_shutdown_cuts_the_hook_and_replaces_the_pod_only_afterwards(
     assert len(cluster.state.objects("Pod")) == 2
 
 
+@pytest.mark.slow
 def test_critical_pods_stop_after_the_others(simulate_documents):
     dns = slow_to_stop("dns", 4, "priorityClassName: system-cluster-critical")
     cluster = simulate_documents(slow_to_stop("web", 6), dns, AGENT, node("n1", GKE))
@@ -200,6 +209,7 @@ def test_a_shutdown_keeps_the_invariants_of_the_kubelet(app, durations):
     assert "give a pod 15 s to stop" in run_test(Reclaim)
 
 
+@pytest.mark.slow
 def test_a_pool_replaces_its_reclaimed_nodes(simulate_documents):
     cluster = simulate_documents(WEB, node("n1", GKE), node_pools=pool(1))
     assert cluster.inject("reclaim_spot_nodes")

@@ -30,6 +30,7 @@ class Ledger:
 LEDGERS = st.builds(Ledger)
 
 
+@pytest.mark.slow
 def test_a_factory_makes_the_instance_of_each_timeline(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1
@@ -118,6 +119,7 @@ def test_pytest_fail_in_teardown_of_an_aborted_run_is_ignored(app):
     assert "rules called: look" in run_test(Shop)
 
 
+@pytest.mark.slow
 def test_a_deadline_applies_to_pytest_fail(app):
     class Shop(app(deployment(replicas=1))):
         start_converged = False
@@ -228,6 +230,7 @@ def test_a_failure_on_the_way_to_teardown_replays(app):
     assert Shop.replay_script(failure.script)[0].name == failure.name == "nothing_starts"
 
 
+@pytest.mark.slow
 def test_without_a_recovery_phase_the_checker_stays_until_teardown(app):
     class Shop(app(deployment(replicas=3))):
         start_converged = False
@@ -254,6 +257,7 @@ def test_bad_input_in_a_precondition_is_not_lost(app):
         run_test(Shop)
 
 
+@pytest.mark.slow
 def test_attributes_with_common_names_are_left_to_the_user(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1

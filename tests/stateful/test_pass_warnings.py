@@ -13,6 +13,7 @@ from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, request
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 
+@pytest.mark.slow
 def test_a_machine_warns_once_for_each_cause_at_its_class():
     class Group(RaftMachine):
         @rule()

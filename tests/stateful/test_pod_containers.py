@@ -31,6 +31,7 @@ def rollout_failures(cluster, **options):
     return " ".join(sorted(seen))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sidecar", "sleep", "exited"),
     [(PORT, 5, "side"), (HOOK, 0, "web")],
@@ -42,10 +43,12 @@ def test_pre_stop_hook_of_another_container_does_not_keep_a_port_open(
     assert f"serves port 8080 from container {exited}, and that has exited: a preStop" in found
 
 
+@pytest.mark.slow
 def test_native_sidecar_does_not_answer_for_a_stopped_container(start):
     assert rollout_failures(start(HOOK | NATIVE, sleep=0)).endswith("which has stopped")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sidecar", [{}, PORT | HOOK, PORT | NATIVE])
 def test_no_request_fails_if_the_container_with_the_port_stays(start, sidecar):
     assert rollout_failures(start(sidecar)) == ""
@@ -57,11 +60,13 @@ def test_sidecar_does_not_answer_for_a_crashed_container(start):
     assert [each.reason for each in cluster.state.failing_requests("web")] == ["pod not listening"]
 
 
+@pytest.mark.slow
 def test_ports_of_a_behaviour_win_over_the_manifest(start):
     cluster = start(PORT, behaviours={"web:1": Behaviour(ports=(8080,))})
     assert rollout_failures(cluster) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sidecar", "fails"), [({}, True), (HOOK, False), (NATIVE, False)])
 def test_needed_sidecar_must_outlast_the_endpoint(start, sidecar, fails):
     found = rollout_failures(start(sidecar), needs={"web": ["container/side"]})
@@ -73,6 +78,7 @@ def test_unknown_needed_container_is_an_error(start):
         start({}).state.failing_requests("web", needs={"web": ["container/sid"]})
 
 
+@pytest.mark.slow
 def test_failure_names_a_selector_that_matches_another_workload(tank_simulation, tmp_path):
     documents = app(replicas=1)
     documents[0]["spec"]["template"]["spec"]["containers"][0] |= PORT

@@ -23,6 +23,7 @@ def start(tank_simulation, tmp_path):
     return run
 
 
+@pytest.mark.slow
 @SCRIPTED
 @pytest.mark.parametrize(
     ("probe", "ready_pods", "is_restarted"),
@@ -42,6 +43,7 @@ def test_only_the_declared_probe_fails(start, behaviours, probe, ready_pods, is_
     assert ready(cluster, "web") == 2
 
 
+@pytest.mark.slow
 @SCRIPTED
 @pytest.mark.parametrize("probe", ["readiness", "startup"])
 def test_a_new_pod_is_never_ready_without_its_service(start, behaviours, probe):
@@ -55,6 +57,7 @@ def test_a_new_pod_is_never_ready_without_its_service(start, behaviours, probe):
     assert bool(restarts(cluster, "web")) == (probe == "startup")
 
 
+@pytest.mark.slow
 @SCRIPTED
 def test_a_start_that_waits_for_itself_survives_a_rollout_but_not_a_cold_start(start, behaviours):
     cluster = start(behaviours=behaviours, probe_needs={"web": "web"})
@@ -67,6 +70,7 @@ def test_a_start_that_waits_for_itself_survives_a_rollout_but_not_a_cold_start(s
     assert not cluster.run_until(lambda: ready(cluster, "web"), within=600)
 
 
+@pytest.mark.slow
 def test_a_time_jump_stops_when_the_service_listens_again(start):
     slow = {"slow:1": Behaviour(opens_after=95)}
     cluster = start(
@@ -79,6 +83,7 @@ def test_a_time_jump_stops_when_the_service_listens_again(start):
     assert ready(cluster, "web") == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("needs", "left"), [("cache", 2), ({"readiness": "cache"}, 0)])
 def test_a_tcp_probe_needs_a_service_only_if_it_is_named(start, needs, left):
     cluster = start(web={"readinessProbe": TCP}, probe_needs={"web": needs})
@@ -87,6 +92,7 @@ def test_a_tcp_probe_needs_a_service_only_if_it_is_named(start, needs, left):
     assert ready(cluster, "web") == left
 
 
+@pytest.mark.slow
 def test_a_network_policy_fails_the_probe(start):
     cluster = start(probe_needs={"web": "cache"})
     spec = {"podSelector": {"matchLabels": {"app": "cache"}}, "policyTypes": ["Ingress"]}
@@ -95,6 +101,7 @@ def test_a_network_policy_fails_the_probe(start):
     assert not ready(cluster, "web")
 
 
+@pytest.mark.slow
 def test_a_slice_has_what_a_probe_needs(start):
     graph = DependencyGraph(start(*server("other", 1), probe_needs={"web": "cache"}).state)
 

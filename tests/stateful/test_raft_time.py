@@ -90,6 +90,7 @@ def test_idle_time_is_skipped(tank_simulation, machine):
     assert len(cluster.current_run.actions) < 500
 
 
+@pytest.mark.slow
 def test_a_lease_expires_after_its_time_to_live(tank_simulation):
     config = EtcdConfig(servers=ServerConfig(counts_leases=True), lease_ttl=5)
     cluster = tank_simulation(machine=EtcdMachine, config=config)

@@ -146,6 +146,7 @@ def test_rival_for_the_last_room_joins_the_slice(app):
     assert not plan.contention.reasons
 
 
+@pytest.mark.slow
 def test_many_rivals_are_left_to_the_whole_cluster(app):
     rivals = [workload(f"other{n}", cpu="500m") for n in range(9)]
     plan = plan_for_web(app(*nodes(cpu=2), workload("web", cpu="500m"), *rivals, *IDLE))
@@ -156,6 +157,7 @@ def test_many_rivals_are_left_to_the_whole_cluster(app):
 HOST_PORT = "ports: [{containerPort: 80, hostPort: 80}]"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("constrained", "is_shared"),
     [
@@ -170,6 +172,7 @@ def test_room_counts_only_on_the_nodes_that_a_pod_may_use(app, constrained, is_s
     assert ("other" in names(plan_for_web(base).kept)) == is_shared
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cpu", "is_shared"), [("10m", False), ("1", True)])
 def test_future_pods_have_the_default_requests_of_a_limit_range(app, cpu, is_shared):
     limits = f"""
@@ -225,6 +228,7 @@ value: 1000
 """
 
 
+@pytest.mark.slow
 def test_generated_nodes_cause_no_contention(app):
     documents = workload("web", cpu="400m"), *CROWD
     assert "other0" in names(plan_for_web(app(*nodes(cpu=2), *documents), 2).kept)
@@ -234,6 +238,7 @@ def test_generated_nodes_cause_no_contention(app):
     assert not plan.has_stand_ins
 
 
+@pytest.mark.slow
 def test_quota_and_priority_keep_their_contention_on_generated_nodes(app):
     web, urgent = workload("web", cpu="400m"), "\n      priorityClassName: urgent"
     assert "other0" in names(plan_for_web(app(web, *CROWD, quota("{pods: 10}")), 2).kept)
@@ -273,6 +278,7 @@ def sliced_start(base, **options):
     return setups.whole.start.state, start.state
 
 
+@pytest.mark.slow
 def test_slice_keeps_the_placement_the_free_room_and_the_quota(app):
     others = [workload(f"other{n}", cpu=f"{n + 1}00m") for n in range(4)]
     limit = quota("{requests.cpu: 20}")
@@ -295,6 +301,7 @@ def test_slice_keeps_the_placement_the_free_room_and_the_quota(app):
     assert sliced.clock == whole.clock
 
 
+@pytest.mark.slow
 def test_slice_keeps_few_of_many_equivalent_nodes(app):
     whole, sliced = sliced_start(app(*nodes(14), workload("web", 2), *IDLE))
     assert {each.spec.node_name for each in whole.pods_of("web")} < set(sliced.nodes)
@@ -341,6 +348,7 @@ def watched(app):
     return watcher, watcher.view(setups.whole.start.state)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "units"),
     [
@@ -562,6 +570,7 @@ def test_slice_is_widened_by_a_read_that_comes_later(app):
     assert "a slice with 2 of 5 workloads (web, standby)" in summary
 
 
+@pytest.mark.slow
 def test_slice_is_widened_by_a_rule(app):
     def grow(self):
         self.kubectl.scale("other", 2)
@@ -571,6 +580,7 @@ def test_slice_is_widened_by_a_rule(app):
     assert "2 of 5 workloads (web, other)" in run_test(machine(base, grow=rule()(grow)))
 
 
+@pytest.mark.slow
 def test_asserted_convergence_needs_the_whole_cluster(app):
     def grow(self):
         self.kubectl.scale("web", 2)
@@ -628,6 +638,7 @@ def test_operations_of_one_service_include_its_own_rollout(app):
     assert "the rollout of Deployment default/web has not finished" in " ".join(trace.evidence)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [[], [service("shop", "blue")]], ids=["new", "switched"])
 def test_operations_of_one_service_follow_its_present_selector(simulate_documents, before):
     cluster = simulate_documents(workload("blue"), workload("green"), *before, fix_seconds=0)

@@ -57,6 +57,7 @@ def test_claim_alone_makes_time_fair():
     assert Web._wavetank_definitions.wants_fair_time
 
 
+@pytest.mark.slow
 def test_cold_start_suggests_start_converged(tmp_path):
     machine = release_machine(
         write(tmp_path, app()), requests_succeed("web"), start_converged=False
@@ -65,6 +66,7 @@ def test_cold_start_suggests_start_converged(tmp_path):
         run(machine)
 
 
+@pytest.mark.slow
 def test_plain_test_checks_every_later_step(tank_simulation, tmp_path):
     cluster = tank_simulation(write(tmp_path, app(sleep=0)), config=timing())
     cluster.claim(requests_succeed("web"))
@@ -73,6 +75,7 @@ def test_plain_test_checks_every_later_step(tank_simulation, tmp_path):
         cluster.run_for(60)
 
 
+@pytest.mark.slow
 def test_node_crash_is_a_partial_outage_of_about_a_minute(tank_simulation, tmp_path):
     cluster = tank_simulation(write(tmp_path, app()), config=timing())
     cluster.claim(requests_succeed("web", allow_partial=True))
@@ -83,6 +86,7 @@ def test_node_crash_is_a_partial_outage_of_about_a_minute(tank_simulation, tmp_p
         cluster.run_for(120)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("within", [97, 98])
 def test_outage_that_ends_between_two_steps_is_measured(tank_simulation, tmp_path, within):
     path = write(tmp_path, app(probe=False))
@@ -103,6 +107,7 @@ def test_a_dropped_claim_warns():
         requests_succeed("web")
 
 
+@pytest.mark.slow
 def test_misuse_is_never_silent(tank_simulation):
     with pytest.raises(TypeError, match=r"assert not state.failing_requests\('web'\)"):
         assert requests_succeed("web")

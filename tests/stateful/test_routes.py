@@ -25,6 +25,7 @@ def node_of(cluster):
     return cluster.state.pods_of("web")[0].spec.node_name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("proxy", "paths"),
     [
@@ -97,6 +98,7 @@ def hints(cluster):
     return Counter(zone for each in endpoints for zone in hint_names(each, "forZones"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replicas", "annotations", "zones", "expected"),
     [
@@ -116,6 +118,7 @@ def test_topology_mode_overrides_traffic_distribution(
     assert hints(start([*documents, *nodes(*zones)])) == expected
 
 
+@pytest.mark.slow
 def test_automatic_hints_follow_the_nodes(start):
     cluster = start([*spread(2), *nodes("a", "b")])
     cluster.kubectl.patch("service/web", {"metadata": {"annotations": {MODE: "Auto"}}})
@@ -127,6 +130,7 @@ def test_automatic_hints_follow_the_nodes(start):
     assert not hints(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "is_kept"),
     [

@@ -73,6 +73,7 @@ def test_the_search_and_shrinking_run_outside_hypothesis_cases(fragile):
     assert list(dict.fromkeys(map(tuple, filter(None, order)))) == [(each,) for each in phases]
 
 
+@pytest.mark.slow
 def test_both_ways_report_the_same_counterexample(fragile):
     ours, direct = (failure_of(run, fragile) for run in BOTH)
     assert ours.wavetank_trace.actions == direct.wavetank_trace.actions
@@ -113,6 +114,7 @@ def test_without_the_generate_phase_there_is_no_search(fragile, monkeypatch, run
         run(fragile, settings(BRIEF, database=InMemoryExampleDatabase(), phases=[Phase.reuse]))
 
 
+@pytest.mark.slow
 def test_options_that_init_sets_still_get_timelines(fragile, tmp_path):
     class Late(fragile):
         max_disturbances = 0
@@ -126,6 +128,7 @@ def test_options_that_init_sets_still_get_timelines(fragile, tmp_path):
     assert "CrashNode" in action_type_names(failure_of(with_runner, Late).wavetank_trace)
 
 
+@pytest.mark.slow
 def test_hypothesis_statistics_are_those_of_its_own_runs(fragile):
     reported = []
     with collector.with_value(reported.append):
@@ -173,6 +176,7 @@ def test_private_attributes_have_one_prefix():
     }
 
 
+@pytest.mark.slow
 def test_users_may_assign_current_run_and_the_former_name_still_works(fragile):
     former = "tank"
 
@@ -192,6 +196,7 @@ def test_users_may_assign_current_run_and_the_former_name_still_works(fragile):
     failure_of(with_runner, Mine)
 
 
+@pytest.mark.slow
 def test_rules_see_the_settings_of_the_test_in_every_phase(app):
     seen = set()
 

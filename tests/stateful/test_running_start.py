@@ -111,6 +111,7 @@ def run_machine(path, claim, **options):
     machine.TestCase().runTest()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "left_out", [(), ("ReplicaSet",), ("Deployment",), ("Deployment", "ReplicaSet")]
 )
@@ -128,6 +129,7 @@ def test_dumped_pods_keep_their_nodes_and_can_be_rolled_out(tank_simulation, sav
     assert images == ["dns:2"] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("machine", [NetworkMachine, FullMachine])
 def test_other_models_start_from_a_dump(tank_simulation, save, machine):
     cluster = tank_simulation(save(*DNS), machine=machine)
@@ -145,6 +147,7 @@ def test_replicas_that_share_a_node_in_the_dump_fail_with_it(save):
     run_machine(save(*spread), claim, faults={"crash_node": 1})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_workloads", [True, False])
 def test_members_and_daemons_are_not_restarted(tank_simulation, save, has_workloads):
     workloads = [workload("db", 2, "StatefulSet"), workload("log", None, "DaemonSet")]
@@ -158,6 +161,7 @@ def test_members_and_daemons_are_not_restarted(tank_simulation, save, has_worklo
     assert placement(cluster) == {"db-0": "b", "db-1": "b", "log-a": "a", "log-b": "b"}
 
 
+@pytest.mark.slow
 def test_unhealthy_parts_of_a_dump_do_not_prevent_the_start(tank_simulation, save):
     pods = [pod("dns-5d-1", "a"), pod("dns-5d-2", "a", ready="False"), pod("dns-5d-3", "lost")]
     pods += [pod("huge-5d-1", "", cpu="64")]
@@ -176,6 +180,7 @@ def test_unhealthy_parts_of_a_dump_do_not_prevent_the_start(tank_simulation, sav
     assert cluster.run_until(lambda state: len(state.ready_pods("dns")) == 3, within=60)
 
 
+@pytest.mark.slow
 def test_claims_of_a_dump_are_bound_again(tank_simulation, save):
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]
     disks = {"provisioner": "disks.example.com", "volumeBindingMode": "WaitForFirstConsumer"}
@@ -217,6 +222,7 @@ def test_output_of_cluster_info_dump_is_read_with_its_logs(tmp_path):
     assert [each.metadata.name for each in running] == ["dns-5d", "dns-5d-1", "dns-5d-2"]
 
 
+@pytest.mark.slow
 def test_dump_without_usable_nodes_says_so(tank_simulation, save):
     assert "placement is not used" in notes(tank_simulation(save(*DNS[2:])))
     with pytest.raises(BadInput, match="no Node of the dump is Ready"):
@@ -249,6 +255,7 @@ def test_webhook_is_enforced_from_the_first_step(tank_simulation, save, machine)
     assert not cluster.run_until(lambda state: state.pods_of("gate"), within=60)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("declared", ["", "memory=100Mi opens_after=5"])
 @pytest.mark.parametrize(("policy", "recovers"), [("OrderedReady", False), ("Parallel", True)])
 def test_ordered_members_with_a_quorum_cannot_restart(
@@ -277,6 +284,7 @@ def test_invalid_quorums_are_rejected(tank_simulation, save, quorums, message):
         tank_simulation(save(workload("db", 3, "StatefulSet")), quorums=quorums)
 
 
+@pytest.mark.slow
 def test_cannot_start_converged_names_what_waits_for_what(tank_simulation, save):
     nodes = [node("a"), node("b")]
     for each in nodes:
@@ -293,6 +301,7 @@ def test_cannot_start_converged_names_what_waits_for_what(tank_simulation, save)
     assert_documented(str(raised.value).replace(str(path), path.name))
 
 
+@pytest.mark.slow
 def test_deleting_a_webhooks_server_is_no_bug_of_a_controller(tank_simulation, save):
     path = save(webhook(), workload("gate", 1), service("gate"), workload("web", 1))
     cluster = tank_simulation(path)

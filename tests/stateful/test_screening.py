@@ -20,6 +20,8 @@ from wavetank.stateful.options import screening
 from wavetank.stateful.options.generated_clusters import read_scenario_draws, write_scenario_draws
 from wavetank.stateful.statistics import pop_totals
 
+pytestmark = pytest.mark.slow
+
 BRIEF = settings(max_examples=4, stateful_step_count=1, deadline=None, database=None)
 PLAIN = [Scenario({"subject": "deployment"}, (f"work {steps}",)) for steps in range(9)]
 RARE = Scenario({"subject": "deployment", "web.replicas": 7}, ("settle",))
@@ -64,7 +66,6 @@ def failure_of(machine, **changes):
     return failure.value
 
 
-@pytest.mark.slow
 def test_a_screened_failure_replays_without_the_search(corpus):
     corpus += [PLAIN[0], RARE]
     machine, database = small_deployments(), InMemoryExampleDatabase()
@@ -121,7 +122,6 @@ def test_an_error_in_screening_is_reported_and_is_not_flaky(corpus):
         )
 
 
-@pytest.mark.slow
 def test_new_scenarios_follow_the_seeds(corpus, monkeypatch):
     corpus.append(PLAIN[0])
     monkeypatch.setattr(screening, "MIN_GUIDED_STEPS", 1)
@@ -138,7 +138,6 @@ def test_generated_choices_hold_no_scenario(data):
     assert read_scenario_draws(data.draw) is None
 
 
-@pytest.mark.slow
 def test_the_machine_driver_plays_seeds(played):
     result = HuntRequest.of(model="kube", driver="machine", budget="120").carry_out()
     assert played

@@ -8,6 +8,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.stateful import RaftMachine
 
 
+@pytest.mark.slow
 def test_own_values_and_methods_keep_working(app):
     class Own(app(deployment(replicas=1))):
         max_disturbances = 1
@@ -33,6 +34,7 @@ def test_own_values_and_methods_keep_working(app):
     assert "margin:" not in summary
 
 
+@pytest.mark.slow
 def test_attributes_of_an_instance_are_not_options(app):
     class Own(app(deployment(replicas=1))):
         def __init__(self):
@@ -55,6 +57,7 @@ def test_a_plain_test_keeps_an_own_method(tank_simulation, app):
     assert (cluster.vary(), cluster.behaviours()) == (3, 4)
 
 
+@pytest.mark.slow
 def test_a_machine_without_these_options_ignores_the_names():
     class Own(RaftMachine):
         behaviours = {"leader": 1}
@@ -75,6 +78,7 @@ def test_a_mistake_in_an_option_that_is_also_read_is_reported(app):
         run_test(Slow)
 
 
+@pytest.mark.slow
 def test_quorums_that_the_code_reads_are_its_own_unless_it_knows_the_options(app):
     class Own(app(deployment())):
         quorums = {"web": 2}

@@ -34,6 +34,7 @@ def recreate_rollout_machine(base, wait):
     return Shop
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "wait",
     [
@@ -47,6 +48,7 @@ def test_own_invariants_are_checked_inside_a_rule(app, wait):
     assert trace.invariant == "available"
 
 
+@pytest.mark.slow
 def test_a_planned_outage_can_be_left_unchecked(app):
     def wait(machine):
         with machine.unchecked():
@@ -76,6 +78,7 @@ def test_a_rule_may_update_its_records_after_a_request(app):
     assert "rules called: scale_twice" in run_test(Shadow)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "machine", [KubeMachine, pytest.param(FullMachine, marks=pytest.mark.slow)]
 )
@@ -86,6 +89,7 @@ def test_a_rejected_request_is_false_and_shows_the_message(app, machine):
     assert cluster.kubectl.apply(deployment(replicas=3)) is True
 
 
+@pytest.mark.slow
 def test_a_machine_whose_requests_are_all_rejected_fails(app):
     class Rejected(app(deployment())):
         max_disturbances = 1
@@ -98,6 +102,7 @@ def test_a_machine_whose_requests_are_all_rejected_fails(app):
         run_test(Rejected)
 
 
+@pytest.mark.slow
 def test_expected_rejection_counts_as_tested(app):
     class Expecting(app(deployment())):
         max_disturbances = 1
@@ -193,6 +198,7 @@ def test_a_pass_names_unused_rules_and_missed_targets(app):
     assert "shrink never" in summary and "targets missed: web_has_ninety_pods" in summary
 
 
+@pytest.mark.slow
 def test_a_machine_chooses_among_the_declared_invariants(app):
     @always("kube")
     def web_has_three_pods(cluster):
@@ -213,6 +219,7 @@ def test_a_machine_chooses_among_the_declared_invariants(app):
         run_test(Mine)
 
 
+@pytest.mark.slow
 def test_machine_that_fails_at_once_does_not_report_nothing_tested(app):
     class AtOnce(app(deployment())):
         @rule()
@@ -241,6 +248,7 @@ def test_a_pass_names_the_secret_that_it_has_assumed(app):
     assert "not in the manifests, and assumed to exist: Secret default/db" in run_test(Shop)
 
 
+@pytest.mark.slow
 def test_a_summary_counts_objects_in_the_plural(app):
     machine = app("\n---\n".join(deployment().replace("web", name) for name in "abcde"))
     assert ", 5 Deployments, " in describe_cluster_source(machine, load_machine_setup(machine))
@@ -252,6 +260,7 @@ def test_a_long_list_of_assumed_objects_is_cut(app):
     assert any(each.endswith("Secret default/s19 and 2 more") for each in notes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "hint"),
     [

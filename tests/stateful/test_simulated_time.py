@@ -17,6 +17,7 @@ def nodes_of(pods):
     return sorted(pod.spec.node_name for pod in pods)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "machine",
     [KubeMachine, NetworkMachine, pytest.param(FullMachine, marks=pytest.mark.slow)],
@@ -38,6 +39,7 @@ def test_a_crashed_node_stays_down_and_its_pod_moves(tank_simulation, machine):
     assert "n1" not in nodes_of(cluster.state.pods_of("web"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [("crash_process", "scheduler"), ("crash_process", "replicaset-controller")],
@@ -63,6 +65,7 @@ def test_a_failing_probe_stays_but_a_broken_watch_recovers(tank_simulation):
     assert (len(cluster.state.pods_of("web")), len(cluster.state.ready_pods("web"))) == (4, 3)
 
 
+@pytest.mark.slow
 def test_a_fault_heals_by_itself_after_its_seconds(tank_simulation):
     cluster = tank_simulation(fault_seconds={"crash_process": 33})
     began = cluster.state.clock

@@ -29,6 +29,8 @@ from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMach
 from wavetank.stateful.any_model import machine_for
 from wavetank.stateful.options.setup import load_machine_setup
 
+pytestmark = pytest.mark.slow
+
 JOB = """
 apiVersion: batch/v1
 kind: Job
@@ -69,7 +71,6 @@ class QuietMachine(KubeMachine):
     only_invariants = ["scheduler"]
 
 
-@pytest.mark.slow
 def test_a_false_invariant_is_shrunk_to_its_cause():
     class Rollouts(QuietMachine):
         user_operations = ["rollout"]
@@ -85,7 +86,6 @@ def test_a_false_invariant_is_shrunk_to_its_cause():
     assert trace.evidence[1] == "a surge pod"
 
 
-@pytest.mark.slow
 def test_restrictions_hold_in_every_run():
     kinds = set()
 
@@ -103,7 +103,6 @@ def test_restrictions_hold_in_every_run():
     assert not kinds & {"scale", "roll_out", "delete_pod", "cordon", "crash", "cut_node"}
 
 
-@pytest.mark.slow
 def test_without_faults_no_node_is_lost_however_slow_its_kubelet_is():
     class Slow(QuietMachine):
         only_invariants = None
@@ -134,7 +133,6 @@ def test_without_faults_no_node_is_lost_however_slow_its_kubelet_is():
     run(Crashed, 2)
 
 
-@pytest.mark.slow
 def test_rules_with_their_own_state_are_shrunk_and_replayed():
     class Scaling(QuietMachine):
         @initialize(start=st.integers(1, 2))
@@ -158,7 +156,6 @@ def test_rules_with_their_own_state_are_shrunk_and_replayed():
     assert len(trace.actions) <= 2
 
 
-@pytest.mark.slow
 def test_an_assert_in_a_rule_keeps_the_objects_that_it_drew():
     class Deleting(QuietMachine):
         @rule(data=st.data())
@@ -171,7 +168,6 @@ def test_an_assert_in_a_rule_keeps_the_objects_that_it_drew():
     assert call.text.startswith("delete_a_pod(data=[Pod default/web-")
 
 
-@pytest.mark.slow
 def test_shrinking_keeps_the_rule_that_fills_a_bundle():
     class Bundles(QuietMachine):
         names = Bundle("names")
@@ -193,7 +189,6 @@ def test_shrinking_keeps_the_rule_that_fills_a_bundle():
     ]
 
 
-@pytest.mark.slow
 def test_a_rules_own_operations_and_faults_are_outside_the_limits():
     class Busy(QuietMachine):
         only_invariants = None
@@ -218,7 +213,6 @@ def test_a_rules_own_operations_and_faults_are_outside_the_limits():
     assert without_the_class.state.objects(Job)[0].status.succeeded == 1
 
 
-@pytest.mark.slow
 def test_teardown_sees_the_converged_cluster_and_its_failure_is_shrunk():
     class Final(QuietMachine):
         user_operations = ["scale"]
@@ -233,7 +227,6 @@ def test_teardown_sees_the_converged_cluster_and_its_failure_is_shrunk():
     assert len(trace.actions) == 1
 
 
-@pytest.mark.slow
 def test_a_built_in_invariant_finds_an_injected_bug_and_can_be_deselected():
     class Buggy(RaftMachine):
         defect = "R3"
@@ -249,7 +242,6 @@ def test_a_built_in_invariant_finds_an_injected_bug_and_can_be_deselected():
     run(Skipping, 5)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("base", "fault"),
     [
@@ -306,7 +298,6 @@ def test_a_wrong_option_is_one_clear_error(options, message):
         run(type(KubeMachine)("Wrong", (KubeMachine,), options))
 
 
-@pytest.mark.slow
 def test_a_misspelt_option_is_an_error():
     class Typo(KubeMachine):
         start_converge = True

@@ -212,6 +212,7 @@ def test_the_example_database_replays_a_timeline_without_the_search(app, monkeyp
     assert counterexample(Crash, **stored).actions == first.actions
 
 
+@pytest.mark.slow
 def test_a_pass_counts_the_timelines(app):
     class Survives(app(deployment(replicas=1))):
         user_operations = ["cordon"]
@@ -225,6 +226,7 @@ def test_a_pass_counts_the_timelines(app):
     assert "faults injected: none" in summary and "user operations: cordon" in summary
 
 
+@pytest.mark.slow
 def test_truncated_search_is_reported_in_the_summary(app, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 480)
 
@@ -235,6 +237,7 @@ def test_truncated_search_is_reported_in_the_summary(app, monkeypatch):
     assert re.search(r"timelines: \d of 10 single disturbances.*a higher max_examples", summary)
 
 
+@pytest.mark.slow
 def test_bad_input_in_a_timeline_is_reported_as_such(app):
     class Typo(app(deployment())):
         @rule(replicas=st.sampled_from([1, 3]))

@@ -66,6 +66,7 @@ def test_apply_refuses_a_kustomization(tank_simulation, tmp_path):
         tank_simulation().kubectl.apply(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("kustomize")
 def test_a_field_that_an_overlay_sets_is_located_in_the_kustomization(tmp_path):
     (web,) = load(tmp_path, {"kustomization.yaml": OVERLAY})[0].config.objects

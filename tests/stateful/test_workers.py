@@ -115,6 +115,7 @@ def test_a_failure_has_one_trace_for_any_number_of_workers(base, accepted, whole
     assert dump_trace(counterexample(TwoCordons)) == dump_trace(shared)
 
 
+@pytest.mark.slow
 def test_any_exception_is_raised_in_the_process_of_the_test(base, accepted):
     class Stop(BaseException):
         pass
@@ -274,6 +275,7 @@ def test_threads_and_tracers_prevent_a_fork(monkeypatch):
     assert "coverage" in why_not_fork()
 
 
+@pytest.mark.slow
 def test_a_search_under_a_cpu_limit_stays_in_one_process(base, accepted):
     with cpu_limit(CpuLimit(3600)):
         assert "single disturbances" in run_test(base)
@@ -328,6 +330,7 @@ def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
     assert_no_child_is_left()
 
 
+@pytest.mark.slow
 def test_progress_and_an_interrupt_count_the_timelines(base, accepted, monkeypatch):
     # With one timeline ahead, the status is shown before each result, whatever the workers' speed.
     monkeypatch.setattr("wavetank.stateful.workers.lookahead.MAX_VISITS_AHEAD", 1)

@@ -376,6 +376,7 @@ def test_check_reports_rejected_pods_once(tmp_path):
     assert not [each for each in result.causes if each.about in errors and each.weight is not ERROR]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("volumes", "code"), [([], 0), (HOST_PATH, 1)])
 def test_whatif_finds_an_evicted_pod_that_cannot_come_back(
     volumes, code, tmp_path, monkeypatch, capsys

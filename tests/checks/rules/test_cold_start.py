@@ -81,6 +81,7 @@ TOGETHER = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "second", "expected"),
     [
@@ -187,6 +188,7 @@ def test_members_that_find_each_other_only_when_ready(manifest, is_published, ex
     assert severity("members-wait-for-peers", manifest, headless) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("policy", "check", "force_boot", "expected"),
     [

@@ -11,10 +11,11 @@ from tests.checks.small_inputs import (
     workload,
 )
 
+pytestmark = pytest.mark.slow
+
 TCP, HTTP = ({"livenessProbe": {name: {"port": 80}}} for name in ("tcpSocket", "httpGet"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("probe", "declared", "is_killed"),
     [

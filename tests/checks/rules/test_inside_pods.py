@@ -73,6 +73,7 @@ def test_deadlines_of_jobs(manifest, expected):
     assert severity("job-deadline-too-short", manifest) == expected
 
 
+@pytest.mark.slow
 def test_a_job_above_its_memory_limit():
     limited = container(resources={"limits": {"memory": "100Mi"}})
     for memory, expected in (("200Mi", "wrong"), ("50Mi", None)):
@@ -189,6 +190,7 @@ QUORUM = {"wavetank.dev/quorum": "2"}
 MEMORY = {"behaviour.wavetank.dev/main": "memory=100Mi"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("manifest", "is_published", "expected"),
     [
@@ -279,6 +281,7 @@ def test_heap_size_against_the_memory_limit(manifest, expected):
     assert severity("heap-exceeds-memory-limit", manifest, settings) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cpu", "policy", "expected"),
     [("1500m", "PreemptLowerPriority", "warning"), ("1500m", "Never", None), ("500m", None, None)],
@@ -293,6 +296,7 @@ def test_job_pods_that_preempt_servers_are_reported(cpu, policy, expected):
 LATE_LIVENESS = {"initialDelaySeconds": 15, "periodSeconds": 30, "failureThreshold": 2}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "expected"), [(45, None), (58, "wrong")])
 def test_a_start_up_must_fit_every_phase_of_its_liveness_probe(seconds, expected):
     main = container(livenessProbe={"httpGet": {"port": 80}} | LATE_LIVENESS)

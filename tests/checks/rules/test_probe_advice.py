@@ -27,6 +27,7 @@ def read(*objects):
     return read_manifests_text([("input.yaml", as_text(objects))])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("probe", "fix"), [("liveness", "add a startupProbe"), ("startup", "set a failureThreshold")]
 )

@@ -138,6 +138,7 @@ def test_added_replicas_come_from_the_template(says: Says) -> None:
     says("whatif scale web=3 {}", [*WEB, workload("Deployment", 4, replicas=2)], 1, "cpu 4")
 
 
+@pytest.mark.slow
 def test_exceeded_quota_admits_no_replacement_pod(says: Says) -> None:
     three = pods("web", "n1 n1 n2")
     full, overdrawn = (object_json("ResourceQuota", "q", spec={"hard": {"pods": n}}) for n in "32")
@@ -145,6 +146,7 @@ def test_exceeded_quota_admits_no_replacement_pod(says: Says) -> None:
     says(WHATIF, [*three, overdrawn], 1, "2 evictions, 1 pod pending")
 
 
+@pytest.mark.slow
 def test_new_node_gets_the_daemon_pod_that_did_not_fit_the_old_one(says: Says) -> None:
     items = [*pods("web", "n1", owner="DaemonSet"), workload("DaemonSet"), *pods("db", "n2", 4)]
     says("whatif upgrade --surge 1 {}", items, 1, "cannot schedule 1 pod of ReplicaSet default/db")

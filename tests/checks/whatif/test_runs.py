@@ -74,6 +74,7 @@ def test_the_scheduler_sees_the_labels_of_namespaces() -> None:
     assert run_whatif("drain n1", cluster(*TWO, space, *web)).verdict == "fails"
 
 
+@pytest.mark.slow
 def test_untouched_nodes_and_pods_cost_no_step() -> None:
     few = [*TWO, *pods("web", "n1 n1"), ONE_MAY_GO]
     names = [f"other{n}" for n in range(120)]
@@ -114,6 +115,7 @@ def test_a_trace_has_claims_unready_pods_and_new_nodes(tmp_path: Path, capsys: A
     assert "default/db allows 0 disruptions" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_a_large_upgrade_fails_early_with_a_small_trace(
     tmp_path: Path, capsys: Any, monkeypatch: Any
 ) -> None:

@@ -83,6 +83,7 @@ def test_successful_drain_reports_its_warnings(items: list[Any], warning: str) -
     assert (answer.verdict, "".join(answer.warnings)) == ("works", warning)
 
 
+@pytest.mark.slow
 def test_failure_schedule_is_minimal() -> None:
     others = pods("log", "n1 n1 n1", cpu=0)
     answer = run_whatif(
@@ -121,6 +122,7 @@ def test_a_zone_counts_for_spreading_until_its_nodes_are_deleted() -> None:
     assert not run_whatif("lose zone", base).warnings
 
 
+@pytest.mark.slow
 def test_a_full_cluster_is_upgraded_with_a_surge_only() -> None:
     base = cluster(*TWO, *pods("web", "n1 n1 n2 n2", cpu=2), ONE_MAY_GO)
     assert run_whatif("upgrade", base).remedies == ["--wave 1 --surge 1"]
@@ -209,6 +211,7 @@ def run_whatif_command(folder: Path, words: str, *items: Any) -> int:
     return main(["whatif", *words.split(), str(dump), "--save", str(folder)])
 
 
+@pytest.mark.slow
 def test_a_drain_that_never_ends_has_a_trace(tmp_path: Path, capsys: Any) -> None:
     assert (
         run_whatif_command(

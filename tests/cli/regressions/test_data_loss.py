@@ -93,6 +93,7 @@ def test_an_interrupt_before_anything_is_found_is_no_verdict(
     assert out.splitlines()[-1].startswith("INTERRUPTED: ")
 
 
+@pytest.mark.slow
 def test_unwritable_counterexample_is_still_reported(folder: Path, capsys: Printed) -> None:
     (folder / "traces").write_text("not a folder")
     assert main(["hunt", "--defect", "R3", "--budget", "5000"]) == 1
@@ -155,6 +156,7 @@ def test_extension_file_is_recognized_by_any_path_spelling(
 # A page replaces nothing.
 
 
+@pytest.mark.slow
 def test_html_report_never_overwrites_its_trace(folder: Path, capsys: Printed) -> None:
     path = save_counterexample(folder, capsys)
     before = path.read_bytes()

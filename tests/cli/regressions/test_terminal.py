@@ -58,6 +58,7 @@ def test_undetected_defect_is_reported_as_missed(folder: Path, capsys: Printed) 
 # No traceback, and 1 is a counterexample only.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["br[/x]/t.json", "[red]t.json", ":ship:.json"])
 def test_names_are_not_read_as_markup(folder: Path, capsys: Printed, name: str) -> None:
     path = save_counterexample(folder, capsys)
@@ -70,6 +71,7 @@ def test_names_are_not_read_as_markup(folder: Path, capsys: Printed, name: str) 
     assert name in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_evidence_is_not_read_as_markup(wavetank: Wavetank, tmp_path: Path) -> None:
     own = ("--with", str(HERE / "extensions" / "markup_evidence.py"))
     hunt = ("hunt", "--world", "raft", "--invariant", "brackets_are_shown", "--budget", "5000")
@@ -141,6 +143,7 @@ def test_a_very_long_or_impossible_name_is_bad_input(
     assert len(err) < 6000
 
 
+@pytest.mark.slow
 def test_eof_on_stdin_ends_the_replay_prompt(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -175,6 +178,7 @@ def test_full_disk_gives_a_one_line_error_and_no_verdict(arguments: str) -> None
     assert done.stderr == "wavetank: cannot write the output: No space left on device\n"
 
 
+@pytest.mark.slow
 def test_a_crash_is_one_line_that_says_how_to_report_it(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -200,6 +204,7 @@ def nothing(group):
 """
 
 
+@pytest.mark.slow
 def test_exception_in_a_user_invariant_is_reported_with_its_line(
     wavetank: Wavetank, tmp_path: Path
 ) -> None:
@@ -235,6 +240,7 @@ def test_usage_error_suggests_the_correct_form(
     assert re.search(said, capsys.readouterr().err)
 
 
+@pytest.mark.slow
 def test_invariant_option_alone_selects_its_model(folder: Path, capsys: Printed) -> None:
     main(["hunt", "--invariant", "deployment_rollout_completes", "--budget", "50"])
     assert "(model kube; " in capsys.readouterr().out.splitlines()[-1]
@@ -247,6 +253,7 @@ def test_version_is_printed(capsys: Printed) -> None:
     assert capsys.readouterr().out == f"wavetank {wavetank.__version__}\n"
 
 
+@pytest.mark.slow
 def test_actions_have_one_name_in_every_output(folder: Path, capsys: Printed) -> None:
     main(["hunt", "--world", "raft", "--budget", "50", "--json"])
     hunted = json.loads(capsys.readouterr().out)["actions"]

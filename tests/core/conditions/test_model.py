@@ -10,6 +10,8 @@ from wavetank.core.models import model_named
 from wavetank.core.traces.replay import defect_of, replay, run_enabled_steps
 from wavetank.core.traces.trace_file import read_trace
 
+pytestmark = pytest.mark.slow
+
 PACKAGES = [
     f"wavetank.model.controllers.{x}" for x in ("deployment", "deployment_scaling", "replica_set")
 ]
@@ -20,7 +22,6 @@ def trace():
     return read_trace(shipped_traces("kube-B5-")[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("thorough", [False, True])
 def test_a_trace_replays_with_the_same_digests(trace, thorough):
     with record_condition_coverage(thorough, PACKAGES) as probes:
@@ -29,7 +30,6 @@ def test_a_trace_replays_with_the_same_digests(trace, thorough):
     assert {probes.goals[goal].component for goal in probes.take()} == {"deployment", "replicaset"}
 
 
-@pytest.mark.slow
 def test_a_defect_that_is_injected_before_the_recording_takes_effect(trace):
     invariants = [lookup_invariant(model_named(trace.model), trace.invariant)]
     with put_back(defect_of(trace)), record_condition_coverage(packages=PACKAGES) as probes:

@@ -85,6 +85,7 @@ def test_saved_trace_violates_an_invariant_listed_by_its_defect(path: Path) -> N
         assert trace.invariant in (*defect.breaks, *above)
 
 
+@pytest.mark.slow
 def test_bugs_of_raft_and_etcd_lose_objects_of_kubernetes() -> None:
     found = {
         trace.defect
@@ -97,6 +98,7 @@ def test_bugs_of_raft_and_etcd_lose_objects_of_kubernetes() -> None:
 CATALOGUE = [*range(1, 12), 13, 14, 15, 16, 18, 20, *range(24, 29), 31]
 
 
+@pytest.mark.slow
 def test_every_raft_bug_of_the_catalogue_is_in_the_bank_with_a_trace() -> None:
     traced = {read_trace(path).defect for path in shipped_traces("raft-")}
     assert {f"R{number}" for number in CATALOGUE} <= traced
@@ -105,6 +107,7 @@ def test_every_raft_bug_of_the_catalogue_is_in_the_bank_with_a_trace() -> None:
 OF_ETCD = [1, 2, 3, 5, 6, 8, 10, *range(13, 21), *range(23, 27), 29]
 
 
+@pytest.mark.slow
 def test_every_bug_of_etcd_has_a_trace_and_eight_are_seen_from_kubernetes() -> None:
     traced = {path.name.split("-")[1] for path in shipped_traces("etcd-")}
     assert {f"E{number}" for number in OF_ETCD} <= traced

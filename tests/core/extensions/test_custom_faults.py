@@ -55,6 +55,7 @@ def start_with_rack_outage(model, **faults):
     return built_model, built_model.start(config), action
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
 def test_composite_fault_spends_only_its_own_limit(load, model):
     load()
@@ -69,6 +70,7 @@ def test_composite_fault_spends_only_its_own_limit(load, model):
     )
 
 
+@pytest.mark.slow
 def test_invariants_see_the_parts_of_a_composite_fault(load):
     load()
     model, state, outage = start_with_rack_outage("kube", rack_outage=1)
@@ -79,6 +81,7 @@ def test_invariants_see_the_parts_of_a_composite_fault(load):
     assert model.why_not(after, CrashNode("n3")) == "no 'crash_node' faults are left in this run"
 
 
+@pytest.mark.slow
 def test_impossible_steps_are_skipped_and_an_empty_fault_is_disabled(load):
     load()
     model, state, outage = start_with_rack_outage("kube", rack_outage=2, crash_node=1)
@@ -87,6 +90,7 @@ def test_impossible_steps_are_skipped_and_an_empty_fault_is_disabled(load):
     assert model.why_not(state, outage("a")) == "none of its steps is possible"
 
 
+@pytest.mark.slow
 def test_a_node_that_this_cluster_lacks_is_skipped(load):
     load(RACKS.replace('"n1"', '"worker-1"').replace('"n3"', '"worker-3"'))
     model, state, outage = start_with_rack_outage("kube", rack_outage=1)
@@ -106,6 +110,7 @@ def test_a_fault_for_other_manifests_loads(load, nodes):
     assert "rack_outage" in {row.fault for row in model_named("kube").rules}
 
 
+@pytest.mark.slow
 def test_a_step_can_also_call_the_model(load):
     load(RACKS.replace("yield CrashNode(node)", STEPS_BY_HAND))
     model, state, outage = start_with_rack_outage("kube", rack_outage=1)
@@ -142,6 +147,7 @@ def test_a_fault_can_be_added_to_each_model(load):
     assert len(model.step(state, outage("a")).state.serving_pods("web")) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["crash_node", "crash node"])
 def test_a_fault_can_share_a_built_in_limit(load, name):
     load(RACKS.replace('"rack_outage"', repr(name)))

@@ -253,6 +253,7 @@ add_controller(controller("mine", "Deployment", reconcile))
 """
 
 
+@pytest.mark.slow
 def test_program_yielding_a_non_request_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
@@ -282,6 +283,7 @@ add_controller(controller('welcomer', 'Deployment', reconcile))
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "code", "said"),
     [

@@ -59,6 +59,7 @@ MISTAKES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("what", "body", "said"), MISTAKES.values(), ids=MISTAKES)
 def test_malformed_invariant_is_reported_with_its_line(
     wavetank: Callable[..., Any],
@@ -127,6 +128,7 @@ RULES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rule", "said"), RULES.values(), ids=RULES)
 def test_rule_breaking_the_contract_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path, rule: str, said: str
@@ -217,6 +219,7 @@ add_controller(controller({name!r}, 'Deployment', reconcile))
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("asked", "name", "more", "said"),
     [

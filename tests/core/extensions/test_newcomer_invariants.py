@@ -136,6 +136,7 @@ MISTAKES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("text", "message"), MISTAKES.values(), ids=MISTAKES)
 def test_a_mistake_is_one_line_with_the_fix(hunt, text, message):
     done = hunt(text)
@@ -176,6 +177,7 @@ def test_an_internal_assertion_is_not_a_violation():
         list(wrap_with_validation(uses_a_crashed_member, has_result=False)(group))
 
 
+@pytest.mark.slow
 def test_built_in_invariants_have_a_docstring_and_a_source():
     for invariant in (*invariants_for(FULL, None), *invariants_for(NETWORK, None)):
         if invariant.check.__module__.startswith("wavetank.invariants."):

@@ -20,6 +20,8 @@ from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE, PRECONDITIONS
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.hunts.single_faults import generate_single_fault_runs
 
+pytestmark = pytest.mark.slow
+
 PAGE = (ROOT / "docs" / "model-controllers.md").read_text(encoding="utf-8")
 
 SETTINGS = """
@@ -221,7 +223,6 @@ def first_finding(source: str, folder: Path) -> str:
     return done.stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", MISTAKES)
 def test_a_typical_mistake_is_found(name: str, tmp_path: Path) -> None:
     broken, body = MISTAKES[name]
@@ -230,7 +231,6 @@ def test_a_typical_mistake_is_found(name: str, tmp_path: Path) -> None:
     assert "website-controller" in found
 
 
-@pytest.mark.slow
 def test_controller_may_write_timestamps_and_heartbeats(tmp_path: Path) -> None:
     body = """
     if site is not None and there is None and not is_deleting(site):
@@ -243,7 +243,6 @@ def test_controller_may_write_timestamps_and_heartbeats(tmp_path: Path) -> None:
     assert first_finding(source, tmp_path) == ""
 
 
-@pytest.mark.slow
 def test_tutorial_fixes_one_bug_after_another(tmp_path: Path) -> None:
     example = (ROOT / "examples" / "own_controller.py").read_text(encoding="utf-8")
     (corrected,) = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
@@ -270,7 +269,6 @@ def test_controller_that_recreates_its_service_passes_the_hunt(
     assert wavetank("hunt", *state, "--budget", "50", "--no-save").returncode == 0
 
 
-@pytest.mark.slow
 def test_cluster_scoped_owner_holds_and_is_requeued(
     wavetank: Callable[..., object], tmp_path: Path
 ) -> None:

@@ -39,6 +39,7 @@ def changes_after(disturbances):
     return changes, sum(isinstance(action, PassTime) for action in run.actions)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "disturbances",
     [

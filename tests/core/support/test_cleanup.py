@@ -30,6 +30,7 @@ with watched_folder("wavetank-test-") as folder:
 """
 
 
+@pytest.mark.slow
 def test_children_and_folders_do_not_outlive_a_killed_parent():
     # The child shares the output pipe, so this returns only when the child has ended.
     command = [sys.executable, "-c", KILLED_PARENT]

@@ -9,6 +9,7 @@ from wavetank.core.support.forking import forked_map
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
 
 
+@pytest.mark.slow
 def test_results_are_in_order_and_workers_are_gone_afterwards():
     with forked_map(lambda number: (number, os.getpid()), range(7), 3) as results:
         numbers, processes = zip(*results, strict=True)

@@ -167,6 +167,7 @@ def test_every_synonym_has_an_example(word):
         ), (notation, synonym)
 
 
+@pytest.mark.slow
 def test_words_that_need_no_synonym_are_accepted(path):
     for word in words_of(SCENARIO):
         arguments = {"hold": "scheduler", "edit": "1", "jump": "1"}.get(word.standard, "")

@@ -57,6 +57,7 @@ def test_api_objects_are_written_as_in_a_manifest() -> None:
     assert [each["kind"] for each in objects] == ["Deployment", "Website", "ConfigMap"]
 
 
+@pytest.mark.slow
 @given(st.dictionaries(st.sampled_from("abc"), st.none() | st.booleans() | st.integers()))
 def test_booleans_and_integers_stay_distinct(spec: dict[str, int | bool | None]) -> None:
     value = CustomResource("Website", ObjectMeta("x"), FrozenMap(spec))

@@ -52,6 +52,7 @@ def json_locations(value):
             yield from json_locations(value[key])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["raft-R1-*", "kube-I6-*"])
 def test_a_damaged_trace_is_refused_or_can_be_saved_again(pattern):
     random, text, refused = Random(0), saved_trace_text(pattern), 0

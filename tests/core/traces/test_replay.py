@@ -18,6 +18,7 @@ def trace() -> Trace:
     return HuntRequest.of(defect="R3", budget="5000").carry_out().traces[0]
 
 
+@pytest.mark.slow
 def test_trace_still_violates_its_invariant(trace: Trace) -> None:
     now = replay(trace)
     assert (now.outcome, now.step, now.drifted) == ("same", len(trace.actions), None)

@@ -8,6 +8,7 @@ from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model_name", huntable_model_names())
 def test_every_variant_has_the_same_initial_state_after_a_round_trip(model_name: str) -> None:
     start = model_named(model_name).start

@@ -39,6 +39,7 @@ def first_state(model, config):
     return Run(model, config, Checker.of(model, ())).state
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("assumptions", "repeated"),
     [(LUCKIEST, 0), (Assumptions(("startup", "shutdown", "endpoints")), 1)],
@@ -54,6 +55,7 @@ def test_rounds_are_taken_once(rounds, assumptions, repeated):
     assert digest(state) == digest(KUBE.start(config))
 
 
+@pytest.mark.slow
 def test_another_configuration_does_not_reuse_the_rounds():
     shared = WarmUps(KUBE)
     config = CONVERGED.apply(KUBE, KubeConfig(), warm_ups=shared)
@@ -65,6 +67,7 @@ def test_another_configuration_does_not_reuse_the_rounds():
         assert shared.start(other) == KUBE.start(other)
 
 
+@pytest.mark.slow
 def test_model_with_other_rounds_than_its_start_does_not_reuse_them():
     assert not warm_start.warms_up_by_own_rounds(evolve(KUBE, rules=KUBE.rules[:-1]))
     config = CONVERGED.apply(NETWORK, NETWORK.config())

@@ -66,6 +66,7 @@ def assert_verdict_matches(answer: Any, truth: bool, seed: int) -> bool:
     return truth
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*FILTERS, "mixed"])
 def test_z3_deciders_and_checker_agree_on_each_filter(name: str) -> None:
     seen = set()
@@ -265,6 +266,7 @@ def clusters_after_preemption(now: list[Any]) -> Iterator[list[Any]]:
                 yield [*without_objects(now, pod, *gone), came]
 
 
+@pytest.mark.slow
 def test_preemption_matches_brute_force() -> None:
     seen = set()
     for seed in range(25 * TIMES):

@@ -293,6 +293,7 @@ def dump_objects(cpu: str) -> list[Any]:
     return json.loads(json.dumps(every))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_a_dump_is_read_as_the_ordinary_reader_reads_it(form: str, tmp_path: Path) -> None:
     def seen(manifests: Any) -> Any:

@@ -116,6 +116,7 @@ def test_infeasible_although_total_capacity_suffices() -> None:
     assert (type(answer), answer.by, answer.minimal) == (Infeasible, "patterns", True)
 
 
+@pytest.mark.slow
 def test_pattern_pricing_finds_the_best_pattern() -> None:
     dice = np.random.default_rng(0)
     for _ in range(60):

@@ -66,6 +66,7 @@ def _random_operations(random: Random) -> Iterator[Operation]:
         )
 
 
+@pytest.mark.slow
 def test_hints_change_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(offline, "HARD_STEPS_PER_OPERATION", 0)
     plain = Specification(None, REGISTER_SPEC.apply)

@@ -152,6 +152,7 @@ def random_history(random: Random) -> list[tuple[str, str, object]]:
     return history
 
 
+@pytest.mark.slow
 def test_verdict_matches_brute_force() -> None:
     random, broken = Random(7), 0
     for _ in range(2_000):

@@ -87,6 +87,7 @@ def test_verdict_matches_brute_force(operations) -> None:
         assert is_valid_order(operations, list(verdict.witness))
 
 
+@pytest.mark.slow
 @given(register_histories())
 def test_first_non_linearizable_response_is_identified(operations) -> None:
     culprit = find_first_violation(operations, REGISTER_SPEC)
@@ -132,6 +133,7 @@ def test_parts_with_different_keys_are_independent() -> None:
     assert (verdict.linearizable, verdict.key) == (False, "k")
 
 
+@pytest.mark.slow
 @needs_histories
 def test_jepsens_histories_of_etcd_have_the_recorded_verdicts() -> None:
     verdicts = json.loads((HISTORIES / "verdicts.json").read_text())

@@ -10,6 +10,8 @@ from tests.apart import ProcessResult, run_in_fork
 from wavetank.cli import main
 from wavetank.core.support.discovery import invariant_modules
 
+pytestmark = pytest.mark.slow
+
 NEW_INVARIANT = '''
 from wavetank.invariants.invariant import always
 

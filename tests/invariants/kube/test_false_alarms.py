@@ -43,6 +43,7 @@ def recovered_state(config, *script):
     return run.state
 
 
+@pytest.mark.slow
 def test_a_kubelet_admits_pods_into_raised_allocatable_resources():
     growth = ObjectPatch("Node", "n1", {"status": {"allocatable": {"cpu": "4"}}}, "merge", "status")
     plane = recovered_state(
@@ -51,6 +52,7 @@ def test_a_kubelet_admits_pods_into_raised_allocatable_resources():
     assert [pod.status.phase for pod in plane.objects("Pod")] == ["Running"] * 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", ["B21", "B22"])
 def test_wrong_owner_name_or_invalid_template_is_no_violation(defect):
     config = evolve(defect_named(defect).config, controllers=())
@@ -58,6 +60,7 @@ def test_wrong_owner_name_or_invalid_template_is_no_violation(defect):
     recovered_state(config, PatchObject(0, f"default/{target.metadata.name}"))
 
 
+@pytest.mark.slow
 def test_template_pinned_to_a_rejecting_node_is_no_violation():
     elsewhere = FrozenMap({"disk": "ssd"})
     template = with_spec(WEB.spec.template, node_name="n1", node_selector=elsewhere)

@@ -21,6 +21,7 @@ def without_controller(config, controller):
     return evolve(config, controllers=tuple(kept))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "controller",
     ["deployment-controller", "replicaset-controller", "scheduler", "endpointslice-controller"],
@@ -59,6 +60,7 @@ def test_an_invariant_applies_while_its_controller_runs():
     )
 
 
+@pytest.mark.slow
 def test_raft_invariants_see_the_entries_of_the_warm_up():
     full = model_named("full")
     kube = KubeConfig(nodes=(example_node("n1", "a"),), objects=(web_deployment(1),), warm_up=1)

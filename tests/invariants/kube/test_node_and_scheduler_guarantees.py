@@ -16,6 +16,8 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import shipped_seeds
 
+pytestmark = pytest.mark.slow
+
 SCRIPTED_BUGS = {
     "U53690": "hpa_scales_within_its_limits",
     "U99514": "hpa_scales_down_only_with_all_metrics",
@@ -108,7 +110,6 @@ def violations(name, seeds):
             yield seed
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_mutant_violates_the_guarantee_and_the_clean_model_does_not(name):
     subject, (module, *edit) = MUTANTS[name]

@@ -62,6 +62,7 @@ def test_an_edited_pod_on_a_shrunken_node_has_no_pending_resize():
     assert list(pod_resize_completes_or_reports_pending(plane)) == []
 
 
+@pytest.mark.slow
 def test_a_descheduler_with_outdated_zones_in_its_cache_is_excused():
     recipe = {
         "subject": "spread_replicas",

@@ -16,6 +16,8 @@ from wavetank.model.api.json_mapping import freeze
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.users import RollOut
 
+pytestmark = pytest.mark.slow
+
 SCRIPTED_BUGS = {
     "U6992": "replicaset_deletes_pending_pods_first",
     "U43963": "recreate_deployment_waits_for_old_pods_to_terminate",

@@ -163,6 +163,7 @@ def test_proved_invariants_are_marked(capsys):
     assert "not order, gaps" in marks["state_machine_safety"]
 
 
+@pytest.mark.slow
 def test_invariant_details_show_which_part_is_proved(capsys):
     name = next(name for name, proof in PROVED_INVARIANTS.items() if proof == "evictions")
     assert main(["invariants", name]) == 0
@@ -173,6 +174,7 @@ def test_invariant_details_show_which_part_is_proved(capsys):
     assert "no timeout" in entry["proved_part"]["limits"]
 
 
+@pytest.mark.slow
 def test_the_example_is_proved(wavetank):
     command = ("prove", "--with", "examples/own_proof.py", "lock")
     assert wavetank(*command, folder=ROOT).returncode == 0

@@ -26,6 +26,7 @@ def test_proof_holds_and_each_catalogued_bug_refutes_it(name):
     assert [defect_named(bug.id) for bug in result.proof.bugs]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SMALL)
 def test_another_seed_gives_the_same_verdict(name):
     assert prove(name, seed=1).verdict == "proved"
@@ -42,6 +43,7 @@ def without_invariant(name, invariant):
     return weakened
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "invariant"),
     [
@@ -59,6 +61,7 @@ def test_a_weaker_invariant_is_refuted(name, invariant):
     assert prove(without_invariant(name, invariant), explain=False).verdict == "refuted"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "action", "dropped"),
     [
@@ -126,6 +129,7 @@ def check_stratified(proof):
     return edges
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["raft", "membership"])
 def test_the_obligations_are_in_stratified_epr(name):
     assert ("Quorum", "Node") in check_stratified(proof_named(name))

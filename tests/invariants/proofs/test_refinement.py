@@ -43,6 +43,7 @@ def hunt_refinement(model, config, steps, defect=None):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "variant", "steps"),
     [
@@ -61,6 +62,7 @@ def test_the_model_refines_the_proofs(model, variant, steps):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("defect", "proof"),
     [
@@ -99,6 +101,7 @@ def test_a_membership_change_is_counted_as_not_covered(capsys):
     assert runs["not_covered"]["a membership change"] > 0
 
 
+@pytest.mark.slow
 def test_workers_report_their_share(wavetank):
     done = wavetank("hunt", "--plain", "--refine", "--steps", "100", "--jobs", "1", "--no-save")
     assert "refinement of raft: covered" in done.stdout
@@ -114,6 +117,7 @@ def test_a_failure_is_shrunk_saved_and_replayed(tmp_path, capsys):
     assert "refines_raft is violated" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_explore_checks_every_transition(capsys):
     assert main(["explore", "members=1", "--refine", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["refinement"]["raft"]["steps"]["covered"] > 0

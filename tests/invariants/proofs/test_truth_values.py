@@ -37,6 +37,7 @@ add_proof(hall)
 """
 
 
+@pytest.mark.slow
 def test_a_false_claim_with_an_if_is_rejected_with_its_line(wavetank, tmp_path):
     (tmp_path / "hall.py").write_text(BOOKINGS)
     done = wavetank("prove", "--with", "hall.py", "hall")

@@ -69,6 +69,7 @@ def test_transition_invariants_accept_crashes_and_restarts(name: str) -> None:
     )
 
 
+@pytest.mark.slow
 def test_there_are_invariants_of_every_kind() -> None:
     kinds = {shipped_invariants()[name].kind for name in LAWS}
     assert kinds == {Kind.ALWAYS, Kind.TRANSITION, Kind.HISTORY, Kind.EVENTUALLY}

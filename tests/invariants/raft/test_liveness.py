@@ -183,6 +183,7 @@ def test_member_with_an_inflated_term_rejoins() -> None:
     assert holds("raft_leader_is_eventually_elected", verdict.state)
 
 
+@pytest.mark.slow
 def test_member_cannot_rejoin_if_the_leader_never_learns_its_term() -> None:
     verdict = run_recovery("raft_leader_is_eventually_elected", group_with_inflated_term(), "R14")
     assert (verdict.verdict, verdict.rounds) == ("not_reached", 41)
@@ -252,6 +253,7 @@ def test_a_leader_need_not_stay_where_no_quorum_is_connected() -> None:
     )
 
 
+@pytest.mark.slow
 def test_without_pre_vote_and_a_lease_leadership_moves_for_ever() -> None:
     verdict = run_recovery(
         "raft_leadership_eventually_stabilizes", group_with_broken_links(), "R13"

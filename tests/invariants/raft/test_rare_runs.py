@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from tests.model.raft.group.driving import node
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
@@ -58,6 +60,7 @@ class ScriptedGroup:
         return [each.invariant.name for each in self.run.settle()]
 
 
+@pytest.mark.slow
 def test_stale_timeout_now_from_an_earlier_transfer_is_no_violation() -> None:
     story = ScriptedGroup(transfers=2).do(TransferLeadership(1, 2), *[Tick(1)] * 3)
     assert not story.do(Propose(1), TransferLeadership(1, 2)).missing()
@@ -77,6 +80,7 @@ def test_removed_leader_does_not_recount_acknowledgements() -> None:
     assert node(story.run.recovery.state, 2).applied == 2
 
 
+@pytest.mark.slow
 def test_no_leader_if_only_the_shorter_log_knows_of_the_removal() -> None:
     story = ScriptedGroup("W3", members=2).do(ReplaceMember(1, 3, 1), Sync(1)).heard_by(2)
     story.do(Apply(1), Sync(1)).among(1, 3).do(Propose(1), Sync(1)).among(1, 3).do(Propose(1))

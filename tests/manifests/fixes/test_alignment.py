@@ -2,6 +2,7 @@
 
 from functools import cache
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -19,6 +20,7 @@ def fewest_changes(old, new):
     return 1 + min(fewest_changes(old[1:], new), fewest_changes(old, new[1:]))
 
 
+@pytest.mark.slow
 @given(LINES, LINES)
 def test_the_ranges_give_the_new_text_with_the_fewest_changes(old, new):
     text, count = old, 0

@@ -197,6 +197,7 @@ def test_rejected_replacement_pods_are_reported(case, command, run):
     assert code == 1 and ("cannot be created" in output or "rejects the replacement" in output)
 
 
+@pytest.mark.slow
 def test_a_rejected_replacement_has_a_trace(run, tmp_path):
     items = NOT_REPLACED["an init container above it"]
     assert "replay it" in run(f"whatif drain n1 {{}} --save {tmp_path}", *items)[1]
@@ -212,6 +213,7 @@ def test_admitted_init_containers_run_beside_a_rejected_workload():
     assert run_whatif("drain n1", cluster(*items)).verdict == "works"
 
 
+@pytest.mark.slow
 def test_a_replacement_gets_the_present_defaults(run):
     old = running_pods("n1 n2", container(requests="1", limits="1"))
     assert run("whatif drain n1 {} --no-save", MAXIMUM, deployment(2), *old)[0] == 0
@@ -241,6 +243,7 @@ def test_a_cron_job_beyond_the_quota_leaves_feasible_undecided(run):
     assert code == 3 and "rejects 1 pod of CronJob backup" in output
 
 
+@pytest.mark.slow
 def test_admission_runs_once_for_each_template(monkeypatch):
     calls, create = [], AdmissionPolicy.create
     monkeypatch.setattr(

@@ -22,6 +22,8 @@ from wavetank.manifests.inventory.workloads import all_workloads, kind_and_key_o
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.users import Apply, Drain, Scale
 
+pytestmark = pytest.mark.slow
+
 NODES = node("n1", cpu=64), node("n2", cpu=64)
 SCALABLE = ("Deployment", "StatefulSet")
 EXAMPLES = settings.default.max_examples // 8
@@ -58,7 +60,6 @@ def applications(draw):
     return draw(st.permutations([draw(workloads("web", SCALABLE)), *others]))
 
 
-@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(policies(), applications(), st.integers(0, 6))
 def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, replicas):
@@ -88,7 +89,6 @@ def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, repl
     assert answer.verdict == ("works" if admitted == replicas else "fails")
 
 
-@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(policies(), st.tuples(workloads("web", SCALABLE), workloads("db", ("Deployment",))))
 def test_replacements_are_admitted_as_in_the_model(policy, application):

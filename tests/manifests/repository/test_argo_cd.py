@@ -103,6 +103,7 @@ def check(capsys):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -122,6 +123,7 @@ def test_a_missing_key_fails_a_strict_template_and_names_the_element(helm, text)
     assert not unread(read(application_set(elements(complete), name="a", note=text, **STRICT)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
@@ -188,6 +190,7 @@ def test_an_application_set_that_argo_cd_refuses_fails_with_its_cause(helm, file
     assert found.startswith("failed: ApplicationSet ops/all") and cause in found
 
 
+@pytest.mark.slow
 def test_a_huge_matrix_is_refused_by_name():
     sides = (elements(*({key: str(n)} for n in range(300))) for key in "ab")
     found = failure(FILES | application_set(matrix(*sides), name="{{a}}-{{b}}"))
@@ -202,6 +205,7 @@ def test_the_second_generator_of_a_matrix_uses_the_first_and_its_own_parameters(
     assert set(generated(read(files))) == {"apps-a", "apps-b"} and not findings({})
 
 
+@pytest.mark.slow
 def test_a_cluster_has_its_project_and_an_empty_string_for_a_missing_label(helm):
     note = '{{.project}}|{{ index .metadata.labels "zone" }}|{{.metadata.labels.tier}}'
     clusters = {"clusters": {"selector": {"matchLabels": {"tier": "prod"}}}}
@@ -234,6 +238,7 @@ def test_a_generator_that_matches_nothing_is_a_finding(generator, cause):
     assert not findings(application_set(directories("apps/*"), elements(), name="{{path[1]}}"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("destination", [{}, {"name": "east"}])
 def test_a_change_that_empties_a_generator_is_no_deletion(check, destination):
     def version(pattern):
@@ -248,12 +253,14 @@ def test_a_change_that_empties_a_generator_is_no_deletion(check, destination):
     assert check(version("apps/?"), "--base=HEAD")[0] == 0
 
 
+@pytest.mark.slow
 def test_a_new_generator_may_wait_for_its_first_application(check):
     commit(FILES)
     code, out = check(application_set(directories("later/*")), "--base=HEAD")
     assert code == 0 and "1 new warning" in out
 
 
+@pytest.mark.slow
 def test_a_change_that_breaks_an_application_set_removes_nothing(check):
     options = {"name": "{{.env}}", "note": "{{.tag}}", **STRICT}
     commit(FILES | application_set(elements({"env": "a", "tag": "1"}), **options))
@@ -270,6 +277,7 @@ def test_an_unchanged_go_template_still_deploys_what_changes(helm, check):
     assert json.loads(out)["change"]["releases"] == ["Application ops/a"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "field", "fix"),
     [
@@ -286,6 +294,7 @@ def test_an_unknown_field_is_reported_once(helm, files, field, fix):
     assert found.place.path.endswith(field) and fix in found.suggestion
 
 
+@pytest.mark.slow
 def test_an_unknown_field_fails_only_the_change_that_adds_it(check):
     commit(FILES | application(source=source("apps/a"), syncOptions=["a"]))
     assert check(application(source=source("apps/a"), syncOptions=["b"]), "--base=HEAD")[0] == 0
@@ -297,6 +306,7 @@ def with_values(name, *others):
     return {"sources": [source(helm={"valueFiles": [name]}), *others]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "cause"),
     [
@@ -328,6 +338,7 @@ def test_an_application_that_argo_cd_refuses_fails_with_its_cause(helm, spec, ca
     assert found.startswith("failed: Application ops/web") and cause in found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "cause"),
     [
@@ -361,6 +372,7 @@ def test_a_directory_source_follows_no_link_to_a_directory():
     assert not any("web/shop" in each for each in replicas(found))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["prod.yaml", "values.yaml"])
 @pytest.mark.parametrize(
     ("content", "cause"),
@@ -373,6 +385,7 @@ def test_a_broken_values_file_is_named_by_its_path(helm, name, content, cause):
     assert f"Helm cannot parse chart/{name}: " in found and cause in found
 
 
+@pytest.mark.slow
 def test_plain_manifests_beside_a_remote_application_get_their_verdict(check):
     remote = application(source=REMOTE_CHART)
     assert check(remote)[0] == 3
@@ -384,11 +397,13 @@ def test_plain_manifests_beside_a_remote_application_get_their_verdict(check):
     assert check(newer, "--base=HEAD")[0] == 3
 
 
+@pytest.mark.slow
 def test_a_remote_application_among_deployed_ones_stays_skipped(check):
     remote = {"argo/db.yaml": argo_object("Application", {"source": REMOTE_CHART}, "db")}
     assert check({"k8s/shop.yaml": IDLE} | application(source=source("k8s")) | remote)[0] == 3
 
 
+@pytest.mark.slow
 def test_a_finding_is_attributed_to_the_root_that_deploys_its_object(check):
     paused = shop("paused: true").replace("shop", "proxy")
     files = FILES | {"k8s/proxy.yaml": paused} | application(source=source("k8s"))
@@ -396,6 +411,7 @@ def test_a_finding_is_attributed_to_the_root_that_deploys_its_object(check):
     assert "[deployment-paused]" in out and "found in argo " in out and "found in apps" not in out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "slug"),
     [

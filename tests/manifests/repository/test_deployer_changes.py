@@ -75,6 +75,7 @@ ROOT = sync(name="cluster")
 NEEDS_OWN = layout(sync(f"targetNamespace: ops, {variables('own')}")) | OWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("base", "more", "severity"),
     [
@@ -100,6 +101,7 @@ def test_new_kustomization_that_needs_its_own_variables_fails(kustomize, capsys)
     assert code == 1 and "needs ConfigMap ops/own (substituteFrom), but only it applies" in out
 
 
+@pytest.mark.slow
 def test_kustomization_that_deploys_itself_can_add_its_variables(kustomize):
     own = {"cluster/own.yaml": OWN["web/own.yaml"]}
     assert check_change(layout(ROOT), layout(sync(variables("own"), "cluster")) | own) == []
@@ -123,6 +125,7 @@ KUSTOMIZATION = "web/kustomization.yaml"
 FAR = "{repository: {name: far}, toPath: %s}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "workloads"),
     [
@@ -148,6 +151,7 @@ def test_included_chart_is_undecided():
     assert unread(read({})) == {"HelmRelease ops/cache": "unavailable"}
 
 
+@pytest.mark.slow
 def test_untracked_copy_of_an_included_source_is_read(kustomize):
     commit_base(including(FAR % "lib", "lib"))
     found = read({"lib/shop.yaml": shop("replicas: 4")})
@@ -192,6 +196,7 @@ def test_second_definition_of_an_application_is_shown(capsys, is_deployed, file,
     assert "new assumption" not in run_against_base(capsys, {}, {"notes.txt": ""})[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("other", "expected"), [("cache", 0), ("queue", 1)])
 def test_unused_patch_beside_used_files_need_not_be_complete(kustomize, other, expected):
     patch = release("values: {}").replace("name: cache", f"name: {other}")
@@ -200,6 +205,7 @@ def test_unused_patch_beside_used_files_need_not_be_complete(kustomize, other, e
     assert found.count(("gitops-field-missing", "warning")) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", "B: '${B:=b}'"])
 def test_bootstrap_that_substitutes_its_own_files(kustomize, more):
     files = {

@@ -80,6 +80,7 @@ CHART = "chartRef: {kind: OCIRepository, name: redis}"
 OCI = source("redis", "OCIRepository")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -129,6 +130,7 @@ def test_an_unchecked_directory_may_have_the_source(text, severity):
     assert summary(check_deployers(found.environments, ["apps"])) == [(MISSING, severity)]
 
 
+@pytest.mark.slow
 def test_the_repositorys_crd_can_add_a_field(kustomize):
     schema = "{openAPIV3Schema: {properties: {spec: {properties: {futureOption: {}}}}}}"
     crd = (
@@ -139,6 +141,7 @@ def test_the_repositorys_crd_can_add_a_field(kustomize):
     assert check(layout(sync("futureOption: true") + crd)) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "expected"),
     [
@@ -162,6 +165,7 @@ def test_a_change_must_not_break_a_reference(kustomize, old, new, expected):
     assert check_change(layout(old), layout(new)) == expected
 
 
+@pytest.mark.slow
 def test_a_source_that_is_no_longer_deployed_is_missing(kustomize):
     old = layout(sync()) | {
         "web/cache.yaml": release(CHART),
@@ -186,6 +190,7 @@ APPLICATION = gitops_object("Application", f"source: {{repoURL: '{URL}', path: w
 ARGO_SETTINGS = config_object("ConfigMap", f"data: {{kustomize.buildOptions: {OPTION}}}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "is_refused"),
     [
@@ -201,6 +206,7 @@ def test_load_restrictions_depend_on_the_deployer(kustomize, files, is_refused):
     assert check(outside | files) == [("kustomize-load-restricted", "warning")] * is_refused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "code", "text"),
     [
@@ -250,6 +256,7 @@ def test_annotation_of_a_deployer_counts_once_merged(kustomize, capsys, sound, f
     assert main([*CHECK, "--base=HEAD"]) == 0
 
 
+@pytest.mark.slow
 def test_file_with_an_accepted_finding_counts_as_checked(kustomize, capsys):
     commit_base(layout(sync()))
     write({"cluster/web.yaml": sync(depends("absent"))})
@@ -290,6 +297,7 @@ APPLICATION_SET = gitops_object(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "field"),
     [
@@ -307,6 +315,7 @@ def test_a_required_field_must_be_set(kustomize, text, field):
     assert check({}) == [("gitops-field-missing", "warning")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("namespace", "is_lost"), [("", True), ("namespace: a", False)])
 def test_flux_has_no_default_namespace(kustomize, namespace, is_lost):
     old = {"a.yaml": source() + sync("targetNamespace: a"), "web/a.yaml": shop()}
@@ -328,6 +337,7 @@ def test_a_project_must_not_be_misspelt_or_removed(used, defined, is_missing):
     assert found == [("argocd-project-missing", "error")] * is_missing
 
 
+@pytest.mark.slow
 def test_ignoring_a_file_breaks_a_partly_read_release(kustomize, capsys):
     resources = "resources: [shop.yaml, 'https://example.invalid/a.yaml']"
     commit_base(layout(sync()) | {"web/kustomization.yaml": resources})
@@ -336,6 +346,7 @@ def test_ignoring_a_file_breaks_a_partly_read_release(kustomize, capsys):
     assert "leaves web/shop.yaml out" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_cluster_that_only_deploys_to_another_is_checked(kustomize):
     def files(more):
         spec = f"kubeConfig: {{secretRef: {{name: east}}}}, {more}"

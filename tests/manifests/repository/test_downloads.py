@@ -43,6 +43,7 @@ def server(tmp_path, monkeypatch):
         running.shutdown()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "field",
     [
@@ -85,6 +86,7 @@ def test_a_remote_dependency_counts_only_if_it_is_enabled(helm, server):
     assert not unread(read({"web/values.yaml": "db: {use: false}"}))
 
 
+@pytest.mark.slow
 def test_a_downloaded_chart_is_located_at_its_release(helm, server):
     spec = "chart: {spec: {chart: db, sourceRef: {kind: HelmRepository, name: web}}}"
     text = gitops_object("HelmRepository", f"url: '{server[0]}'") + gitops_object(
@@ -114,6 +116,7 @@ def application(url):
     return {"app.yaml": gitops_object("Application", f"source: {{repoURL: '{url}', path: base}}")}
 
 
+@pytest.mark.slow
 def test_another_repository_is_cloned_or_mapped(kustomize, other_repository, monkeypatch):
     url = other_repository
     monkeypatch.setenv("GIT_ALLOW_PROTOCOL", "file")
@@ -152,6 +155,7 @@ def outside_schema(tmp_path):
     return f'{{"$ref": "{(tmp_path / "private.json").as_uri()}"}}'
 
 
+@pytest.mark.slow
 def test_a_schema_on_a_server_cannot_name_a_local_file(helm, server, outside_schema):
     url, requests = server
     schemas = {"web/values.schema.json": f'{{"$ref": "{url}/a.json"}}', "../a.json": outside_schema}
@@ -186,6 +190,7 @@ def test_the_chart_of_a_remote_base_cannot_name_a_local_file(
     assert replicas(found) == [{"default/far-db": 2, "default/own-db": 2}]
 
 
+@pytest.mark.slow
 def test_a_plugin_runs_only_on_request(kustomize, tmp_path):
     function = "annotations: {config.kubernetes.io/function: 'exec: {path: ./run.sh}'}"
     files = BASE | {
@@ -212,6 +217,7 @@ def test_kubectl_builds_an_overlay_if_kustomize_is_missing(tmp_path, monkeypatch
 REMOTE_BASE = "https://example.invalid/base"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("field", "left_out"),
     [

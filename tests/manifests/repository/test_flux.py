@@ -32,6 +32,7 @@ def failures(repository):
     return [each.reason for each in repository.unread if each.obstacle is UnreadReason.FAILED]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "cause"),
     [
@@ -54,6 +55,7 @@ def test_a_path_without_a_kustomization_holds_only_manifests(kustomize, files, c
     assert {"default/shop": 2} in replicas(found)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "files", "cause"),
     [
@@ -86,6 +88,7 @@ def test_a_path_on_another_branch_is_remote():
     assert unread(found) == {"Kustomization ops/web": "excluded"}
 
 
+@pytest.mark.slow
 def test_two_kustomization_files_are_one_release(kustomize):
     found = read(BASE | {"base/Kustomization": "resources: [shop.yaml]"})
     assert len(found.environments) == len(failures(found)) == 1
@@ -118,6 +121,7 @@ def release(spec, source=OWN_SOURCE):
     return gitops_object("HelmRelease", f"{own}, {spec}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entries", "inline", "expression", "size"),
     [
@@ -152,6 +156,7 @@ def test_bad_values_are_found_without_the_chart(data, entry, cause):
     assert cause in reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kustomization",
     [
@@ -176,6 +181,7 @@ REPLACEMENT = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "entry",
     [

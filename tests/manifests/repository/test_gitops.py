@@ -46,6 +46,7 @@ def test_each_flux_cluster_has_its_own_settings(kustomize):
     assert replicas(read({}, "clusters/a")) == [{"default/shop": 4}]
 
 
+@pytest.mark.slow
 def test_an_encrypted_variable_is_unknown_until_it_is_given(kustomize):
     secret = config_object(
         "Secret", "stringData: {SIZE: 'ENC[AES256_GCM,data:x]'}\nsops: {version: 3}"
@@ -63,6 +64,7 @@ def test_substitution_has_the_string_functions_of_the_shell():
     assert found == "$A ${A} |a.b.c a-b.c a-b-c b a.b c A.B.C 5"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "size"),
     [
@@ -82,6 +84,7 @@ def test_helm_release_values_are_applied(helm, kustomize, spec, size):
     assert replicas(found) == [{"a/a-web-chart": size}] and not unread(found)
 
 
+@pytest.mark.slow
 def test_app_of_apps_is_followed(helm, kustomize):
     own = f"repoURL: '{URL}'"
     several = (
@@ -172,12 +175,14 @@ def test_values_files_replace_the_defaults_of_a_chart(helm):
     assert replicas(found) == [{"ops/web-chart": 7}]
 
 
+@pytest.mark.slow
 def test_a_flux_image_keeps_the_name_that_the_kustomization_sets(kustomize):
     files = BASE | {"sync.yaml": flux_kustomization("base", "images: [{name: shop, newTag: '2'}]")}
     files["base/kustomization.yaml"] += "\nimages: [{name: shop, newName: mirror/shop}]"
     assert '"mirror/shop:2"' in read(files).environments[0].documents[0].text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("text", "fails"), [("${a.b}", True), ("$${a.b} ${1} ${a:=b.c}", False)])
 def test_expression_that_flux_rejects_fails_the_read(kustomize, text, fails):
     files = {"apps/a.yaml": config_object("ConfigMap", f"data: {{a: '{text}'}}")}
@@ -187,6 +192,7 @@ def test_expression_that_flux_rejects_fails_the_read(kustomize, text, fails):
     assert list(unread(found).values()) == ["failed"] * fails
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "size"),
     [

@@ -37,6 +37,7 @@ def reasons(files):
     return " ".join(each.reason for each in read(files).unread)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "files",
     [BASE | flux("../base"), helm_release("chart: ../chart, valuesFiles: [/chart/values.yaml]")],
@@ -45,6 +46,7 @@ def test_flux_paths_stop_at_the_root_of_the_source(kustomize, helm, files):
     assert reasons(files) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", ["base", "base/shop.yaml"])
 def test_flux_artifact_has_no_symbolic_links(kustomize, target):
     Path("link").symlink_to(target)
@@ -52,11 +54,13 @@ def test_flux_artifact_has_no_symbolic_links(kustomize, target):
     assert "link needs a symbolic link" in reasons(flux())
 
 
+@pytest.mark.slow
 def test_ignored_chart_is_not_in_the_artifact(helm):
     assert reasons(helm_release() | {".sourceignore": "/*\n!/chart/"}) == ""
     assert "leaves chart/Chart.yaml out" in reasons({".sourceignore": "chart/"})
 
 
+@pytest.mark.slow
 def test_helm_release_can_disable_schema_validation(helm):
     off = "{disableSchemaValidation: true}"
     schema = {"chart/values.schema.json": '{"required": ["absent"]}'}
@@ -64,6 +68,7 @@ def test_helm_release_can_disable_schema_validation(helm):
     assert reasons(helm_release(more=f"install: {off}, upgrade: {off}")) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "text", "is_refused"),
     [
@@ -78,6 +83,7 @@ def test_empty_kustomization(kustomize, files, text, is_refused):
     assert ("is empty" in reasons(files | {"web/kustomization.yaml": text})) == is_refused
 
 
+@pytest.mark.slow
 def test_deprecation_warnings_do_not_hide_the_cause(kustomize):
     found = reasons(BASE | {"web/kustomization.yaml": "bases: [../base]\nreplicas: [{name: a}]"})
     assert "does not match" in found and "deprecated" not in found
@@ -111,12 +117,14 @@ def test_path_must_be_a_directory():
     assert "is a file" in reasons(WEB | flux("web/shop.yaml"))
 
 
+@pytest.mark.slow
 def test_packaged_chart_in_git_is_not_refused(helm):
     found = read(helm_release("chart: web-1.0.0.tgz") | {"web-1.0.0.tgz": ""})
     assert [each.reason for each in found.unread] == ["its chart web-1.0.0.tgz is packaged"]
     assert found.unread[0].obstacle.value == "unavailable"
 
 
+@pytest.mark.slow
 def test_missing_values_file_is_named(helm):
     files = helm_release("chart: chart, valuesFiles: [values.yaml]")
     (found,) = read(files).unread
@@ -132,6 +140,7 @@ def test_ignored_path_is_not_in_the_artifact(kustomize, patterns, is_refused):
     assert found == "Flux leaves web out of the source's artifact" * is_refused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("listed", "reason"),
     [
@@ -152,6 +161,7 @@ def test_sparse_checkout(kustomize, listed, reason):
     assert reason in found and bool(found) == bool(reason)
 
 
+@pytest.mark.slow
 def test_flux_does_not_deploy_a_link_in_a_path_without_a_kustomization(kustomize):
     Path("web").mkdir()
     Path("web/link.yaml").symlink_to("../shared/far.yaml")
@@ -162,6 +172,7 @@ def test_flux_does_not_deploy_a_link_in_a_path_without_a_kustomization(kustomize
     assert "link needs a symbolic link" in reasons(flux("link"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "other", "is_refused"),
     [
@@ -179,6 +190,7 @@ def test_encrypted_secret_needs_decryption(kustomize, more, other, is_refused):
     assert ("Secret settings is encrypted with SOPS" in found) == is_refused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "other", "result"),
     [
@@ -192,6 +204,7 @@ def test_default_is_not_substituted_without_variables(kustomize, more, other, re
     assert unread(read(files | flux(more=more), "sync.yaml")) == result
 
 
+@pytest.mark.slow
 def test_errors_after_substitution_name_their_cause(kustomize):
     files = {"web/settings.yaml": config_object("ConfigMap", 'data: {a: "${A}"}')}
     (environment,) = read(files | flux(more="postBuild: {substitute: {A: '1'}}")).environments
@@ -200,6 +213,7 @@ def test_errors_after_substitution_name_their_cause(kustomize):
     assert found.startswith("ConfigMap settings does not parse once built")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("own", "options", "reason"),
     [
@@ -218,6 +232,7 @@ def test_argo_cd_adds_labels_as_kustomize_edit_does(kustomize, own, options, rea
     assert reason in found and bool(found) == bool(reason)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "is_refused"),
     [
@@ -233,6 +248,7 @@ def test_argo_cd_needs_an_option_for_helm_charts(kustomize, helm, config, is_ref
     assert found == "Argo CD does not run the helmCharts of web/kustomization.yaml" * is_refused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "text", "is_refused"),
     [
@@ -248,6 +264,7 @@ def test_helm_is_enabled_outside_argocd_cm(kustomize, helm, file, text, is_refus
     assert bool(reasons(chart("web/charts/db") | argo() | files)) == is_refused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("metadata", "flux_path", "argo_reason"),
     [

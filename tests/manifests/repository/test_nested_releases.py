@@ -23,6 +23,7 @@ def kustomization(*objects):
     return as_files({"web/a.yaml": objects}) | {"web/kustomization.yaml": "resources: [a.yaml]"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("path", "doubts"), [(".", (Assumption.ATTACHED,)), ("web", ())])
 def test_discovered_release_implies_nothing_about_its_cluster(kustomize, path, doubts):
     files = kustomization(workload(pod=claim_volumes(), replicas=2), claim())
@@ -51,6 +52,7 @@ def test_a_local_cluster_has_one_node(readme, is_reported):
     assert bool(reported_ids(objects, {"README.md": readme})) == is_reported
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "environments"), [(2, 1), (3, 2)])
 def test_a_chart_and_a_kustomization_count_once_if_equal(helm, kustomize, count, environments):
     files = kustomization(workload(replicas=2))

@@ -51,6 +51,7 @@ def test_version_constraints(constraint, inside, outside):
     assert [each for each in versions if satisfies(each, constraint)] == inside.split()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", [".", "charts/web"])
 def test_the_highest_matching_version_stands_in(helm, path):
     others = library("0.3.2", 4, "v1/common") | library("0.4.0", 5, "next/common")
@@ -76,6 +77,7 @@ def test_another_chart_of_that_name_does_not_stand_in(helm, other):
     assert unread(read(WEB | other)) == {"chart charts/web": "unavailable"}
 
 
+@pytest.mark.slow
 def test_a_published_application_chart_is_located_and_also_checked_alone(helm):
     found = read(chart("charts/all", dependency("db", "^1")) | chart("charts/db"))
     assert replicas(found) == [{"default/all-all": 2, "default/all-db": 2}, {"default/db-db": 2}]

@@ -23,6 +23,7 @@ OVERLAYS = BASE | {
 }
 
 
+@pytest.mark.slow
 def test_overlays_are_separate_and_their_base_is_not_judged(kustomize):
     found = read(OVERLAYS)
     assert replicas(found) == [{"dev/shop": 2}, {"prod/shop": 5}] and not unread(found)
@@ -73,6 +74,7 @@ def test_a_missing_tool_is_named(monkeypatch):
     assert fixes == {"install helm", "install kustomize"}
 
 
+@pytest.mark.slow
 def test_local_dependencies_and_libraries_are_part_of_their_chart(helm):
     needs = (f"- {{name: {n}, version: 1.x, repository: 'file://../{n}'}}\n" for n in ("db", "lib"))
     files = chart("web", "dependencies:\n" + "".join(needs), 'include "size" .')
@@ -85,12 +87,14 @@ def test_local_dependencies_and_libraries_are_part_of_their_chart(helm):
     }
 
 
+@pytest.mark.slow
 def test_a_disabled_dependency_is_checked_alone(helm):
     needs = "dependencies: [{name: db, version: 1.x, repository: 'file://../db', condition: use}]"
     found = read(chart("web", needs) | chart("db") | {"web/values.yaml": "use: false"})
     assert replicas(found) == [{"default/db-db": 2}, {"default/web-web": 1}]
 
 
+@pytest.mark.slow
 def test_an_uncommitted_secret_file_spares_the_workloads(kustomize):
     text = "resources: [shop.yaml]\nsecretGenerator: [{name: a, envs: [.env]}]"
     found = read(BASE | {"base/kustomization.yaml": text})
@@ -98,11 +102,13 @@ def test_an_uncommitted_secret_file_spares_the_workloads(kustomize):
     assert unread(read({}, exclude=(".env",))) == {"kustomization base": "excluded"}
 
 
+@pytest.mark.slow
 def test_each_values_file_is_an_environment(helm):
     files = {"chart/values-dev.yaml": "replicas: 1", "chart/values-prod.yaml": "replicas: 4"}
     assert replicas(read(chart() | files)) == [{"default/chart-chart": n} for n in (1, 4)]
 
 
+@pytest.mark.slow
 def test_required_values_can_be_given(helm):
     (skipped,) = read(chart(replicas='required "set the size" .Values.size')).unread
     assert "set the size" in skipped.reason and "--values" in skipped.fix
@@ -133,6 +139,7 @@ def test_a_warning_about_rendered_text_points_to_the_template(helm):
     assert warning.place.file == "chart/templates/a.yaml" and "line" not in warning.message
 
 
+@pytest.mark.slow
 def test_other_commands_render_one_directory(kustomize):
     write(OVERLAYS | {"nodes.yaml": THREE, "dev/kustomization.yaml": "resources: [gone]"})
     found = read_dump(["nodes.yaml", "prod"])
@@ -141,6 +148,7 @@ def test_other_commands_render_one_directory(kustomize):
         read_dump(["nodes.yaml", "dev"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("own", "expected"),
     [("{{ .Release.Namespace }}", "unavailable"), ("", "unavailable"), ("default", "invalid")],

@@ -40,6 +40,7 @@ def check(capsys):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("form", "scope_of"),
     [
@@ -55,6 +56,7 @@ def test_a_skipped_release_is_undecided_in_every_format(check, form, scope_of):
     assert "k8s/db/release.yaml" in out and "--skip-remote" in out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--skip-remote", "--exclude=db", "--exclude=HelmRelease ops/*"])
 def test_an_explicit_choice_passes_unless_nothing_is_left(check, option):
     code, out, _ = check(PARTLY_REMOTE, option)
@@ -62,6 +64,7 @@ def test_an_explicit_choice_passes_unless_nothing_is_left(check, option):
     assert check({}, option, "--exclude=**/shop.yaml")[0] == 3
 
 
+@pytest.mark.slow
 def test_paths_in_the_configuration_are_relative_to_it(check, monkeypatch):
     write(PARTLY_REMOTE | {".wavetank.yaml": "version: 2\nexclude: [k8s/db/]"})
     monkeypatch.chdir("k8s")
@@ -82,6 +85,7 @@ def test_invalid_configuration_is_rejected(check, text, message):
     assert code == 2 and message in err
 
 
+@pytest.mark.slow
 def test_every_invalid_document_is_reported_and_the_rest_is_checked(check):
     text = budget("minAvailable: 1").replace("policy/", "policies/") + "\nkind: [\n---"
     code, out, err = check(
@@ -157,11 +161,13 @@ def test_a_file_that_kubectl_ignores_is_listed():
     assert unread(read({"shop.YAML": shop()})) == {"unused file shop.YAML": "excluded"}
 
 
+@pytest.mark.slow
 def test_a_manifest_may_be_named_like_values(helm):
     found = read(chart() | {"chart/values-api.yaml": shop()})
     assert replicas(found) == [{"default/chart-chart": 2}, {"default/shop": 2}]
 
 
+@pytest.mark.slow
 def test_a_chart_is_checked_if_only_a_config_map_takes_its_values(helm, kustomize):
     files = {
         "chart/values-prod.yaml": "replicas: 3",
@@ -176,11 +182,13 @@ def test_a_plain_tree_is_one_input_unless_it_is_the_whole_project():
     assert [len(read(files, path).environments) for path in ("k8s", ".")] == [1, 2]
 
 
+@pytest.mark.slow
 def test_a_test_hook_alone_does_not_pass(check):
     hook = shop().replace("name: shop", "name: shop, annotations: {helm.sh/hook: test}")
     assert check({"hook.yaml": hook})[0] == 3
 
 
+@pytest.mark.slow
 def test_a_taken_node_port_does_not_end_the_check(check):
     spec = "spec: {type: NodePort, ports: [{port: 80, nodePort: 30000}]}"
     services = "".join(config_object("Service", spec, name) for name in "abc")
@@ -203,6 +211,7 @@ def test_only_a_feature_gate_excuses_a_deployed_object(field, status):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "text"),
     [

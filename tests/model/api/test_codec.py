@@ -264,6 +264,7 @@ def test_decode_error_gives_the_path_and_reason(
     assert (caught.value.path, caught.value.reason) == (path, f"FieldValue{reason}")
 
 
+@pytest.mark.slow
 @given(st.integers(-(10**9), 10**11))
 def test_times_are_read_as_they_are_written(seconds: int) -> None:
     assert parse_time(format_time(seconds)) == seconds

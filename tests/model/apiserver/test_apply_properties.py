@@ -26,6 +26,8 @@ from wavetank.model.apiserver.field_paths import decode_fields_v1, encode_fields
 from wavetank.model.apiserver.managed_fields import UNOWNED_FIELDS
 from wavetank.model.apiserver.structured_merge import to_field_set, with_enclosing_fields
 
+pytestmark = pytest.mark.slow
+
 WORDS = st.sampled_from(["", "x", "y"])
 ITEMS = st.fixed_dictionaries({}, optional={"image": WORDS, "command": st.lists(WORDS, max_size=2)})
 CONTAINERS = st.dictionaries(st.sampled_from("abc"), ITEMS, max_size=3).map(
@@ -51,7 +53,6 @@ STEPS = st.lists(
 )
 
 
-@pytest.mark.slow
 @settings(deadline=None)
 @given(STEPS)
 def test_applied_fields_are_present_and_no_manager_loses_a_field(steps: list[Any]) -> None:
@@ -80,7 +81,6 @@ def test_applied_fields_are_present_and_no_manager_loses_a_field(steps: list[Any
         live = result
 
 
-@pytest.mark.slow
 @settings(deadline=None)
 @given(STEPS)
 def test_without_force_an_apply_changes_no_value_that_others_own(steps: list[Any]) -> None:
@@ -95,7 +95,6 @@ def test_without_force_an_apply_changes_no_value_that_others_own(steps: list[Any
         live = result
 
 
-@pytest.mark.slow
 @settings(deadline=None)
 @given(STEPS)
 def test_field_sets_round_trip_through_json(steps: list[Any]) -> None:

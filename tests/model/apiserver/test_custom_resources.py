@@ -281,6 +281,7 @@ def create_crd_with_rule(client: Client, rule: str, **said: str) -> None:
     create_crd(client, fields | {"x-kubernetes-validations": [{"rule": rule} | said]})
 
 
+@pytest.mark.slow
 def test_failed_cel_rule_returns_its_message(strict: Client) -> None:
     create_crd_with_rule(strict, "self.masts > 1", message="too few", reason="FieldValueForbidden")
     assert strict.ask("POST", SHIPS, ship(masts=2))[0] == 201

@@ -98,6 +98,7 @@ def recorded_owners() -> Iterator[tuple[dict[str, Any], FieldSet]]:
                 yield obj, frozenset[Any]().union(*fields)
 
 
+@pytest.mark.slow
 @skip_unless_exists(RECORDED)
 def test_a_created_object_is_owned_as_by_a_real_api_server() -> None:
     count = 0

@@ -92,6 +92,7 @@ def test_an_operation_that_does_not_apply_is_refused(operation: Any, why: str) -
     assert str(refused.value).startswith(why)
 
 
+@pytest.mark.slow
 def test_a_patch_is_bounded() -> None:
     add = {"op": "add", "path": "/a", "value": 1}
     assert apply_json_patch({}, [add] * 10_000) == {"a": 1}
@@ -308,6 +309,7 @@ def without_server_fields(obj: dict[str, Any]) -> dict[str, Any]:
     return {**obj, "metadata": metadata, "status": None}
 
 
+@pytest.mark.slow
 @skip_unless_exists(RECORDED)
 def test_recorded_patches_give_the_recorded_objects() -> None:
     """Kubernetes 1.20 wrote a label that was null as one without a value; those are left out."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -59,6 +60,7 @@ class RacingApiServers:
         return int(quota.value.status.rest["used"]["configmaps"])
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 3), max_size=40))
 def test_every_created_object_was_charged_to_quota_first(order: list[int]) -> None:
     servers = RacingApiServers(4)

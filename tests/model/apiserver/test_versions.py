@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -93,6 +94,7 @@ metrics_of_v2 = st.one_of(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(metrics_of_v2, min_size=1, max_size=3))
 def test_version_conversion_round_trips_without_loss(metrics: list[Any]) -> None:
     kept = {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler"}

@@ -50,6 +50,7 @@ class Driver:
         return [len(c.backends) for m in machines for c in m.forwarding.chains.values()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "lag"), [("kube", 2), ("kube", 25), ("network", 2), ("full", 2)])
 def test_proxies_start_converged_and_see_a_change_after_exactly_the_lag(name, lag):
     driver = Driver(name, lag)
@@ -61,6 +62,7 @@ def test_proxies_start_converged_and_see_a_change_after_exactly_the_lag(name, la
     assert driver.backend_counts() == [1, 1, 1]
 
 
+@pytest.mark.slow
 def test_each_change_has_its_own_delay():
     driver = Driver("kube", 5)
     driver.take(Scale("default/web", 2))
@@ -100,6 +102,7 @@ def test_a_node_crash_stops_its_proxy():
     assert not driver.state.processes["kube-proxy-n1"].up
 
 
+@pytest.mark.slow
 def test_network_clients_send_requests_while_the_proxies_lag():
     driver = Driver("network", 2)
     driver.take(Scale("default/web", 0))
@@ -109,6 +112,7 @@ def test_network_clients_send_requests_while_the_proxies_lag():
     assert driver.model.why_not(driver.state, Ask("n1", "web.default:80")) is None
 
 
+@pytest.mark.slow
 def test_an_imported_cluster_starts_with_synced_proxies():
     state = Driver("kube", None).state
     kinds = ("Deployment", "ReplicaSet", "Pod", "Service", "EndpointSlice")

@@ -17,6 +17,7 @@ spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 80}]}
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "disturbances", [[Drain("n1")], [CrashNode("n1")], [Crash("kube-proxy-n3"), Drain("n1")]]
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from attrs import evolve
 
 from wavetank.model.api.autoscaling import (
@@ -47,6 +48,7 @@ def test_replica_count_follows_the_load() -> None:
     assert scaler.status.current_metrics[0]["resource"]["current"]["averageUtilization"] == 80
 
 
+@pytest.mark.slow
 def test_replicas_stay_within_min_and_max_at_any_load() -> None:
     assert scale_after_rounds(autoscaled_cluster("20"), 12)[0] == 5
     assert scale_after_rounds(autoscaled_cluster(None, 9), 3)[0] == 5
@@ -60,6 +62,7 @@ def test_missing_metrics_prevent_scaling_and_set_a_condition() -> None:
     assert (active.status, active.reason) == ("False", "FailedGetResourceMetric")
 
 
+@pytest.mark.slow
 def test_scale_down_waits_for_the_five_minute_stabilization_window() -> None:
     plane = autoscaled_cluster("400m", 4)
     assert scale_after_rounds(plane, 20)[0] == 4

@@ -86,6 +86,7 @@ def candidate(pod: dict[str, Any]) -> DeletionCandidate:
     )
 
 
+@pytest.mark.slow
 def test_every_recorded_ranking_is_the_same() -> None:
     path = RECORDED / "replicaset_scale_down.jsonl.gz"
     if not path.exists():

@@ -94,6 +94,7 @@ def load_recording(name: str) -> list[dict[str, object]]:
         return [json.loads(line) for line in lines]
 
 
+@pytest.mark.slow
 def test_every_recorded_sync_of_a_deployment_gives_the_same_sizes() -> None:
     different = []
     for case in load_recording("deployment"):

@@ -1,5 +1,6 @@
 """The fair rounds of etcd end what can be ended: a client does not wait for what cannot come."""
 
+import pytest
 from attrs import evolve
 
 from wavetank.core.extensions import invariants_for
@@ -14,6 +15,8 @@ from wavetank.model.etcd.operator_actions import Operate
 from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.etcd.watch_actions import OpenWatch
 from wavetank.model.raft.group.rules import Compact, Cut, TimeOut
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_client_gives_up_when_its_server_gets_the_write_in_a_snapshot() -> None:

@@ -1,5 +1,6 @@
 """The store, as etcd's documentation and the API's answers describe it."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -63,6 +64,7 @@ def test_value_compare_on_a_missing_key_is_always_false() -> None:
     assert not Store().put("a", 1).holds(Compare("a", "value", 2))
 
 
+@pytest.mark.slow
 @given(OPERATIONS)
 def test_history_is_consistent_with_current_keys(steps) -> None:
     store = store_after(*steps)
@@ -77,6 +79,7 @@ def test_history_is_consistent_with_current_keys(steps) -> None:
     assert revisions == list(range(2, store.revision + 1))
 
 
+@pytest.mark.slow
 @given(OPERATIONS, st.integers(1, 20))
 def test_events_after_a_revision_are_those_above_it(steps, revision) -> None:
     store = store_after(*steps)

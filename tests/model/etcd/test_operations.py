@@ -89,6 +89,7 @@ def test_client_that_lost_the_lock_is_fenced_off() -> None:
     assert not response_to(run_scenario("leases", *LOCK_PASSES_ON), Range("a")).kvs
 
 
+@pytest.mark.slow
 def test_a_full_database_is_compacted_defragmented_and_disarmed() -> None:
     put = client.Put(ONE, 1, "a")
     compacted = (*[put] * 4, Operate(1, "compact the history", 1), RunCompaction(1))

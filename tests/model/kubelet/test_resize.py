@@ -62,6 +62,7 @@ def cluster():
     assert not cluster.violations
 
 
+@pytest.mark.slow
 def test_an_infeasible_resize_holds_no_capacity(cluster):
     cluster.create("a", "500m")
     cluster.resize("a", "1000")
@@ -70,6 +71,7 @@ def test_an_infeasible_resize_holds_no_capacity(cluster):
     assert cluster.pod("b").status.ready
 
 
+@pytest.mark.slow
 def test_a_deferred_resize_completes_when_capacity_is_freed(cluster):
     cluster.create("a", "500m")
     cluster.create("b", "1")
@@ -80,6 +82,7 @@ def test_a_deferred_resize_completes_when_capacity_is_freed(cluster):
     assert cluster.state("a") == (None, "1500m", 1500)
 
 
+@pytest.mark.slow
 def test_quota_usage_follows_the_effective_size_of_a_resized_pod(cluster):
     quota = {"metadata": {"name": "q"}, "spec": {"hard": {"requests.cpu": "10"}}}
     cluster.call("POST", "/resourcequotas", quota)

@@ -151,6 +151,7 @@ def test_feasible_nodes_to_find_is_a_percentage_in_large_clusters() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_cached_snapshot_matches_a_full_recount() -> None:
     """Nodes and pods come and go; the invariants' own filters count from nothing each time."""
     draw, names = Random(0), [f"n{n}" for n in range(7)]

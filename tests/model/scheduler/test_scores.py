@@ -1,5 +1,7 @@
 """How the scheduler scores nodes: pods that request nothing are spread all the same."""
 
+import pytest
+
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.cluster.config import example_node
@@ -26,6 +28,7 @@ def test_pods_without_requests_do_not_all_go_to_one_node() -> None:
     assert sorted(places) == ["n1", "n2", "n3"]
 
 
+@pytest.mark.slow
 def test_cached_scores_choose_the_same_nodes_as_fresh_ones(monkeypatch):
     def place_all():
         nodes = [

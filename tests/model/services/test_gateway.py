@@ -102,6 +102,7 @@ def test_a_route_attaches_to_the_listeners_that_would_send_it_requests(route, ga
         assert why_not_accepted(route, gateway, None)[0] == ""
 
 
+@pytest.mark.slow
 def test_cross_namespace_reference_needs_a_fully_matching_grant():
     sources = list(product(("HTTPRoute", "Gateway"), LABELS))
     targets = list(product(("Service", "Secret"), LABELS, ("web", "api")))

@@ -38,6 +38,7 @@ def script_real_runs(monkeypatch, *, violates, control_violates=False, requests=
     monkeypatch.setattr(module._ConfirmationRunner, "_run", run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("runs", "verdict", "reason"),
     [
@@ -83,6 +84,7 @@ def test_trace_that_no_real_component_can_decide_is_not_judged(name, reason):
     assert reason in result.reason
 
 
+@pytest.mark.slow
 def test_trace_whose_shrinking_was_cut_short_is_never_not_reproduced(monkeypatch):
     script_real_runs(monkeypatch, violates=False)
     result = confirm(mark_cut_short(read_trace(trace_path("kube-B2"))), ABSENT)

@@ -2,11 +2,14 @@
 
 from random import Random
 
+import pytest
+
 from wavetank.programs.kubernetes.script_faults import with_component_fault
 
 SCRIPT = ("wait 1", "scale web 2", "at scheduler:Bind:Pod", "suspend_handler", "wait 2", "jump 60")
 
 
+@pytest.mark.slow
 def test_every_fault_kind_is_added_around_the_scripts_commands():
     added = set()
     for seed in range(100):

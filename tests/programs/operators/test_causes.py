@@ -14,6 +14,8 @@ from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.search.hunts.budget import Budget
 
+pytestmark = pytest.mark.slow
+
 LEAKS = """
 def reconcile(site):
     if "status" not in site:
@@ -77,7 +79,6 @@ def test_rejected_requests_are_distinguished_by_resource_and_field(tmp_path, wor
     ]
 
 
-@pytest.mark.slow
 def test_endless_writes_are_distinguished_by_the_type_and_location_of_the_exception(
     tmp_path, monkeypatch
 ):
@@ -93,7 +94,6 @@ def test_endless_writes_are_distinguished_by_the_type_and_location_of_the_except
     assert first != causes("other line", "\n        raise KeyError('a')")
 
 
-@pytest.mark.slow
 def test_an_exception_long_ago_is_not_the_cause_of_endless_writes(tmp_path):
     statement = "ask('POST', SECRETS, child(site, 'once'))['code'] == 409 or {}['a']"
     hunt = hunt_for(tmp_path, NEVER_CONVERGES.format(statement=statement))
@@ -105,7 +105,6 @@ def test_an_exception_long_ago_is_not_the_cause_of_endless_writes(tmp_path):
     assert sighting.id.subject == "writes" and ledger.acceptance_of(sighting)
 
 
-@pytest.mark.slow
 def test_a_runner_needs_only_a_name_and_a_run_method(tmp_path):
     python = hunt_for(tmp_path, LEAKS)
 

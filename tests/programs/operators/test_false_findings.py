@@ -34,6 +34,7 @@ def _working_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.slow
 def test_state_left_in_a_file_is_bad_input(tmp_path):
     source = """
     import sqlite3
@@ -75,6 +76,7 @@ def test_the_log_of_a_kopf_command_names_its_handlers():
     assert failures.logged_handlers == {"sync/spec"}
 
 
+@pytest.mark.slow
 def test_writes_of_only_a_timestamp_are_printed_once(tmp_path, capsys):
     source = """
     def reconcile(site):
@@ -107,6 +109,7 @@ def test_nested_kustomizations_choose_the_samples(tmp_path, outer, given, expect
     assert sorted(each.metadata.name for each in objects) == expected
 
 
+@pytest.mark.slow
 def test_log_file_is_harmless(tmp_path):
     outcome = run_creation_scenario(hunt_for(tmp_path, f"{CREATES_MAP}open('log', 'a').write('x')"))
     assert (outcome.written_files, outcome.cluster.broken) == (("log",), ())
@@ -132,6 +135,7 @@ threading.Thread(target=probe).start()
     assert outcome.cluster.broken == (() if gives_up else ("operator_requests_eventually_succeed",))
 
 
+@pytest.mark.slow
 def test_error_loop_without_a_pause_names_the_error(tmp_path):
     source = "import logging\ndef reconcile(site):\n    while True: logging.error('no broker')"
     with pytest.raises(BadInput, match="retries without a pause after no broker"):
@@ -154,6 +158,7 @@ def test_missing_token_file_is_undecided(tmp_path):
     assert "but a command can" in describe_failed_attempts([*hunt.unanswered])
 
 
+@pytest.mark.slow
 def test_package_runs_its_main_module(tmp_path):
     (tmp_path / "app").mkdir()
     write_operator_file(tmp_path, CREATES_MAP).rename("app/__main__.py")
@@ -161,6 +166,7 @@ def test_package_runs_its_main_module(tmp_path):
     assert run_creation_scenario(hunt).cluster.created
 
 
+@pytest.mark.slow
 def test_handlers_imported_by_the_main_block_are_registered(tmp_path):
     (tmp_path / "kopf.py").write_text(
         "handlers = []\nget_default_registry = object\nasync def operator(**_): handlers[0]()"

@@ -105,6 +105,7 @@ def test_services_and_pods_are_mocked_by_name_at_any_address():
     assert not cluster.writes and not cluster.refused
 
 
+@pytest.mark.slow
 def test_a_rejected_call_has_no_effect_and_a_lost_one_has():
     mock_http("storage.test")(storage_mock)
     cluster = simulation(write_fault("*/a", "unavailable"), write_fault("*/b", "lost"))

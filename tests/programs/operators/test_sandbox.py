@@ -18,6 +18,8 @@ from wavetank.core.support.errors import BadInput
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.search.hunts.budget import Budget
 
+pytestmark = pytest.mark.slow
+
 PUBLISH = """
 def reconcile(site):
     if "status" not in site:
@@ -74,7 +76,6 @@ def probe():
 """
 
 
-@pytest.mark.slow
 def test_real_socket_is_blocked_and_reported(tmp_path, listener):
     address = listener.getsockname()
     has_seccomp = sys.platform == "linux" and os.uname().machine in ("x86_64", "aarch64")
@@ -87,7 +88,6 @@ def test_real_socket_is_blocked_and_reported(tmp_path, listener):
     assert reported in story_lines(outcome)
 
 
-@pytest.mark.slow
 def test_an_operator_that_waits_for_a_blocked_connection_is_undecided(tmp_path, listener):
     source = f"""
     import socket
@@ -119,7 +119,6 @@ def probe():
     assert status_result(run_creation_scenario(hunt_for(tmp_path, source + PUBLISH))) == (0, 36_000)
 
 
-@pytest.mark.slow
 def test_a_restart_is_a_new_process_that_shows_nothing_of_wavetank(tmp_path):
     source = """
     import fractions
@@ -140,7 +139,6 @@ def test_a_restart_is_a_new_process_that_shows_nothing_of_wavetank(tmp_path):
     )
 
 
-@pytest.mark.slow
 def test_a_script_that_serves_metrics_and_expects_to_be_in_a_pod_runs(tmp_path):
     source = """
     from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -158,7 +156,6 @@ def test_a_script_that_serves_metrics_and_expects_to_be_in_a_pod_runs(tmp_path):
     assert (status_result(outcome), outcome.cluster.refused) == ("default", {})
 
 
-@pytest.mark.slow
 def test_a_library_is_imported_once_with_the_environment_that_the_operator_set(
     tmp_path, monkeypatch
 ):
@@ -191,7 +188,6 @@ def _run_program(tmp_path, source):
     return hunt.runner.run(hunt.config, (), FaultSchedule(given=()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("registry", "entry_point"),
     [("kopf.OperatorRegistry()", "the __main__ block"), ("None", "kopf's default registry")],
@@ -211,7 +207,6 @@ def test_a_stray_kopf_handler_does_not_replace_a_program(tmp_path, registry, ent
     assert entry_point in _run_program(tmp_path, source).entry_point
 
 
-@pytest.mark.slow
 def test_uvloop_and_select_run_on_simulated_time(tmp_path, monkeypatch):
     (tmp_path / "uvloop.py").write_text("raise ImportError('the real one')")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
@@ -227,14 +222,12 @@ def test_uvloop_and_select_run_on_simulated_time(tmp_path, monkeypatch):
     assert _run_program(tmp_path, source).output == ("100",)
 
 
-@pytest.mark.slow
 def test_an_operator_that_blocks_outside_the_scheduler_is_reported(tmp_path, monkeypatch):
     monkeypatch.setattr("wavetank.programs.operators.fork_server.MAX_BLOCKED_S", 0.2)
     with pytest.raises(BadInput, match=r"is blocked at \S*my_operator\.py:3 in a call that is not"):
         _run_program(tmp_path, "import os\ndef main():\n    os.read(os.pipe()[0], 1)")
 
 
-@pytest.mark.slow
 def test_a_blocked_call_that_is_retried_without_a_pause_is_named(tmp_path):
     source = """
     import contextlib, subprocess, time
@@ -249,7 +242,6 @@ def test_a_blocked_call_that_is_retried_without_a_pause_is_named(tmp_path):
     assert not _run_program(tmp_path, source.format("time.sleep(0.1)")).ended
 
 
-@pytest.mark.slow
 def test_a_thread_may_spin_until_a_new_thread_has_started_its_loop(tmp_path):
     source = """
     import asyncio, threading, time
@@ -266,13 +258,11 @@ def test_a_thread_may_spin_until_a_new_thread_has_started_its_loop(tmp_path):
     assert _run_program(tmp_path, source).output == ("True",)
 
 
-@pytest.mark.slow
 def test_an_operator_that_reaches_its_cpu_limit_without_faults_is_not_restarted(tmp_path):
     with pytest.raises(BadInput, match="stuck in a busy loop"):
         _run_program(tmp_path, "import signal\ndef main(): signal.raise_signal(signal.SIGXCPU)")
 
 
-@pytest.mark.slow
 def test_an_exception_group_is_reported_by_its_member(tmp_path):
     source = """
     import time

@@ -20,6 +20,8 @@ from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.program import OperatorProgram
 
+pytestmark = pytest.mark.slow
+
 SAME_END = "operator_converges_to_fault_free_state"
 VALUE = "correct-horse"
 
@@ -55,7 +57,6 @@ ACTS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("act", ACTS)
 def test_operator_trace_hides_secrets_and_replays_with_same_evidence(tmp_path, act):
     given = tmp_path / "given.yaml"
@@ -71,7 +72,6 @@ def test_operator_trace_hides_secrets_and_replays_with_same_evidence(tmp_path, a
     assert (replayed.outcome, replayed.findings[0].evidence) == ("same", trace.evidence)
 
 
-@pytest.mark.slow
 def test_an_operator_is_issued_no_token(tmp_path):
     source = """
     def reconcile(site):
@@ -100,7 +100,6 @@ def reconcile(site):
 """
 
 
-@pytest.mark.slow
 def test_an_operator_reads_the_values_of_the_manifests_but_no_report_shows_them(tmp_path):
     (given := tmp_path / "given.yaml").write_text(GIVEN)
     source = PARSES_SECRET + "    set_status(site, valid=is_valid, url=data['url'])"
@@ -110,7 +109,6 @@ def test_an_operator_reads_the_values_of_the_manifests_but_no_report_shows_them(
     assert "status.valid = true" in story and 'status.url = "<secret>"' in story
 
 
-@pytest.mark.slow
 def test_a_retest_says_that_the_trace_lacks_the_values_of_the_manifests(tmp_path, capsys):
     (given := tmp_path / "given.yaml").write_text(GIVEN)
     source = PARSES_SECRET + "    ask('POST', MAPS, child(site, 'not a name'))"

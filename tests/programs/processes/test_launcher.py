@@ -31,6 +31,7 @@ def etcd() -> Path:
         pytest.skip(str(missing))
 
 
+@pytest.mark.slow
 def test_a_real_etcd_listens_only_inside_the_block(etcd: Path) -> None:
     with run_etcd(etcd, "--unsafe-no-fsync") as server:
         port = int(server.address.rpartition(":")[2])
@@ -99,6 +100,7 @@ def test_an_interrupt_during_the_start_leaves_nothing(tmp_path: Path, monkeypatc
     assert not _process_exists(started[0].pid)
 
 
+@pytest.mark.slow
 def test_programs_are_killed_when_the_interpreter_exits(tmp_path: Path) -> None:
     """The program inherits the pipe, so the output ends only when the program is gone."""
     code = (

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, read_trace
 from wavetank.model.api.rbac import User, service_account_user
@@ -41,6 +43,7 @@ def restricted_session():
     return session
 
 
+@pytest.mark.slow
 def test_an_authenticated_user_is_authorized_and_replayed(tmp_path):
     session = session_with_viewer()
     assert isinstance(send(session, "GET", f"{PODS}?watch=true", user=ROBOT), WatchStream)

@@ -45,6 +45,7 @@ def session() -> Session:
     return Session(empty_cluster_config())
 
 
+@pytest.mark.slow
 def test_the_same_yaml_applied_later_writes_nothing(session: Session) -> None:
     _, made = apply_yaml(session, MANIFEST)
     assert first_match(made, ".spec.template.spec.containers[0].resources") == {

@@ -90,6 +90,7 @@ def test_lone_surrogate_becomes_the_replacement_character(cluster: Cluster) -> N
     assert made["data"] == {"a": "\ufffd \U0001f600"}
 
 
+@pytest.mark.slow
 def test_oversized_body_is_refused_before_it_is_read(cluster: Cluster) -> None:
     code, status = send_request(cluster, "POST", PODS, b" " * (3 * 1024**2 + 1))
     assert (code, status["reason"]) == (413, "RequestEntityTooLarge")

@@ -121,6 +121,7 @@ def test_ownership_cycle_does_not_block_deletion(client: Client) -> None:
     assert client.there == []
 
 
+@pytest.mark.slow
 def test_terminating_namespace_is_removed_once_empty(client: Client) -> None:
     client.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "x"}})
     held = {"metadata": {"name": "a", "finalizers": ["example.com/held"]}}
@@ -145,6 +146,7 @@ def test_a_controller_deletes_a_namespace_as_a_client_does(client: Client) -> No
     assert store.get("/registry/namespaces/x") is not None
 
 
+@pytest.mark.slow
 def test_unmet_liveness_invariant_is_reported_and_replays(monkeypatch) -> None:
     ignore_events = (lambda view, event: ()).__code__
     monkeypatch.setattr(DEPLOYMENT_CONTROLLER.keys, "__code__", ignore_events)

@@ -98,6 +98,7 @@ def deploy(client, name, replicas):
     return client.post("deployments", name, spec=workload_spec() | {"replicas": replicas})
 
 
+@pytest.mark.slow
 def test_a_policy_denies_with_its_parameters_and_variables(client):
     create_bound_policy(
         client,
@@ -120,6 +121,7 @@ def test_a_policy_denies_with_its_parameters_and_variables(client):
     assert client.send("PATCH", "deployments/small", {"spec": {"replicas": 1}}).code == 403
 
 
+@pytest.mark.slow
 def test_a_policy_applies_to_the_pods_of_controllers(client):
     create_bound_policy(client, "pods", {"expression": "'team' in object.metadata.labels"})
     assert deploy(client, "web", 1).ok and client.names("pods") == []

@@ -34,6 +34,7 @@ def pod_spec_with_claim(claim):
     return pod_spec(volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": claim}}])
 
 
+@pytest.mark.slow
 def test_a_new_cluster_has_the_objects_of_a_real_one(client):
     assert len(client.names("nodes?labelSelector=kubernetes.io/os%3Dlinux")) == 3
     assert client.get("services/kubernetes")["spec"]["clusterIP"] == "10.0.0.1"
@@ -49,6 +50,7 @@ def test_a_new_cluster_has_the_objects_of_a_real_one(client):
     assert "shop" not in client.names("namespaces")
 
 
+@pytest.mark.slow
 def test_default_roles_are_stored_when_first_requested(client):
     assert client.session.plane.objects("ClusterRole") == ()
     assert client.post("clusterroles", "cluster-admin").code == 409
@@ -62,6 +64,7 @@ def test_default_roles_are_stored_when_first_requested(client):
     assert {each.client for each in client_requests_in(client.session.run.actions)} == {"test"}
 
 
+@pytest.mark.slow
 def test_a_pod_waits_for_its_claim_and_events_say_why(client):
     client.create("persistentvolumeclaims", "typo", spec=CLAIM | {"storageClassName": "typo"})
     client.create("pods", "unbound", spec=pod_spec_with_claim("typo"))
@@ -100,6 +103,7 @@ def test_pods_that_wait_for_a_volume_on_their_node_are_no_violation(client):
     assert phases == ["Running", "Pending", "Pending"]
 
 
+@pytest.mark.slow
 def test_a_reserved_volume_needs_the_access_modes_of_its_claim(client):
     volume = {"capacity": {"storage": "1Gi"}, "hostPath": {"path": "/d"}, "storageClassName": "s"}
     for name, mode in (("same", "ReadWriteOnce"), ("other", "ReadOnlyMany")):
@@ -110,6 +114,7 @@ def test_a_reserved_volume_needs_the_access_modes_of_its_claim(client):
     assert client.phase("persistentvolumeclaims/other") == "Pending"
 
 
+@pytest.mark.slow
 def test_zones_the_cordon_taint_and_the_budget_condition(client):
     client.create("deployments", "web", spec=workload_spec(nodeName="n2"))
     client.create("services", "web", spec={"selector": {"app": "web"}, "ports": [{"port": 80}]})
@@ -124,6 +129,7 @@ def test_zones_the_cordon_taint_and_the_budget_condition(client):
         assert condition["reason"] == reason
 
 
+@pytest.mark.slow
 def test_pdb_whose_workload_is_gone_allows_no_disruptions(client):
     client.create("statefulsets", "web", spec=workload_spec())
     budget = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}
@@ -134,6 +140,7 @@ def test_pdb_whose_workload_is_gone_allows_no_disruptions(client):
     assert (condition["status"], condition["reason"]) == ("False", "SyncFailed")
 
 
+@pytest.mark.slow
 def test_a_controller_that_was_idle_sees_the_pods_that_it_missed():
     client = Client(evolve(empty_cluster_config(), watch_window=4))
     for name in "abc":
@@ -143,6 +150,7 @@ def test_a_controller_that_was_idle_sees_the_pods_that_it_missed():
     assert client.get("poddisruptionbudgets/web")["status"]["currentHealthy"] == 3
 
 
+@pytest.mark.slow
 def test_hand_written_endpoints_are_mirrored(client):
     def mirrored():
         slices = client.get("endpointslices?labelSelector=kubernetes.io/service-name%3Ddb")["items"]
@@ -161,6 +169,7 @@ def test_hand_written_endpoints_are_mirrored(client):
     assert mirrored() == {}
 
 
+@pytest.mark.slow
 def test_a_pod_needs_its_service_account_and_gets_its_token(client):
     assert client.post("pods", "typo", spec=pod_spec(serviceAccountName="typo")).code == 403
     job = {"template": {"spec": pod_spec(serviceAccountName="typo", restartPolicy="Never")}}
@@ -190,6 +199,7 @@ def test_an_unknown_gate_or_plugin_is_bad_input(option):
         pass
 
 
+@pytest.mark.slow
 def test_controllers_own_the_status_that_they_write(client):
     head = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}}
     body, apply = head | {"spec": workload_spec()}, "apply-patch+yaml"
@@ -221,6 +231,7 @@ def test_unenforced_feature_is_reported_once(client):
     assert "Warning" not in second.headers and len(client.session.notices) == 1
 
 
+@pytest.mark.slow
 def test_events_reach_an_open_watch_and_replay(client):
     watch = client.session.call(Call("test", "GET", path_of("events?watch=true")))
     client.create("deployments", "web", spec=workload_spec())
@@ -231,6 +242,7 @@ def test_events_reach_an_open_watch_and_replay(client):
     assert digests[-1] == digest(client.session.plane)
 
 
+@pytest.mark.slow
 def test_events_and_default_roles_are_written_through_a_replicated_etcd():
     client = Client(session_class=ReplicatedSession)
     client.create("pods", "lost", spec=pod_spec_with_claim("missing"))
@@ -273,6 +285,7 @@ def test_helm_installs_a_chart_whose_hook_expires_at_once(tmp_path, monkeypatch)
         assert len(cluster.notices) == 2 and not cluster.broken
 
 
+@pytest.mark.slow
 def test_finished_job_is_retained_while_jobs_are_held(client):
     client.session.hold_jobs()
     template = {"spec": pod_spec(restartPolicy="Never")}

@@ -63,6 +63,7 @@ def test_invariants_depend_on_components_that_exist():
     assert named | applicability._LEAF_CONTROLLERS <= set(component_names())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("selection", "pods", "unchecked"),
     [
@@ -126,6 +127,7 @@ def test_namespace_deletion_removes_its_pod_templates():
     assert not get_json(session, "/api/v1/podtemplates")["items"] and not session.broken
 
 
+@pytest.mark.slow
 def test_the_real_scheduler_binds_a_pod():
     command = [
         require_program("kube-scheduler"),

@@ -99,6 +99,7 @@ def test_watch_events_are_delayed_duplicated_then_dropped() -> None:
     assert client.faults.of_events(watch) == "dropped"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", ["node", "collector", "server"])
 def test_object_lost_behind_the_api_is_restored(what: str) -> None:
     client = Client(what)
@@ -115,6 +116,7 @@ def test_object_lost_behind_the_api_is_restored(what: str) -> None:
     assert not client.session.broken
 
 
+@pytest.mark.slow
 def test_faults_are_traced_and_a_nondeterministic_client_is_reported() -> None:
     client = Client("lost:POST", "stale:GET")
     client.write("a")
@@ -149,6 +151,7 @@ def test_unknown_fault_is_bad_input(text: str, expected: str) -> None:
         parse_fault(text)
 
 
+@pytest.mark.slow
 def test_write_outcome_is_unknown_during_etcd_leader_loss() -> None:
     client = Client("leader@1:POST", "leader@2:POST", "leader:GET", is_replicated=True)
     refusal = client.ask("POST", NOTES, {"metadata": {"name": "gone"}})

@@ -6,6 +6,8 @@ import pytest
 
 from tests.apart import run_pytest_in_fork
 
+pytestmark = pytest.mark.slow
+
 pytest_plugins = ["pytester"]
 
 TEST = """
@@ -52,7 +54,6 @@ WRITES = """
 """
 
 
-@pytest.mark.slow
 def test_each_test_has_a_cluster_of_its_own(pytester: pytest.Pytester) -> None:
     node = pytester.makefile(".yaml", node=textwrap.dedent(NODE))
     pytester.makepyfile(TEST.replace("NODE", str(node)))

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
 from wavetank.programs.serve.session import Session
@@ -14,6 +16,7 @@ TEMPLATE = {"metadata": {"labels": WEB}, "spec": {"containers": [{"name": "c", "
 TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
 
 
+@pytest.mark.slow
 def test_endpoints_follow_the_pods_of_a_replication_controller() -> None:
     session = Session(empty_cluster_config())
 

@@ -17,6 +17,8 @@ from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session
 
+pytestmark = pytest.mark.slow
+
 NOT_VALIDATED = "apparmor type in annotation and field must match"
 """A validation rule for pod templates that the model lacks."""
 
@@ -66,7 +68,6 @@ def policy_response_fields(answer):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["pod-security-1", "pod-security-2", "rbac-1", "rbac-2"])
 def test_model_responses_match_the_real_server(name):
     session = Session(evolve(empty_cluster_config(), release="1.34"))

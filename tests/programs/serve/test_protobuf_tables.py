@@ -71,6 +71,7 @@ def descriptors(path):
                 yield descriptor_pb2.FileDescriptorProto.FromString(data)
 
 
+@pytest.mark.slow
 def test_numbers_agree_with_the_descriptors_of_a_real_api_server():
     compared, wrong = 0, []
     for file in descriptors(require_program("kube-apiserver")):

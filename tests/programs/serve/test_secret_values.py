@@ -48,6 +48,7 @@ CALLS = [
 ]
 
 
+@pytest.mark.slow
 def test_a_recording_has_no_values_and_gives_the_same_responses():
     session = Session(empty_cluster_config())
     codes = [session.call(each).code for each in CALLS]

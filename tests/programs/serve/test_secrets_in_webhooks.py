@@ -91,6 +91,7 @@ def test_invalid_webhook_patch_of_a_secret_is_redacted(cluster, hooks, tmp_path,
     assert_absent(tmp_path / "session.json", SENT, ADDED)
 
 
+@pytest.mark.slow
 def test_value_injected_into_a_pod_by_a_webhook_is_redacted(cluster, hooks, tmp_path):
     def inject(request):
         secret = send_request(cluster, "GET", f"{CORE}/secrets/login")[1]
@@ -115,6 +116,7 @@ def test_value_injected_into_a_pod_by_a_webhook_is_redacted(cluster, hooks, tmp_
     assert_absent(tmp_path / "session.json", SENT)
 
 
+@pytest.mark.slow
 def test_requested_token_is_redacted(hooks, tmp_path):
     with serving(controllers="none", time="manual", tls=True) as cluster:
         user = json.loads(cluster.kubeconfig.read_text())["users"][0]["user"]

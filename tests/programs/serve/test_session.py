@@ -50,6 +50,7 @@ def test_session_replays_from_its_trace_to_the_same_state() -> None:
     assert replay(again).outcome == "holds"
 
 
+@pytest.mark.slow
 def test_pod_has_an_unschedulable_reason_until_it_is_bound() -> None:
     session = Session(empty_cluster_config())
 
@@ -90,6 +91,7 @@ def test_replicated_etcd_responds_after_the_write_is_committed() -> None:
     assert not session.broken
 
 
+@pytest.mark.slow
 def test_client_only_actions_are_never_drawn_by_a_driver() -> None:
     session = session_with_watched_pod()
     drawn = {type(action).__name__ for action in session.run.model.enabled(session.plane)}
@@ -97,6 +99,7 @@ def test_client_only_actions_are_never_drawn_by_a_driver() -> None:
     assert not drawn & {"Call", "Deliver", "HangUp"}
 
 
+@pytest.mark.slow
 def test_time_advances_from_one_timer_to_the_next() -> None:
     session = session_with_watched_pod()
     session.hang_up("somebody #1")
@@ -137,6 +140,7 @@ def test_write_with_a_lost_response_has_taken_effect() -> None:
     assert session.plane.object("Pod", "default/web") is not None
 
 
+@pytest.mark.slow
 def test_a_claim_outlives_its_deletion_while_a_pod_uses_it() -> None:
     session = Session(empty_cluster_config())
     claims = "/api/v1/namespaces/default/persistentvolumeclaims"
@@ -171,6 +175,7 @@ def test_a_claim_outlives_its_deletion_while_a_pod_uses_it() -> None:
     assert thaw(ask("GET", "/api/v1/persistentvolumes").body)["items"] == []
 
 
+@pytest.mark.slow
 def test_namespace_has_a_service_account_and_pod_awaits_first_probe() -> None:
     session = Session(empty_cluster_config())
     probe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 20}

@@ -18,6 +18,7 @@ def client_with_deleted_pod(seconds=3, controllers="*", **spec):
     return client
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seconds", "spec", "lifetime"),
     [
@@ -37,6 +38,7 @@ def test_a_pod_goes_when_it_exits_or_its_grace_period_ends(seconds, spec, lifeti
     client.assert_no_violation()
 
 
+@pytest.mark.slow
 def test_a_session_that_ends_during_a_termination_recovers():
     client = client_with_deleted_pod()
     assert client.session.waits and client.session.timer_delays()[0] == 3

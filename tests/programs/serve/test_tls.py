@@ -74,6 +74,7 @@ def test_bearer_token_determines_permissions(secure):
     assert send_request(secure, "GET", MAPS, **robot)[0] == 401
 
 
+@pytest.mark.slow
 def test_tokens_are_requested_and_reviewed(secure, monkeypatch):
     def post(path, **spec):
         return send_request(secure, "POST", path, {"spec": spec}, **bearer(secure.token))

@@ -31,6 +31,7 @@ def test_responses_differ_from_the_real_server_only_as_listed(name):
     assert unexpected_differences(name) == []
 
 
+@pytest.mark.slow
 def test_every_built_in_kind_is_recorded():
     recorded = {each.name.rpartition("-")[2] for each in read_recording(BUILT_IN)}
     assert recorded == {kind.lower() for kind in KINDS}
@@ -127,6 +128,7 @@ def test_a_creation_drops_a_status_that_has_a_required_field(status):
     assert (code, "status" in created) == (201, False)
 
 
+@pytest.mark.slow
 def test_a_certificate_signing_request_names_its_real_requester():
     (recorded,) = (e for e in read_recording(BUILT_IN) if e.name.endswith("signingrequest"))
     step = recorded.steps[3]  # the first valid creation

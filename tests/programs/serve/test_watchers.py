@@ -15,6 +15,8 @@ import pytest
 from tests.clock import HANG_SECONDS
 from wavetank.programs.serve import Cluster, serving
 
+pytestmark = pytest.mark.slow
+
 NOTES = "/api/v1/namespaces/default/configmaps"
 
 
@@ -63,7 +65,6 @@ def test_disconnected_watchers_are_cleaned_up_and_do_not_affect_others() -> None
         stays.connection.close()
 
 
-@pytest.mark.slow
 def test_slow_watcher_gets_backpressure_and_misses_no_event() -> None:
     written = [f"note-{number}" for number in range(10, 22)]
     with serving(time="manual") as cluster:

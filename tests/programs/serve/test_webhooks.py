@@ -81,6 +81,7 @@ def replayed_state(cluster, path):
     return getattr(state, "plane", state)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model_name", ["kube", "full"])
 def test_patches_and_denials_apply_and_replay_without_the_webhooks(hooks, model_name, tmp_path):
     def validate(request):
@@ -106,6 +107,7 @@ def test_patches_and_denials_apply_and_replay_without_the_webhooks(hooks, model_
         assert len(hooks.requests) == 4 and not cluster.broken
 
 
+@pytest.mark.slow
 def test_a_webhook_is_reinvoked_after_a_later_change(bare, hooks):
     register_webhook(
         bare,
@@ -120,6 +122,7 @@ def test_a_webhook_is_reinvoked_after_a_later_change(bare, hooks):
     assert seen == [("a", ["x"]), ("b", ["a", "x"]), ("a", ["a", "b", "x"])]
 
 
+@pytest.mark.slow
 def test_selectors_conditions_and_dry_runs(bare, hooks):
     selector = {"matchLabels": {"checked": "yes"}}
     register_webhook(bare, "validating", "a", hooks.serve("a", allow), objectSelector=selector)
@@ -133,6 +136,7 @@ def test_selectors_conditions_and_dry_runs(bare, hooks):
     assert send_request(bare, "GET", f"{MAPS}/b")[0] == 404
 
 
+@pytest.mark.slow
 def test_webhook_may_use_the_api_and_is_recalled_if_its_object_changes(bare, hooks):
     def meddle(request):
         if len(hooks.requests) == 1:
@@ -151,6 +155,7 @@ def test_webhook_may_use_the_api_and_is_recalled_if_its_object_changes(bare, hoo
     assert "inner" in hooks.requests[2][1]["oldObject"]["data"] and len(hooks.requests) == 3
 
 
+@pytest.mark.slow
 def test_failures_follow_the_failure_policy(bare, hooks):
     released = threading.Event()
     with running_webhooks() as gone:
@@ -200,6 +205,7 @@ def test_a_service_is_mapped_to_a_port(bare, hooks):
         webhook_client.parse_service_port("a/b=example.com:9443")
 
 
+@pytest.mark.slow
 def test_a_recording_has_no_secret_value_from_a_webhook(bare, hooks, tmp_path):
     value = b64encode(b"correct horse").decode()
     register_webhook(
@@ -250,6 +256,7 @@ def define_sites(cluster, client):
     assert send_request(cluster, "POST", path, body)[0] == 201
 
 
+@pytest.mark.slow
 def test_custom_resources_are_converted_for_every_verb(bare, hooks, tmp_path):
     define_sites(bare, hooks.serve("convert", convert))
     with closing(connect(bare)) as watching:
@@ -275,6 +282,7 @@ def test_custom_resources_are_converted_for_every_verb(bare, hooks, tmp_path):
     assert send_request(bare, "DELETE", f"{V1}/a")[0] == 200
 
 
+@pytest.mark.slow
 def test_an_admission_webhook_gets_the_version_that_it_names(bare, hooks):
     def double(request):
         size = request["object"]["spec"]["size"]
@@ -295,6 +303,7 @@ def test_a_notice_says_that_controllers_bypass_a_webhook(bare, hooks):
         assert not bare.notices and "not called for the writes of built-in" in full.notices[0]
 
 
+@pytest.mark.slow
 def test_subresources_are_reviewed_as_themselves_and_not_as_their_parent(bare, hooks):
     pods, sets = (
         "/api/v1/namespaces/default/pods",

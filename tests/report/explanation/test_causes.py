@@ -45,6 +45,7 @@ def kinds(found):
     return [each.kind for each in found.causes]
 
 
+@pytest.mark.slow
 def test_oom_kill_points_at_the_limit(tank_simulation):
     leak = {"web:v1": Behaviour(memory=64 * MI, leaks=MI)}
     cluster = start(tank_simulation, workload("web", 2, LIMIT), behaviours=leak)
@@ -60,6 +61,7 @@ def test_oom_kill_points_at_the_limit(tank_simulation):
     assert {each.kind for each in without_history} == {CauseKind.OOM_KILLED}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("from_file", [False, True])
 def test_location_is_that_of_the_version_with_the_value(tank_simulation, from_file):
     needs = {"web:v1": Behaviour(memory=64 * MI)}
@@ -74,6 +76,7 @@ def test_location_is_that_of_the_version_with_the_value(tank_simulation, from_fi
     assert found.lines()[-1].startswith("triggered by: a user applies Deployment default/web")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("container", "behaviour", "kind", "text"),
     [
@@ -116,6 +119,7 @@ def test_container_that_does_not_serve(tank_simulation, container, behaviour, ki
     assert cause.kind is kind and text in cause.text
 
 
+@pytest.mark.slow
 def test_rollout_without_a_readiness_probe(tank_simulation):
     slow = {"web:v2": Behaviour(opens_after=30)}
     cluster = start(tank_simulation, workload("web", 2), behaviours=slow)
@@ -127,6 +131,7 @@ def test_rollout_without_a_readiness_probe(tank_simulation):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("strategy", "kind", "line"),
     [
@@ -146,6 +151,7 @@ def test_rollout_strategy(tank_simulation, strategy, kind, line):
     assert (cause.kind, line_of(cause)) == (kind, line)
 
 
+@pytest.mark.slow
 def test_crashed_node_had_all_replicas(tank_simulation):
     cluster = start(tank_simulation, node("n1"), workload("web", 2))
     cluster.kubectl.add_node()
@@ -156,6 +162,7 @@ def test_crashed_node_had_all_replicas(tank_simulation):
     assert found.lines()[2].startswith("all 2 replicas were on node n1: no topologySpread")
 
 
+@pytest.mark.slow
 def test_lost_zone_had_all_replicas(tank_simulation):
     zone = {"topology.kubernetes.io/zone": "a"}
     cluster = start(tank_simulation, node("n1", **zone), node("n2", **zone), workload("web", 2))
@@ -163,6 +170,7 @@ def test_lost_zone_had_all_replicas(tank_simulation):
     assert explain_outage(cluster).lines()[3].startswith("all 2 replicas were in zone a")
 
 
+@pytest.mark.slow
 def test_drain_timeout_shuts_the_node_down(tank_simulation):
     cluster = start(tank_simulation, node("n1"), workload("web", 1), budget("a", minAvailable=1))
     cluster.kubectl.replace_node("n1", drain_timeout=30, wait=False)
@@ -171,6 +179,7 @@ def test_drain_timeout_shuts_the_node_down(tank_simulation):
     assert lines[-1].startswith("triggered by: a user replaces node n1 (drain timeout 30 s")
 
 
+@pytest.mark.slow
 def test_failed_job(tank_simulation):
     pod = template("report", restartPolicy="Never")
     job = resource("batch/v1", "Job", "report", spec={"backoffLimit": 0, "template": pod})
@@ -181,6 +190,7 @@ def test_failed_job(tank_simulation):
     assert "exited with code 2" in exited.text and line_of(failed) == "backoffLimit: 0"
 
 
+@pytest.mark.slow
 def test_partitioned_node_explains_ready_pods(tank_simulation):
     cluster = start(tank_simulation, node("n1"), workload("web", 1))
     cluster.inject("cut_node", "n1")
@@ -191,6 +201,7 @@ def test_partitioned_node_explains_ready_pods(tank_simulation):
     assert "partitioned" in found.lines()[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("budgets", "kind"),
     [((), CauseKind.NO_BUDGET), ((budget("web", maxUnavailable=2),), CauseKind.WEAK_BUDGET)],
@@ -203,6 +214,7 @@ def test_drain_that_no_budget_stops(tank_simulation, budgets, kind):
     assert kind in kinds(found)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("budgets", "text"),
     [
@@ -218,6 +230,7 @@ def test_refused_eviction(tank_simulation, budgets, text):
     assert headline == "node n1 still has 1 pod" and text in line
 
 
+@pytest.mark.slow
 def test_preemption_names_both_priorities(tank_simulation):
     high = resource("scheduling.k8s.io/v1", "PriorityClass", "high", value=100, globalDefault=True)
     low = resource("scheduling.k8s.io/v1", "PriorityClass", "low", value=1)
@@ -233,6 +246,7 @@ def test_preemption_names_both_priorities(tank_simulation):
     assert "applies Deployment default/tenant" in cause.trigger.sentence()
 
 
+@pytest.mark.slow
 def test_node_pressure_names_the_largest_user(tank_simulation):
     behaviours = {"web:v1": Behaviour(memory=200 * MI), "hog:v1": Behaviour(leaks=10 * MI)}
     hog = workload("hog", 1, requests(memory="900Mi"))
@@ -242,6 +256,7 @@ def test_node_pressure_names_the_largest_user(tank_simulation):
     assert largest.about == "Deployment default/hog" and largest.text.endswith("has no limit")
 
 
+@pytest.mark.slow
 def test_overlapping_jobs_take_the_capacity(tank_simulation):
     job = {"spec": {"template": template("sweep", requests(cpu="500m"), restartPolicy="Never")}}
     cron = resource(
@@ -258,6 +273,7 @@ def test_overlapping_jobs_take_the_capacity(tank_simulation):
     assert "2 of its Jobs are active at once" in jobs.lines()[1]
 
 
+@pytest.mark.slow
 def test_volume_in_the_zone_of_a_drained_node(tank_simulation):
     zone = "topology.kubernetes.io/zone"
     disks = resource("storage.k8s.io/v1", "StorageClass", "disk", provisioner="ebs.csi.aws.com")
@@ -281,6 +297,7 @@ def test_volume_in_the_zone_of_a_drained_node(tank_simulation):
     assert lines[2].endswith(f"only {host} (cordoned)")
 
 
+@pytest.mark.slow
 def test_quota_rejects_the_replacement(tank_simulation):
     quota = resource("v1", "ResourceQuota", "small", spec={"hard": {"pods": "1"}})
     cluster = start(tank_simulation, workload("web", 1), quota)
@@ -290,6 +307,7 @@ def test_quota_rejects_the_replacement(tank_simulation):
     assert "exceeded quota: small" in cause.text and cause.about == "ResourceQuota default/small"
 
 
+@pytest.mark.slow
 def test_webhook_that_guards_its_own_pods(tank_simulation):
     rule = {
         "apiGroups": [""],
@@ -310,6 +328,7 @@ def test_webhook_that_guards_its_own_pods(tank_simulation):
     assert line_of(cause) == "failurePolicy: Fail"
 
 
+@pytest.mark.slow
 def test_ordered_members_wait_for_their_quorum(tank_simulation):
     web = workload("web", 3, {"readinessProbe": PROBE}, kind="StatefulSet", serviceName="web")
     cluster = start(tank_simulation, web, quorums=FrozenMap({"web:v1": 2}), options=COLD)
@@ -317,6 +336,7 @@ def test_ordered_members_wait_for_their_quorum(tank_simulation):
     assert kinds(explain_outage(cluster)) == [CauseKind.NO_QUORUM, CauseKind.ORDERED_READY]
 
 
+@pytest.mark.slow
 def test_scale_down_names_who_made_it(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2))
     cluster.kubectl.scale("web", 0)
@@ -324,6 +344,7 @@ def test_scale_down_names_who_made_it(tank_simulation):
     assert lines[1] == "a user scaled Deployment web from 2 to 0" and len(lines) == 3
 
 
+@pytest.mark.slow
 def test_stopped_scheduler(tank_simulation):
     cluster = start(tank_simulation, workload("web", 1))
     cluster.inject("crash_process", "scheduler")
@@ -339,6 +360,7 @@ def test_service_whose_selector_matches_nothing(tank_simulation):
     assert line.startswith("the selector app=wbe of Service web matches no pod (app.yaml:")
 
 
+@pytest.mark.slow
 def test_outage_that_is_over_is_not_blamed(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2))
     cluster.kubectl.delete(serving(cluster.state)[0])
@@ -349,6 +371,7 @@ def test_outage_that_is_over_is_not_blamed(tank_simulation):
     assert kinds(explain_outage(cluster, below=2)) == [CauseKind.NODE_DOWN]
 
 
+@pytest.mark.slow
 def test_finished_rollout_is_not_blamed(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2))
     cluster.kubectl.set_image("web", "web:v2")
@@ -356,6 +379,7 @@ def test_finished_rollout_is_not_blamed(tank_simulation):
     assert explain(cluster, serving) is None
 
 
+@pytest.mark.slow
 def test_only_what_the_failing_assertion_read_is_explained(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2), workload("api", 1))
     cluster.inject("container_crashes", f"default/{serving(cluster.state)[0].metadata.name}")
@@ -371,6 +395,7 @@ def test_only_what_the_failing_assertion_read_is_explained(tank_simulation):
     assert kinds(explain(cluster, collects)) == [CauseKind.EXITED]
 
 
+@pytest.mark.slow
 def test_routine_rollout_does_not_explain_a_claim_about_labels(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2))
     cluster.kubectl.set_image("web", "web:v2")
@@ -378,6 +403,7 @@ def test_routine_rollout_does_not_explain_a_claim_about_labels(tank_simulation):
     assert explain(cluster, lambda state: state.objects("Pod")) is None
 
 
+@pytest.mark.slow
 def test_samples_are_explained_at_their_lowest_point(tank_simulation):
     cluster = start(tank_simulation, workload("web", 1, strategy={"type": "Recreate"}))
     cluster.kubectl.set_image("web", "web:v2")
@@ -397,6 +423,7 @@ def explain_requests(cluster):
     return explain(cluster, lambda state: state.failing_requests("web"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "text"),
     [
@@ -411,6 +438,7 @@ def test_stale_route_says_why_a_hook_takes_no_time(tank_simulation, command, tex
     assert text in explain_requests(cluster).causes[0].text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sleep", "grace", "text", "line"),
     [
@@ -431,6 +459,7 @@ def test_stale_route(tank_simulation, sleep, grace, text, line):
     assert "rolls out image web:v2" in found.lines()[-1]
 
 
+@pytest.mark.slow
 def test_hook_of_unknown_duration_is_named_as_an_assumption(tank_simulation):
     hook = {"lifecycle": {"preStop": {"exec": {"command": ["/bin/drain-connections"]}}}}
     cluster = start(tank_simulation, workload("web", 2, hook), service("web"), endpoint_lag=8)

@@ -37,6 +37,7 @@ def host(cluster):
     return cluster.state.pods_of("web")[0].spec.node_name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_uncordoned", [True, False])
 def test_spread_is_blamed_only_if_another_node_was_usable(tank_simulation, is_uncordoned):
     cluster = start(tank_simulation, *NODES, workload("web", 2))
@@ -49,6 +50,7 @@ def test_spread_is_blamed_only_if_another_node_was_usable(tank_simulation, is_un
     assert ("n1 was cordoned" in report(cluster)) != is_uncordoned
 
 
+@pytest.mark.slow
 def test_replicas_together_because_the_other_node_is_full(tank_simulation):
     batch = workload("batch", 1, requests(cpu="2"), pod={"nodeName": "n1"})
     web = workload("web", 0, requests(cpu="500m"))
@@ -66,6 +68,7 @@ def affinity(*keys):
     return {"affinity": {"nodeAffinity": required}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pod", "expected"),
     [
@@ -82,6 +85,7 @@ def test_the_unmatched_selector_is_named(tank_simulation, pod, expected):
     assert expected in report(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_replaced", [True, False])
 def test_lost_capacity(tank_simulation, is_replaced):
     cluster = start(tank_simulation, *NODES, workload("web", 2, requests(cpu="1500m")))
@@ -94,6 +98,7 @@ def test_lost_capacity(tank_simulation, is_replaced):
     assert f"node n1 (cpu 2) was {expected}" in report(cluster)
 
 
+@pytest.mark.slow
 def test_a_slow_replacement_is_not_crowded_out(tank_simulation):
     objects = workload("web", 1, {"readinessProbe": PROBE}), budget("web", maxUnavailable=1)
     slow = {"web:v1": Behaviour(opens_after=120)}
@@ -103,6 +108,7 @@ def test_a_slow_replacement_is_not_crowded_out(tank_simulation):
     assert "s ago and needs 120 s" in report(cluster) and "only 1 replica" in report(cluster)
 
 
+@pytest.mark.slow
 def test_on_delete_hides_a_new_image(tank_simulation):
     web = workload("web", 1, kind="StatefulSet", updateStrategy={"type": "OnDelete"})
     cluster = start(tank_simulation, *NODES, web, behaviours=CRASHES)
@@ -113,6 +119,7 @@ def test_on_delete_hides_a_new_image(tank_simulation):
     assert "new image web:v2, in place of web:v1; updateStrategy OnDelete hid" in report(cluster)
 
 
+@pytest.mark.slow
 def test_a_pod_of_the_old_revision_is_not_blamed_on_the_new(tank_simulation):
     web = workload("web", 1, kind="StatefulSet", updateStrategy={"type": "OnDelete"})
     hangs = {"web:v1": Behaviour(hangs_after=100)}
@@ -122,6 +129,7 @@ def test_a_pod_of_the_old_revision_is_not_blamed_on_the_new(tank_simulation):
     assert "stopped responding" in report(cluster) and "new image" not in report(cluster)
 
 
+@pytest.mark.slow
 def test_a_toleration_keeps_a_pod_on_a_dead_node(tank_simulation):
     web = workload("web", 1, pod={"tolerations": [{"operator": "Exists"}]})
     cluster = start(tank_simulation, *NODES, web)
@@ -130,6 +138,7 @@ def test_a_toleration_keeps_a_pod_on_a_dead_node(tank_simulation):
     assert "tolerates node.kubernetes.io/unreachable without tolerationSeconds" in report(cluster)
 
 
+@pytest.mark.slow
 def test_the_node_that_holds_a_volume_is_named(tank_simulation):
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     storage = (

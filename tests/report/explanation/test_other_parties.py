@@ -18,6 +18,7 @@ def causes(cluster):
     return "\n".join(map(str, found))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("key", "is_named"), [("pool", True), ("node.kubernetes.io/x", False)])
 def test_the_taint_of_every_node(simulate_documents, key, is_named):
     cluster = simulate_documents(node("n1"), deployment(replicas=1))
@@ -27,6 +28,7 @@ def test_the_taint_of_every_node(simulate_documents, key, is_named):
     assert (f"it does not tolerate {key}" in causes(cluster)) == is_named
 
 
+@pytest.mark.slow
 def test_many_small_pods_fill_the_node(simulate_documents):
     behaviours = {"web:v1": Behaviour(memory="1500Mi"), "preview:v1": Behaviour(memory="1Gi")}
     documents = node("n1"), deployment(replicas=1), deployment("preview", 1)

@@ -66,6 +66,7 @@ def test_a_target_port_that_names_no_port(tank_simulation):
     assert line_of(cause) == "targetPort: admin"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("unlabelled", "expected"),
     [

@@ -17,6 +17,8 @@ from tests.report.explanation.scenarios import (
 from wavetank import Behaviour
 from wavetank.report.explanation.causes import CauseKind
 
+pytestmark = pytest.mark.slow
+
 NODES = node("n1"), node("n2")
 
 

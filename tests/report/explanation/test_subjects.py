@@ -81,6 +81,7 @@ def gate():
     return workload("gate", 1), service("gate"), configuration
 
 
+@pytest.mark.slow
 def test_blocked_node_replacement_names_the_budget(tank_simulation, trace_of):
     objects = node("n1"), workload("web", 1), budget("keep", minAvailable=1)
     cluster = start(tank_simulation, *objects)
@@ -113,6 +114,7 @@ def test_wait_without_a_query_names_the_broken_workload(tank_simulation, trace_o
     assert not cause(trace_of(caught)), "the result of the wait was discarded"
 
 
+@pytest.mark.slow
 def test_rejected_call_points_at_the_quota(tank_simulation, trace_of):
     quota = resource("v1", "ResourceQuota", "small", spec={"hard": {"services": "0"}})
     cluster = start(tank_simulation, workload("web", 1), quota)
@@ -134,6 +136,7 @@ def test_rejection_by_a_policy_keeps_its_message(tank_simulation):
     assert str(found) == f"the API server rejects the request: {message}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("patch_type", ["merge", "json"])
 def test_patch_of_a_secret_leaves_no_value_in_the_trace(tank_simulation, trace_of, patch_type):
     def setting(value):
@@ -152,6 +155,7 @@ def test_patch_of_a_secret_leaves_no_value_in_the_trace(tank_simulation, trace_o
     assert "field is immutable" in text and "hunter" not in text
 
 
+@pytest.mark.slow
 def test_earlier_rejections_are_not_the_cause_of_a_later_outage(tank_simulation):
     quota = resource("v1", "ResourceQuota", "small", spec={"hard": {"pods": "1"}})
     cluster = start(tank_simulation, node("n1"), workload("web", 1), quota)
@@ -186,6 +190,7 @@ def test_claim_about_metadata_has_no_cause(tank_simulation, trace_of):
     assert not cause(trace_of(caught))
 
 
+@pytest.mark.slow
 def test_node_pressure_names_a_leak_that_is_smaller_than_its_victim(tank_simulation):
     behaviours = {"web:v1": Behaviour(memory=600 * MI), "hog:v1": Behaviour(leaks=10 * MI)}
     objects = node("n1"), workload("web", 1), workload("hog", 1, requests(memory="100Mi"))

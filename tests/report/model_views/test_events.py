@@ -77,6 +77,7 @@ def test_a_request_of_an_external_client_is_drawn(model, count):
     ][:count]
 
 
+@pytest.mark.slow
 def test_data_loss_in_etcd_is_flagged_where_it_happens():
     steps = focus_of("full-R3-").timeline.steps
     warnings = [e for step in steps for e in step.events() if isinstance(e, Note) and e.warning]
@@ -84,6 +85,7 @@ def test_data_loss_in_etcd_is_flagged_where_it_happens():
     assert ("Pod default/web-1-1",) in [e.about for e in warnings]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("prefix", "step"), [("kube-B1-", 4), ("etcd-E10-", 13), ("kube-C7-", 92), ("kube-B2-", None)]
 )
@@ -92,6 +94,7 @@ def test_focus_finds_the_first_difference_from_the_correct_model(prefix, step):
     assert (found and found.step) == step
 
 
+@pytest.mark.slow
 def test_a_user_request_that_reaches_etcd_in_its_own_step_is_drawn_as_sent():
     step = focus_of("full-E13-").timeline.steps[2]
     arrows = [e for e in step.events() if isinstance(e, Arrow)]

@@ -146,6 +146,7 @@ def random_workloads(random):
         yield workload(name, replicas, random.choice((100, 400, 600, 900)), **rule)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", (0, 2, 4, 5, 6, 7, 8, 9))
 def test_each_workload_reaches_the_maximum_of_an_exhaustive_search(cluster, seed):
     random = Random(seed)
@@ -205,6 +206,7 @@ def test_one_workload_is_packed_as_far_as_it_allows(cluster, web, zones, expecte
     assert all(where(converged(each.config))["n1"] == most for each in placements)
 
 
+@pytest.mark.slow
 def test_a_rollout_defeats_a_spread_constraint_that_counts_old_pods(cluster):
     config = cluster(workload(replicas=2, **spread()), zones="ab", images=("web:2",))
     (placement,) = worst_placements(KUBE, config).placements
@@ -214,6 +216,7 @@ def test_a_rollout_defeats_a_spread_constraint_that_counts_old_pods(cluster):
     assert "pod-template-hash" in placement.explain(state)
 
 
+@pytest.mark.slow
 def test_evicted_pods_are_packed_again(cluster):
     (placement,) = worst_placements(KUBE, cluster(workload(), user_operations=None)).placements
     state = checked_run(placement.config, Drain("n1"))
@@ -226,6 +229,7 @@ def test_a_single_replica_is_packed_if_users_can_scale_it(cluster):
     assert labels(config) == ["scheduled by preference on node n1"]
 
 
+@pytest.mark.slow
 def test_a_plan_packs_the_workload_that_others_crowd_out(cluster):
     placement = worst_placements(KUBE, cluster(*CROWDED, images=("web:2",))).placements[-1]
     assert placement.label.startswith("Deployment web packed on node n1")
@@ -237,6 +241,7 @@ def test_a_plan_packs_the_workload_that_others_crowd_out(cluster):
         scheduler_config_json(placement.config.schedulers[0], 34, "kubeconfig")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "other",
     [workload("z", 1, 900, nodeSelector={HOST: "n1"}), workload("z", 0, 900, "DaemonSet")],
@@ -256,6 +261,7 @@ def test_twelve_workloads_need_few_placements(cluster):
     assert set(peaks(config, layouts).values()) == {3}
 
 
+@pytest.mark.slow
 def test_nodes_are_chosen_by_name_and_not_if_tainted(cluster):
     config = cluster(workload(), zones="abc")
     tainted = evolve(config.nodes[0].spec, taints=(Taint("control-plane", "", "NoSchedule"),))
@@ -287,6 +293,7 @@ def test_volumes_that_wait_for_their_pods_do_not_prevent_a_plan(cluster):
     assert peaks(config, reached_layouts(config))[HOST, "web"] == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "profile",
     [
@@ -302,6 +309,7 @@ def test_custom_profiles_pack_too(cluster, profile):
     assert max(max(where(state).values()) for state in states) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["kube", "network", "full"])
 def test_a_converged_start_stays_converged_in_each_model(name):
     model = model_named(name)
@@ -316,10 +324,12 @@ def test_a_model_without_a_cluster_has_no_placement():
     assert labels(model_named("raft").config(), model_named("raft")) == []
 
 
+@pytest.mark.slow
 def test_a_cluster_that_never_converges_is_packed_all_the_same(cluster):
     assert labels(cluster(workload(), workload("huge", 1, 9000))) == ON_N1
 
 
+@pytest.mark.slow
 def test_the_pods_of_a_dump_stay_until_they_are_replaced(cluster):
     config = cluster(workload(), images=("web:2",))
     state = converged(config)
@@ -339,6 +349,7 @@ PREFERS_N3 = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pod", "soft"),
     [
@@ -364,6 +375,7 @@ def test_the_explanation_names_the_soft_constraint(cluster, pod, soft):
         assert_documented("\n".join((shared, history, constraints)))
 
 
+@pytest.mark.slow
 def test_packing_outweighs_a_preferred_node(cluster):
     affinity = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [PREFERS_N3]}}
     config = cluster(workload("api", 2), workload(affinity=affinity))
@@ -373,6 +385,7 @@ def test_packing_outweighs_a_preferred_node(cluster):
     assert "the preferred node affinity of Deployment web" in placement.explain(state)
 
 
+@pytest.mark.slow
 def test_an_undecided_question_is_a_gap(cluster, monkeypatch):
     config, module = cluster(*CROWDED), "wavetank.search.assumptions.packing_problem"
     assert worst_placements(KUBE, config).gaps == ()

@@ -118,11 +118,13 @@ def test_the_work_limit_is_a_gap(worst, monkeypatch):
     assert "earlier rollouts and drains" in gap
 
 
+@pytest.mark.slow
 def test_a_zone_that_can_be_lost_gets_pods_on_its_last_node(worst):
     found = worst(workload(replicas=1), zones="aaab", faults=FrozenMap({"lose_zone": 1}))
     assert where(KUBE.start(found.placements[-1].config)) == {"n3": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("zones", "is_tried"), [("abc", True), ("abcabc", False)])
 def test_neighbours_take_the_last_room_of_a_replacement_if_they_can(worst, zones, is_tried):
     web, ledger = workload(replicas=2, cpu=800, **apart()), workload("ledger", 3, 1000)
@@ -138,6 +140,7 @@ def test_neighbours_take_the_last_room_of_a_replacement_if_they_can(worst, zones
 # Drawn placements.
 
 
+@pytest.mark.slow
 def test_draws_reach_every_legal_placement_and_no_other(worst):
     found = worst(workload("api", 2, 900, **apart(app="api")), workload("web", 2, 800, **spread()))
     moves, random, drawn = found.moves, Random(0), set()

@@ -49,6 +49,7 @@ def test_a_race_needs_one_delay_and_is_saved_as_a_trace(wavetank, tmp_path, no_r
     assert replay(read_trace(saved)).outcome == "same"
 
 
+@pytest.mark.slow
 def test_a_long_delay_lets_timers_fire(no_recovery_phase):
     question = search_problem(
         "kube pods=1", kube_invariant_named("node_with_fresh_lease_is_not_marked_unknown")
@@ -58,6 +59,7 @@ def test_a_long_delay_lets_timers_fire(no_recovery_phase):
     assert replay(result.trace).outcome == "same"
 
 
+@pytest.mark.slow
 def test_every_request_is_failed_in_each_allowed_way(no_recovery_phase):
     actions = []
 
@@ -115,6 +117,7 @@ def test_merging_loses_no_state_and_no_ghost_value(monkeypatch, no_recovery_phas
     assert states_of_a_search() == (0, states)
 
 
+@pytest.mark.slow
 def test_an_exceeded_liveness_bound_is_undecided():
     def a_minute_has_passed(plane):
         if plane.clock < 60:
@@ -153,12 +156,14 @@ def test_an_interrupt_keeps_the_finished_bound():
     assert "at most 0 deviations" in conclusion
 
 
+@pytest.mark.slow
 def test_a_timeout_is_undecided(wavetank):
     done = wavetank("explore", "--delays", "1", "--timeout", "0.000001")
     assert done.returncode == 3
     assert "the fault-free run did not finish" in done.stdout
 
 
+@pytest.mark.slow
 def test_the_fault_free_run_includes_the_user_operation(wavetank):
     only = ("--only", "rollout image=web:2")
     done = wavetank("explore", "--delays", "0", *ROLLOUT, *only, "--format", "json")
@@ -168,6 +173,7 @@ def test_the_fault_free_run_includes_the_user_operation(wavetank):
     assert "deployment_rollout_completes" in result["invariant_names"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -187,5 +193,6 @@ def test_meaningless_options_are_rejected(wavetank, arguments, message):
     assert message in done.stderr
 
 
+@pytest.mark.slow
 def test_an_unfinished_search_of_all_states_suggests_delays(wavetank):
     assert "--delays 1" in wavetank("explore", "kube", "--depth", "1").stdout

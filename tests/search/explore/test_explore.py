@@ -22,6 +22,7 @@ from wavetank.search.explore.search import SearchLimits, SearchOptions
 from wavetank.search.explore.space import SearchProblem
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [*(name for name in SMALL if name.startswith("raft")), "kube: a user"],
@@ -37,6 +38,7 @@ def test_state_count_matches_a_naive_search(name: str) -> None:
     assert (found.distinct, found.generated, found.depth, found.is_complete) == (*pinned.values(),)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -62,6 +64,7 @@ def test_transition_tables_match_the_rules(line: str) -> None:
     assert len(compared) >= 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "way", [{}, {"how": "plain"}, {"how": "symmetry"}, {"means": SearchOptions(workers=2)}], ids=str
 )
@@ -109,6 +112,7 @@ def test_values_with_equal_hashes_have_distinct_fingerprints() -> None:
     assert len(set(map(Fingerprinter(), values))) == len(values)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fault", "code"), [("tear=1", 1), ("crash=1", 0)])
 def test_lagging_two_conf_changes_needs_a_torn_write(
     wavetank: Callable[..., Any], fault: str, code: int
@@ -144,6 +148,7 @@ EXPECTED_OUTPUT = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", EXPECTED_OUTPUT)
 def test_explore_output_and_exit_codes(wavetank: Callable[..., Any], line: str) -> None:
     code, said = EXPECTED_OUTPUT[line]

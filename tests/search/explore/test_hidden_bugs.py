@@ -54,6 +54,7 @@ def counter_problem(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: An
     return SearchProblem(model, None, (invariant(error_flag_is_unset, of="all"),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("special", [1, 2, 3])
 def test_symmetry_finds_a_bug_in_an_asymmetric_rule(special: int) -> None:
     def goes_wrong(state: Counters, who: Who) -> bool:
@@ -131,6 +132,7 @@ def test_message_dropped_by_a_full_link_is_not_in_flight() -> None:
     assert explore(question).trace is not None
 
 
+@pytest.mark.slow
 def test_bug_is_found_if_a_rule_raises_link_capacity() -> None:
     def widen(group: Any, action: Action) -> Transition[Any]:
         return Transition(evolve(group, network=evolve(group.network, capacity=3)))
@@ -143,6 +145,7 @@ def test_bug_is_found_if_a_rule_raises_link_capacity() -> None:
     assert explore(evolve(question, model=model)).trace is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.TRANSITION])
 def test_violation_with_an_empty_message_is_found(kind: Kind) -> None:
     def nothing_is_applied(*shown: Any) -> Iterator[str]:
@@ -154,6 +157,7 @@ def test_violation_with_an_empty_message_is_found(kind: Kind) -> None:
     assert not explored.method.given_up  # the tables have seen it, not a spot check
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("read", ["group.node(1).timeout", "getattr(group.node(1), 'timeout')"])
 def test_invariant_sees_state_that_symmetry_drops(
     read: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
@@ -182,6 +186,7 @@ def test_an_invariant_that_reads_members_for_one_link_only() -> None:
     ).trace
 
 
+@pytest.mark.slow
 def test_imports_of_user_code_are_inspected_too(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:

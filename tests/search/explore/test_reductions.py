@@ -105,6 +105,7 @@ def test_bundles_represent_exactly_the_reachable_states(words: str) -> None:
     assert len(bundled) < len(states)
 
 
+@pytest.mark.slow
 def test_skipped_state_is_still_checked() -> None:
     def the_leader_applies_first(members: Members) -> Iterator[str]:
         applied = {node.id == node.leader: node.applied for node in nodes_of(members)}
@@ -119,6 +120,7 @@ def test_skipped_state_is_still_checked() -> None:
     assert explored.trace is not None
 
 
+@pytest.mark.slow
 def test_order_sensitive_monitor_disables_confluence() -> None:
     def who_applied_last(last: int, seen: Applied) -> Generator[str, None, int]:
         yield from ()
@@ -130,6 +132,7 @@ def test_order_sensitive_monitor_disables_confluence() -> None:
     assert explored.searched.is_complete
 
 
+@pytest.mark.slow
 def test_broken_confluence_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def takes_syncs_for_silent(
         bundles: MemberStateSetTable, move: Any, untold: Any, rest: int
@@ -142,6 +145,7 @@ def test_broken_confluence_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert explored.searched.distinct == COUNTS["raft members=2"][0]
 
 
+@pytest.mark.slow
 def test_message_wrongly_treated_as_ignored_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -171,6 +175,7 @@ def test_unchecked_queues_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert "were not checked on a skipped" in explored.method.given_up[0]
 
 
+@pytest.mark.slow
 def test_unchecked_values_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def the_first_alone(questions: Any, about: tuple[Any, int]) -> list[int]:
         bundle = questions.places.bundle
@@ -182,6 +187,7 @@ def test_unchecked_values_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert "were not checked on a skipped" in explored.method.given_up[0]
 
 
+@pytest.mark.slow
 def test_state_after_an_ignored_message_is_checked() -> None:
     def a_needless_vote_never_arrives(group: Any) -> Iterator[str]:
         if not (group.network.waiting(2, 1) or group.network.waiting(3, 1)):
@@ -205,6 +211,7 @@ def test_symmetry_that_discards_needed_data_is_detected(monkeypatch: pytest.Monk
     assert "member data that the reduction discards" in explored.method.given_up[0]
 
 
+@pytest.mark.slow
 def test_asymmetric_member_disables_symmetry() -> None:
     def never_for_two(node: Any, message: Any) -> bool:
         return message.source != 2 and grants_vote(node, message)
@@ -217,6 +224,7 @@ def test_asymmetric_member_disables_symmetry() -> None:
     assert "symmetric states have different successors when member " in explored.method.given_up[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("special", [1, 2])
 def test_an_invariant_of_one_member_is_not_hidden_by_symmetry(special: int) -> None:
     def it_never_leads(members: Members) -> Iterator[str]:

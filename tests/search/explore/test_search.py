@@ -58,6 +58,7 @@ def lock_stays_shut(dials: Dials) -> Iterator[str]:
 OPENS = evolve(QUESTION, invariants=(invariant(lock_stays_shut, of="lock"),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("depth_first", [False, True])
 @pytest.mark.parametrize("workers", [1, 3])
 def test_each_state_is_expanded_once(depth_first: bool, workers: int, tmp_path: Path) -> None:
@@ -69,6 +70,7 @@ def test_exact_and_fingerprint_state_counts_agree() -> None:
     assert search_counts(exact=True) == ALL
 
 
+@pytest.mark.slow
 def test_depth_first_misses_nothing_within_its_depth() -> None:
     assert (
         search_counts(limits=SearchLimits(6), means=SearchOptions(depth_first=True))[0]
@@ -86,6 +88,7 @@ def test_depth_first_is_complete_if_its_depth_covers_all_states() -> None:
         assert searched.is_complete == (depth > deepest)
 
 
+@pytest.mark.slow
 def test_spill_file_may_be_in_the_checkpoint_directory(tmp_path: Path) -> None:
     assert (
         search_counts(
@@ -111,6 +114,7 @@ def test_shortest_path_survives_a_checkpoint_and_other_workers(tmp_path: Path) -
     assert len(explored.trace.actions) == 4 + 3 + 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
 def test_stopped_search_resumes(ending: int, tmp_path: Path) -> None:
     def end(now: SearchResult) -> None:
@@ -130,6 +134,7 @@ def test_stopped_search_resumes(ending: int, tmp_path: Path) -> None:
     assert (searched.distinct, searched.generated) == ALL
 
 
+@pytest.mark.slow
 def test_a_search_that_loses_a_worker_is_not_complete() -> None:
     others = set(multiprocessing.active_children())
 
@@ -143,6 +148,7 @@ def test_a_search_that_loses_a_worker_is_not_complete() -> None:
     )
 
 
+@pytest.mark.slow
 def test_mismatched_or_corrupt_checkpoint_is_rejected(tmp_path: Path) -> None:
     means = SearchOptions(checkpoint=tmp_path)
     search_counts(limits=SearchLimits(2), means=means)

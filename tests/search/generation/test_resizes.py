@@ -121,6 +121,7 @@ FAULTS = {
 """By fault: the subject whose seeds reveal it, the model's edit, and the violated invariant."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_fault_in_resize_handling_is_noticed(fault):
     subject, (module, *edit), invariant = FAULTS[fault]

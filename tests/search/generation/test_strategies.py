@@ -29,6 +29,7 @@ def test_a_cluster_shrinks_to_what_the_property_needs():
     assert (len(config.objects), len(config.nodes), config.edits) == (1, 1, ())
 
 
+@pytest.mark.slow
 @FEW
 @given(
     strategies.clusters(
@@ -47,6 +48,7 @@ def test_parts_compose(config):
     assert {"statefulset-controller", "job-controller"} & set(plane.names)
 
 
+@pytest.mark.slow
 @FEW
 @given(strategies.clusters(workloads=strategies.pods("db", {"app": "db"}).map(lambda pod: [pod])))
 def test_a_pod_is_a_workload(config):

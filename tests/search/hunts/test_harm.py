@@ -62,6 +62,7 @@ def test_the_harm_is_a_shrunk_violation_of_a_guarantee_that_needs_the_bug(monkey
     assert search_deviation_impact(deviation).trace == trace
 
 
+@pytest.mark.slow
 def test_fruitless_search_respects_and_reports_its_limit(monkeypatch):
     set_step_limits(monkeypatch, random=200)
     harm = search_deviation_impact(shipped_trace("raft-R28"))
@@ -70,6 +71,7 @@ def test_fruitless_search_respects_and_reports_its_limit(monkeypatch):
     assert harm.headline().startswith(f"Harm: none found in {harm.small_steps:,} small steps")
 
 
+@pytest.mark.slow
 def test_an_undecided_guarantee_is_named_but_is_no_harm(monkeypatch):
     deviation = shipped_trace("raft-R28")
     finding = replay(shipped_trace("raft-R1", Level.GUARANTEE)).findings[0]
@@ -91,6 +93,7 @@ def test_an_interrupt_or_error_ends_only_the_search(monkeypatch, error, why):
     assert f"stopped by {why}" in search_deviation_impact(shipped_trace("raft-R28")).headline()
 
 
+@pytest.mark.slow
 def test_a_violation_that_the_clean_model_has_too_is_no_harm(monkeypatch):
     deviation = shipped_trace("raft-R3")
     assert search_deviation_impact(deviation).trace is not None
@@ -114,6 +117,7 @@ def test_a_shrunk_deviation_keeps_the_member_that_it_adds():
     assert set().union(*map(raft_members_in_action, run.actions)) <= set(run.state.ids)
 
 
+@pytest.mark.slow
 def test_timelines_leave_the_faults_of_the_deviation_in_place():
     config = KubeConfig(warm_up=4)
     start, cut = Run(KUBE, config, Checker.of(KUBE, ())), CutNode(config.nodes[0].metadata.name)

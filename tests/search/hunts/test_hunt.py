@@ -34,6 +34,7 @@ def test_planted_bug_is_found_and_its_trace_holds_without_it(name: str) -> None:
     assert replay_without_defect(trace).outcome == "holds"
 
 
+@pytest.mark.slow
 def test_the_same_seed_is_the_same_hunt() -> None:
     first, second = hunt_for("R3", seed=7), hunt_for("R3", seed=7)
     assert first.traces[0].actions == second.traces[0].actions
@@ -51,6 +52,7 @@ def test_the_clean_model_holds(name: str) -> None:
     assert result.steps >= 2500
 
 
+@pytest.mark.slow
 def test_no_action_of_a_shrunk_trace_can_be_left_out() -> None:
     trace = hunt_for("R3").traces[0]
     model = model_named("raft")
@@ -65,6 +67,7 @@ def test_no_action_of_a_shrunk_trace_can_be_left_out() -> None:
             assert not run.findings, f"step {position + 1} is not needed"
 
 
+@pytest.mark.slow
 def test_shrinking_keeps_the_invariant() -> None:
     model = model_named("raft")
     from wavetank.invariants.checker import Checker
@@ -91,6 +94,7 @@ def test_invalid_budget_error_shows_the_expected_form(text: str) -> None:
         Budget.parse(text)
 
 
+@pytest.mark.slow
 def test_interrupt_while_shrinking_keeps_the_counterexample() -> None:
     defect = defect_named("R3")
     model = model_named("raft")
@@ -108,6 +112,7 @@ def test_interrupt_while_shrinking_keeps_the_counterexample() -> None:
     assert replay(trace).outcome == "same"
 
 
+@pytest.mark.slow
 def test_second_interrupt_keeps_the_unshrunk_counterexample(monkeypatch) -> None:
     def interrupt(*arguments):
         raise KeyboardInterrupt
@@ -124,6 +129,7 @@ def test_second_interrupt_keeps_the_unshrunk_counterexample(monkeypatch) -> None
     assert replay(trace).outcome == "same"
 
 
+@pytest.mark.slow
 def test_violated_invariant_is_dropped_so_others_can_be_found() -> None:
     defect = defect_named("R3")
     model = model_named("raft")

@@ -39,6 +39,7 @@ def test_task_result_is_independent_of_the_worker(wavetank: Callable[..., Any], 
     assert reported["steps"] == len(json.loads(found)["actions"])
 
 
+@pytest.mark.slow
 def test_violated_invariant_is_skipped_in_the_next_round() -> None:
     (task,) = plan_task_round(
         ParallelHunt(HuntRequest.of(**WORDS), WORDS),
@@ -76,6 +77,7 @@ def test_finding_is_reported_before_its_task_ends() -> None:
     assert steps == [0]
 
 
+@pytest.mark.slow
 def test_finding_is_reported_before_it_is_shrunk() -> None:
     reported: list[HuntProgress] = []
     (trace,) = HuntRequest.of(**WORDS).carry_out(1, reported.append).traces

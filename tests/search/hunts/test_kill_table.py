@@ -12,6 +12,8 @@ from wavetank.search.hunts.detection_benchmark import (
     summarize_detections,
 )
 
+pytestmark = pytest.mark.slow
+
 QUICKLY = ("--seeds", "2", "--budget", "3000", "--no-shrink")
 
 TOO_STRICT = '''
@@ -24,7 +26,6 @@ def nobody_stands(group):
 '''
 
 
-@pytest.mark.slow
 def test_a_defect_is_found_and_the_clean_model_holds_beside_it(wavetank) -> None:
     done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--json")
     (row,) = json.loads(done.stdout)
@@ -42,7 +43,6 @@ def test_violation_without_the_defect_is_not_counted(wavetank, tmp_path: Path) -
     )
 
 
-@pytest.mark.slow
 def test_trace_of_a_cached_hunt_is_saved(wavetank, tmp_path: Path) -> None:
     for folder in ("first", "again"):
         wavetank("bench", "defects", "R3", *QUICKLY, "--keep", "kept.json", "--save", folder)
@@ -50,7 +50,6 @@ def test_trace_of_a_cached_hunt_is_saved(wavetank, tmp_path: Path) -> None:
     assert first.name == again.name
 
 
-@pytest.mark.slow
 def test_clean_model_is_hunted_without_bit_flips(wavetank) -> None:
     """That breaks ordinary invariants, and rightly so."""
     done = wavetank("bench", "defects", "M1", *QUICKLY[2:], "--seeds", "1", "--clean", "--json")

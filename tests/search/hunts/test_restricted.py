@@ -25,6 +25,7 @@ def forbidden_actions(kinds):
     return set(kinds) & (faults | set(USER_OPERATIONS.values())) - {"crash_node", "scale"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["raft", "kube"])
 def test_an_unrestricted_hunt_has_its_configurations_unchanged(model):
     request = HuntRequest.of(model=model)
@@ -44,6 +45,7 @@ def test_every_configuration_has_the_restrictions():
         assert (fault_limits(config), config.user_operations) == ({"crash_node": 1}, ("scale",))
 
 
+@pytest.mark.slow
 def test_a_resized_cluster_starts_converged():
     request = HuntRequest.of(
         model="kube", settings=["nodes=2", "replicas=4"], restrictions=Restrictions(True)
@@ -54,6 +56,7 @@ def test_a_resized_cluster_starts_converged():
     assert (request.variants, request.swarm) == ((), None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["kube", "network"])
 def test_a_converged_start_is_no_violation(model):
     request = HuntRequest.of(model=model, budget="60", plain=True, restrictions=Restrictions(True))
@@ -85,6 +88,7 @@ def test_worker_processes_obey_the_restrictions(capsys):
     assert not forbidden_actions(kinds)
 
 
+@pytest.mark.slow
 def test_a_counterexample_keeps_the_settings():
     (trace,) = HuntRequest.of(defect="R3", budget="2000", settings=["members=2"]).carry_out().traces
     assert trace.config.members == 2

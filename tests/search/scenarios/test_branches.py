@@ -20,6 +20,7 @@ SEED = Scenario.from_json(
 )
 
 
+@pytest.mark.slow
 def test_a_branch_takes_the_steps_of_its_whole_script_but_shares_the_first():
     shared, alone = (ScenarioSearch(Checker.of(KUBE, ()), Random(0)) for _ in range(2))
     trunk, *branches = map(shared.play, SEED.expanded())

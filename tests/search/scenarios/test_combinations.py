@@ -77,6 +77,7 @@ def test_targeted_events_cover_more_than_random_ones():
     assert covered(True) > covered(False)
 
 
+@pytest.mark.slow
 def test_coverage_totals_do_not_depend_on_reached_targets():
     recipe = {"web.paused": True, "web.replicas": 77, "unknown": 1}
     covered = set(combinations_of(recipe, [Disturbance("edit", "web.paused=false", "suspended")]))

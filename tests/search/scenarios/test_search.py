@@ -37,6 +37,7 @@ def test_the_same_seed_gives_the_same_scenarios():
     assert scenarios() == scenarios()
 
 
+@pytest.mark.slow
 def test_search_ends_if_no_cluster_meets_the_settings():
     search = ScenarioSearch(CHECKER, Random(0), adapt=lambda config: None, subjects=["deployment"])
     assert list(search.explore()) == []

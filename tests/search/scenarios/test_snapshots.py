@@ -111,6 +111,7 @@ def test_a_seed_exposes_a_fault(invariant, seed, function, old, new):
         assert invariant in violated_invariants(seed)
 
 
+@pytest.mark.slow
 def test_a_counterexample_keeps_only_the_case_that_fails():
     fault = SourceEdit(
         "wavetank.model.controllers.deletion_ranking",

@@ -55,6 +55,7 @@ def test_an_unknown_name_is_an_error(tmp_path, old, new):
         search_with().play(write_and_read_seed(tmp_path, TEXT.replace(old, new)))
 
 
+@pytest.mark.slow
 def test_two_step_branch_takes_its_extra_step_and_ends_like_the_trunk(tmp_path):
     search, kinds = search_with(), {}
     trunk = search.play(write_and_read_seed(tmp_path))

@@ -52,12 +52,14 @@ def find_canonical_trace(defect: str, seed: int):
         return shrink(next(run for run in runs if run.findings), canonical=True).run
 
 
+@pytest.mark.slow
 def test_same_cause_gives_the_same_minimal_trace() -> None:
     one, two = find_canonical_trace("R20", 0), find_canonical_trace("R20", 1)
     assert (one.actions, one.config) == (two.actions, two.config)
     assert (len(one.actions), one.config.members, dict(one.config.faults)) == (6, 2, {})
 
 
+@pytest.mark.slow
 def test_raft_group_shrinks_to_the_fewest_members() -> None:
     run = find_canonical_trace("R6", 0)
     assert (len(run.actions), run.config.members) == (4, 1)
@@ -120,6 +122,7 @@ def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path)
         read_corpus(tmp_path, "raft")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("driver", ["explore", "machine"])
 def test_every_driver_finds_the_same_trace(driver: str) -> None:
     (trace,) = HuntRequest.of(defect="R26", driver=driver, budget="5000").carry_out().traces

@@ -3,6 +3,8 @@
 from itertools import islice
 from random import Random
 
+import pytest
+
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.runs.run import Run
@@ -48,6 +50,7 @@ def test_other_work_continues_while_one_watch_is_delayed() -> None:
     assert work.run.state.objects("Pod")[0].status.ready
 
 
+@pytest.mark.slow
 def test_replaying_a_runs_actions_gives_its_state() -> None:
     for run in islice(PacedWalk(start(), RunPool(Random(0)), Random(0)), 20):
         again = start()

@@ -117,6 +117,7 @@ def test_model_exception_ends_the_script_and_is_reported(monkeypatch: pytest.Mon
     assert "+the model failed at line" in failed.difference()
 
 
+@pytest.mark.slow
 def test_stabilize_stops_at_its_round_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("wavetank.selftest.conformance.raft.group.has_ready", lambda raw: True)
     outcomes = run_script(SCRIPTS / "safe_read.txt").outcomes

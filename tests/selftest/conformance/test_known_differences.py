@@ -51,6 +51,7 @@ def test_kubelet_scenarios_differ_only_as_they_state(path):
         assert result.agrees or result.is_known, result.difference()
 
 
+@pytest.mark.slow
 def test_a_new_difference_fails_and_so_does_one_that_is_gone(monkeypatch):
     wrong = listed_differences("reads_1.34") ^ {("versions", 22), ("versions", 2)}
     monkeypatch.setattr(known_differences, "listed_differences", lambda recording: wrong)

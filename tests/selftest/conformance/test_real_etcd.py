@@ -86,6 +86,7 @@ def test_wrong_model_is_detected(real: Any) -> None:
     assert isinstance(difference.request, Txn)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:Generating overly large repr")
 def test_unreproducible_difference_is_reported(real: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     from wavetank.selftest.conformance.etcd.comparison import ResponseDifference, SequenceComparison
@@ -100,6 +101,7 @@ def test_unreproducible_difference_is_reported(real: Any, monkeypatch: pytest.Mo
     assert outcome.once[0].difference.words == "too late"
 
 
+@pytest.mark.slow
 def test_known_difference_applies_only_before_its_fix_release() -> None:
     at_compaction = RELEASE_DIFFERENCES[0]
     assert at_compaction.is_in((3, 5, 17))

@@ -30,6 +30,7 @@ def test_sampled_short_scenarios_match_the_recording() -> None:
         assert first_unexpected_difference(story, driven=False) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["gates-one", "deadline-deaf", "sidecar-startup"])
 def test_scenarios_match_with_externally_driven_containers(name: str) -> None:
     assert replay_and_compare(recorded_scenarios()[name], driven=True) == []
@@ -43,6 +44,7 @@ def test_a_pod_that_is_deleted_later_is_a_difference() -> None:
     assert any(each.startswith("Container one/main: exists") for each in found)
 
 
+@pytest.mark.slow
 def test_every_written_scenario_is_recorded() -> None:
     for story in bundled_scenarios():
         assert story.items() <= recorded_scenarios()[story["name"]].items()

@@ -47,6 +47,7 @@ def test_a_recording_is_never_written_over(capsys: pytest.CaptureFixture[str]) -
     assert "needs exactly one new file" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_http_responses_match_in_process_responses() -> None:
     sequence = next(iter(read_recording(OWN)))
     with serve_api_server(V1_20) as server:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
 from wavetank.selftest.conformance.raft_trace.read import read_trace
@@ -11,6 +13,7 @@ from wavetank.selftest.conformance.raft_trace.verdict import TraceStatus, descri
 RECORDED = SHARED / "conformance/raft_state_traces"
 
 
+@pytest.mark.slow
 @skip_unless_exists(RECORDED)
 def test_recorded_traces_are_explained() -> None:
     """Each sixth; ``wavetank conform trace`` takes all of them in a few seconds."""

@@ -35,6 +35,7 @@ def test_each_suite_has_a_subcommand() -> None:
     assert list(SUITE_REGISTRY) == list(SUITE_MODULES) == [name for name, _ in RECORDINGS]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "file"), RECORDINGS)
 def test_a_recording_gives_trials_that_can_be_pickled(name, file, tmp_path: Path) -> None:
     if file is None:
@@ -71,6 +72,7 @@ def test_a_scheduler_log_is_compared_pod_by_pod(tmp_path: Path, capsys) -> None:
     assert "log.jsonl:1: not a valid scheduler log" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_building_the_command_line_imports_no_suite() -> None:
     code = "import sys, wavetank.cli as c; c.parser('conform'); print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()

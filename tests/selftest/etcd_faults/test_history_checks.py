@@ -32,6 +32,7 @@ def test_fault_free_history_violates_no_guarantee() -> None:
     assert violated_guarantees(recorded_history("fault-free")) == []
 
 
+@pytest.mark.slow
 def test_the_model_explains_the_write_that_a_real_member_has_lost() -> None:
     lines = recorded_history("issue-13766")
     assert {"etcd_stores_match_at_same_applied_index", "etcd_acknowledged_write_is_durable"} <= set(

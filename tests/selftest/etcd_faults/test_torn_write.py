@@ -43,6 +43,7 @@ def test_a_catch_up_in_several_writes_is_not_cut(pattern):
         wal_end_after_power_failure(wal_records(pattern), is_torn=True)
 
 
+@pytest.mark.slow
 def test_the_log_of_a_real_member_is_read_and_cut():
     with run_growing_cluster(find_binary()) as cluster:
         cluster.put(3, "large", LARGE_VALUE)

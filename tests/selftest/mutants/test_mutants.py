@@ -71,6 +71,7 @@ def test_field_can_be_dropped_and_messages_are_not_mutated() -> None:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "file", ["model/scheduler/filters.py", "model/controllers/endpoint_slices.py"]
 )
@@ -130,6 +131,7 @@ def test_pattern_that_matches_no_file_is_refused() -> None:
         find_model_files(["model/scheduler/score_plugin.py"])
 
 
+@pytest.mark.slow
 def test_the_tests_of_a_file_are_those_that_import_it() -> None:
     assert Path("tests/selftest/mutants/test_mutants.py") not in find_test_files(
         "model/scheduler/filters.py"
@@ -186,6 +188,7 @@ def test_interrupted_mutation_run_resumes_from_the_cache(
     assert len(VerdictCache(kept).known) == 4
 
 
+@pytest.mark.slow
 def test_surviving_mutant_is_shown_as_a_diff(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -222,6 +225,7 @@ def test_cached_verdict_is_invalidated_by_a_code_change(tmp_path: Path) -> None:
     assert VerdictCache(kept).of(case, mistake) is None
 
 
+@pytest.mark.slow
 def test_cached_verdict_is_invalidated_by_a_recording_change(tmp_path: Path) -> None:
     kept, recorded = tmp_path / "kept.jsonl", tmp_path / "recorded" / "cases.jsonl"
     recorded.parent.mkdir()

@@ -52,6 +52,7 @@ def test_the_control_plane_nodes_of_a_dump_are_the_hosts(tank_simulation):
     assert scales(cluster)
 
 
+@pytest.mark.slow
 def test_kube_keeps_a_managed_control_plane_for_a_dump(tank_simulation):
     cluster = tank_simulation(["web.yaml", "dump.yaml"])
     assert cluster.state.config.control_plane is None

@@ -223,6 +223,7 @@ def test_a_fault_in_a_component_is_reported(invariant, recipe, script, function,
     assert not violated_invariants(scenario, invariant)
 
 
+@pytest.mark.slow
 def test_probes_lie_on_both_sides_of_a_range():
     broken, kept = (
         {

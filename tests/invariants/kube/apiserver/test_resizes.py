@@ -104,6 +104,7 @@ def test_a_request_that_an_infeasible_resize_adds_is_not_held(body):
         assert effective_requests(spec)["cpu"] == 100
 
 
+@pytest.mark.slow
 def test_kubelet_rejecting_a_pod_for_an_infeasible_resize_is_detected():
     def reboot():
         resized = resize({"containers": [{"name": "log", "resources": HUGE}]})

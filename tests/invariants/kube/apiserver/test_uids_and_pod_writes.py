@@ -3,6 +3,7 @@
 from itertools import pairwise
 from typing import Any
 
+import pytest
 from attrs import evolve
 from hypothesis import given
 from hypothesis import strategies as st
@@ -123,6 +124,7 @@ def test_cached_predecessor_reaches_its_coverage_target() -> None:
     assert name not in {inv.name for inv in steps.readings.unreached}
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 12).map("uid-{:04}".format) | st.sampled_from(["a", "7", "x-7"])))
 def test_a_set_of_uids_agrees_with_set(uids: list[str]) -> None:
     made, expected = UidSet(), set()

@@ -153,6 +153,7 @@ def is_stuck(name, hunted, *, parallel, model=KUBE):
     return bool(run.findings)
 
 
+@pytest.mark.slow
 def test_each_policy_has_its_own_anomaly_for_a_broken_pod():
     assert is_stuck(C11, "C11", parallel=True)
     assert not is_stuck(C11, "", parallel=True)

@@ -181,6 +181,7 @@ def test_timestamp_only_status_update_is_detected():
     )
 
 
+@pytest.mark.slow
 def test_a_user_may_scale_back_and_forth():
     script = [step for count in (2, 1) * 5 for step in (Scale("default/web", count), ROUND)]
     assert play(LOOP, cluster(WEB, max_user_operations=10), script) == ""

@@ -61,6 +61,7 @@ def _fair_actions(run: Run[Any], operations: dict[int, Action]) -> Iterator[Acti
         yield PassUntilDue()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_unmodified_kubelet_violates_no_invariant(variant: str) -> None:
     assert violations_in_fair_run(variant) == set()

@@ -19,6 +19,8 @@ from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.canonical import FormWithOutline
 from wavetank.model.interface import Model
 
+pytestmark = pytest.mark.slow
+
 ROUNDS = 12
 
 FEWER = {"kube": 2, "network": 3, "full": 3}
@@ -42,7 +44,6 @@ def first_difference(one: tuple[Any, ...], two: tuple[Any, ...]) -> str:
     return f"at {at}: {one[max(0, at - 12) : at + 3]} and {two[max(0, at - 12) : at + 3]}"
 
 
-@pytest.mark.slow
 def test_state_and_its_twin_evolve_identically(model: Model[Any]) -> None:
     for state in random_states(model, seed=1, walks=3, every=20 * FEWER.get(model.name, 1)):
         pairs = zip(
@@ -53,7 +54,6 @@ def test_state_and_its_twin_evolve_identically(model: Model[Any]) -> None:
             assert here == there, f"after {rounds} rounds, {first_difference(here, there)}"
 
 
-@pytest.mark.slow
 def test_states_of_one_shape_have_successors_of_one_shape(model: Model[Any]) -> None:
     without_readings = tuple(each for each in invariants_for(model) if not each.all_ghosts)
     checker = Checker.of(model, without_readings)

@@ -39,6 +39,7 @@ def test_every_kind_of_action_has_a_name_of_its_own(model: Model[Any]) -> None:
     assert [name for name, count in names.items() if count > 1] == []
 
 
+@pytest.mark.slow
 def test_disallowed_rule_has_no_enabled_actions(model: Model[Any]) -> None:
     for state in cached_random_states(model):
         for rule in model.rules:
@@ -58,6 +59,7 @@ def all_actions_of(rule: Any, state: Any) -> Iterator[Any]:
     return (rule.action(*values) for values in found)
 
 
+@pytest.mark.slow
 def test_enabled_actions_are_the_domains_filtered_by_precondition(model: Model[Any]) -> None:
     for state in cached_random_states(model):
         for rule in model.rules:
@@ -67,6 +69,7 @@ def test_enabled_actions_are_the_domains_filtered_by_precondition(model: Model[A
             assert list(rule.enabled(state)) == possible, rule.name
 
 
+@pytest.mark.slow
 def test_enabled_actions_are_within_the_domains(model: Model[Any]) -> None:
     for state in cached_random_states(model):
         for rule in model.rules:
@@ -75,6 +78,7 @@ def test_enabled_actions_are_within_the_domains(model: Model[Any]) -> None:
                 assert all(map(contains, rule.domains(state), values)), action
 
 
+@pytest.mark.slow
 def test_candidates_are_distinct_and_within_the_domains(model: Model[Any]) -> None:
     for state in random_states(model, walks=1):
         for rule in model.rules:
@@ -86,6 +90,7 @@ def test_candidates_are_distinct_and_within_the_domains(model: Model[Any]) -> No
                 assert len(set(listed)) == len(listed), rule.name
 
 
+@pytest.mark.slow
 def test_domains_only_grow_at_their_end(model: Model[Any]) -> None:
     start = model.start(model.config())
     before = {rule.name: rule.domains(start) for rule in model.rules}
@@ -109,6 +114,7 @@ def test_equal_states_have_equal_hashes_and_digests(model: Model[Any]) -> None:
     assert len({digest(state) for state in once}) == len(set(once))
 
 
+@pytest.mark.slow
 def test_step_does_not_mutate_the_previous_state(model: Model[Any]) -> None:
     for state in random_states(model, walks=1):
         was = digest(state)
@@ -117,6 +123,7 @@ def test_step_does_not_mutate_the_previous_state(model: Model[Any]) -> None:
         assert digest(state) == was
 
 
+@pytest.mark.slow
 def test_schedule_consists_of_enabled_steps(model: Model[Any]) -> None:
     schedules = [row for row in model.rules if isinstance(row, Schedule)]
     for state in cached_random_states(model):

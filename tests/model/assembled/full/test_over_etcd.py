@@ -82,6 +82,7 @@ def test_non_voter_is_not_chosen_as_the_first_leader() -> None:
     assert possible == [1, 2, 3]
 
 
+@pytest.mark.slow
 def test_spare_etcd_server_need_not_catch_up_for_recovery() -> None:
     config = FullConfig()
     state = FULL.start(evolve(config, raft=evolve(config.raft, spares=1)))
@@ -116,6 +117,7 @@ def test_a_write_takes_effect_when_etcd_has_applied_it(port: ClusterDriver) -> N
     assert answered.response.code == 201
 
 
+@pytest.mark.slow
 def test_write_not_applied_by_etcd_is_never_visible(port: ClusterDriver) -> None:
     def nothing(store: Store, call: InFlightCall) -> tuple[Store, Reply]:
         return store, TxnReply(store.revision, True)
@@ -227,6 +229,7 @@ def small_steps(port: ClusterDriver) -> Iterator[tuple[Action, int]]:
                 yield small, sum(isinstance(each, ApiEvent) for each in moved.observed)
 
 
+@pytest.mark.slow
 def test_each_step_has_at_most_one_api_write(port: ClusterDriver) -> None:
     writes = [(type(small).__name__, count) for small, count in small_steps(port) if count]
     assert sum(count for _, count in writes) > 10

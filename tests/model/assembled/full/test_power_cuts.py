@@ -1,5 +1,7 @@
 """One member of etcd that loses power, below a control plane without a scheduler."""
 
+import pytest
+
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.full import VARIANTS
@@ -9,6 +11,7 @@ from wavetank.model.cluster.users import Scale
 from wavetank.model.raft.group.rules import Apply, Crash, Restart, Sync, TimeOut
 
 
+@pytest.mark.slow
 def test_single_member_serves_no_read_before_recovering_its_commit() -> None:
     run = Run(FULL, VARIANTS["power cuts"], Checker.of(FULL, invariants_for(FULL)))
     written = (ElectFirst(1), WorkOff("deployment-controller"))

@@ -37,6 +37,7 @@ def small_steps(
                 state = moved.state
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [2, 3, 4])
 @pytest.mark.parametrize("model", [KUBE, FULL], ids=["kube", "full"])
 def test_step_makes_at_most_one_write_and_reports_it(model: Model[Any], seed: int) -> None:

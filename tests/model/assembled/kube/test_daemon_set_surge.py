@@ -2,12 +2,16 @@
 
 from typing import Any
 
+import pytest
+
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named, variants_of
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.users import RollOut, Scale
 from wavetank.model.interface import Action
+
+pytestmark = pytest.mark.slow
 
 ROLLOUT = RollOut("DaemonSet default/log", "web:2")
 

@@ -50,6 +50,7 @@ def test_every_enabled_action_gives_a_printable_digestible_state(seed: int) -> N
     assert digest(state)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_optimized_enabled_matches_the_generic_implementation(seed: int) -> None:
     for number, (state, _) in enumerate(walk(seed)):
@@ -78,6 +79,7 @@ def test_same_actions_give_the_same_state_for_any_hash_seed() -> None:
     assert len(digests) == 1
 
 
+@pytest.mark.slow
 def test_domains_only_grow_at_their_end() -> None:
     before: dict[str, list[tuple[object, ...]]] = {}
     for state, _ in walk(3):

@@ -7,6 +7,8 @@ import pytest
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
 
+pytestmark = pytest.mark.slow
+
 ALARMS = sorted((Path(__file__).parent / "alarms").glob("*.json"))
 
 

@@ -83,6 +83,7 @@ def test_the_bound_grows_with_the_batches_of_a_rollout(replicas: int) -> None:
     assert rounds_to_converge(state) == BASE_ROUNDS + (replicas + 1) * 13
 
 
+@pytest.mark.slow
 def test_recovery_waits_at_most_one_hour() -> None:
     """However long its pods have to be ready, the recovery phase stays bounded."""
     endless = slow_deployment(3, 2_000_000_000)

@@ -15,6 +15,8 @@ from wavetank.model.raft.group.disk import (
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.node import PersistentState
 
+pytestmark = pytest.mark.slow
+
 KEPT = st.sampled_from(("nothing", "part", "everything"))
 LUCK = st.sampled_from(("nothing", "part", "everything", "torn"))
 CHANGE = ConfChange((ConfChangeSingle(ChangeType.ADD_NODE, 4),), v1=True)
@@ -83,7 +85,6 @@ def is_prefix(log: Log, whole: Log) -> bool:
     return log.compacted == whole.compacted and common_prefix_index(log, whole) == log.last_index
 
 
-@pytest.mark.slow
 @MANY
 @given(disks())
 def test_generated_disks_are_valid(disk: Disk) -> None:
@@ -94,14 +95,12 @@ def test_generated_disks_are_valid(disk: Disk) -> None:
     assert disk.synced.commit <= disk.written.commit
 
 
-@pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
 def test_a_log_is_valid_after_every_crash(disk: Disk, luck: str) -> None:
     assert is_valid_log(stable_after_crash(disk, luck).log)
 
 
-@pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
 def test_synced_entries_are_lost_only_when_being_overwritten(disk: Disk, luck: str) -> None:
@@ -113,7 +112,6 @@ def test_synced_entries_are_lost_only_when_being_overwritten(disk: Disk, luck: s
         assert left in (disk.synced, disk.written), "a snapshot is there as a whole, or not"
 
 
-@pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
 def test_committed_entries_on_disk_are_never_lost(disk: Disk, luck: str) -> None:
@@ -126,7 +124,6 @@ def test_committed_entries_on_disk_are_never_lost(disk: Disk, luck: str) -> None
         assert mine == disk.synced.log.between(first, disk.synced.commit)
 
 
-@pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
 def test_term_and_vote_are_either_the_synced_or_the_written_ones(disk: Disk, luck: str) -> None:
@@ -136,7 +133,6 @@ def test_term_and_vote_are_either_the_synced_or_the_written_ones(disk: Disk, luc
     assert left.term >= disk.synced.term
 
 
-@pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
 def test_crash_never_yields_unwritten_data(disk: Disk, luck: str) -> None:
@@ -145,7 +141,6 @@ def test_crash_never_yields_unwritten_data(disk: Disk, luck: str) -> None:
     assert stable_after_crash(disk, luck).snapshot in (disk.synced.snapshot, disk.written.snapshot)
 
 
-@pytest.mark.slow
 @MANY
 @given(disks())
 def test_extreme_crash_outcomes_equal_the_synced_or_written_state(disk: Disk) -> None:
@@ -153,7 +148,6 @@ def test_extreme_crash_outcomes_equal_the_synced_or_written_state(disk: Disk) ->
     assert stable_after_crash(disk, "everything") == disk.written
 
 
-@pytest.mark.slow
 @MANY
 @given(disks())
 def test_partial_crash_outcome_preserves_some_but_not_all_entries(disk: Disk) -> None:
@@ -168,7 +162,6 @@ def test_partial_crash_outcome_preserves_some_but_not_all_entries(disk: Disk) ->
         assert left == disk.synced
 
 
-@pytest.mark.slow
 @MANY
 @given(disks())
 def test_torn_entry_with_data_is_dropped_on_recovery(disk: Disk) -> None:
@@ -185,7 +178,6 @@ def test_torn_entry_with_data_is_dropped_on_recovery(disk: Disk) -> None:
         assert recover_stable_state(left) == left.synced
 
 
-@pytest.mark.slow
 @MANY
 @given(disks(), KEPT)
 def test_a_crashed_disk_has_nothing_left_to_write(disk: Disk, kept: str) -> None:
@@ -195,7 +187,6 @@ def test_a_crashed_disk_has_nothing_left_to_write(disk: Disk, kept: str) -> None
     assert disk_after_torn_write(left) == left
 
 
-@pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
 def test_fully_synced_disk_loses_nothing(disk: Disk, luck: str) -> None:

@@ -1,5 +1,7 @@
 """Where the stories lead, with every invariant asked on the way."""
 
+import pytest
+
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.raft import VARIANTS
@@ -24,6 +26,7 @@ def test_a_snapshot_takes_the_place_of_a_longer_log() -> None:
     assert one.disk.synced.log.last_index > one.memory.node.unstable.snapshot.index
 
 
+@pytest.mark.slow
 def test_a_second_snapshot_comes_before_the_first_is_written() -> None:
     one = run_scenario(
         "lagging-follower-async-writes", FallBehind(1, heir=2, compacted=2, outages=2)

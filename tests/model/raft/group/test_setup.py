@@ -111,6 +111,7 @@ def test_voters_come_first_then_learners_then_spares() -> None:
     assert config.founders() == Configuration((1, 2), learners=(3, 4))
 
 
+@pytest.mark.slow
 @settings(max_examples=50, deadline=None)
 @given(CONFIGS)
 def test_a_group_starts_in_every_configuration(config: RaftConfig) -> None:

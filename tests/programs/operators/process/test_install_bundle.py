@@ -190,6 +190,7 @@ def test_a_service_of_another_workload_is_not_routed_to_the_operator(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_variables_and_files_come_from_the_cluster(config):
     session = Session(config)
     session.settle()

@@ -207,6 +207,7 @@ def test_random_values_are_accepted(tmp_path):
     assert (hunt.undecided, hunt.unrepeated) == (0, [])
 
 
+@pytest.mark.slow
 def test_requests_from_a_web_page_are_refused(tmp_path):
     source = """
     def reconcile(queue):
@@ -218,6 +219,7 @@ def test_requests_from_a_web_page_are_refused(tmp_path):
     assert state["ConfigMap default/first"]["data"] == {"code": "403"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "message"),
     [

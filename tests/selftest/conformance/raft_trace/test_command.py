@@ -64,6 +64,7 @@ def test_several_traces_end_with_a_summary_line(
     assert last.startswith("2 traces: 1 explained, 1 not explained, 0 undecided; ")
 
 
+@pytest.mark.slow
 def test_json_output_describes_the_unexplained_event(
     good: str, bad: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -110,6 +111,7 @@ def test_folder_argument_expands_to_its_traces(
     assert capsys.readouterr().out.startswith(f"{good}: explained: ")
 
 
+@pytest.mark.slow
 def test_snapshot_event_is_accepted_under_either_name(tmp_path: Path) -> None:
     named = tmp_path / "named.ndjson"
     often = (("compact", 3.0), ("change_conf", 5.0))

@@ -78,6 +78,7 @@ PLANS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PLANS)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_trace_of_the_model_is_explained(name: str, seed: int) -> None:
@@ -87,6 +88,7 @@ def test_a_trace_of_the_model_is_explained(name: str, seed: int) -> None:
     assert verdict.explained == verdict.events
 
 
+@pytest.mark.slow
 def test_changes_that_a_leader_did_not_validate_are_explained_by_a_named_assumption() -> None:
     config = NodeConfig(disable_conf_change_validation=True)
     events = trace(Plan(config=config, actions=500, often=(("change_conf", 5.0),)))
@@ -98,6 +100,7 @@ def test_changes_that_a_leader_did_not_validate_are_explained_by_a_named_assumpt
     assert not validate_trace(trace(Plan(actions=150)), "t").assumed
 
 
+@pytest.mark.slow
 def test_an_unvalidated_change_may_be_appended_without_an_event() -> None:
     """An empty change is not traced. Here one is proposed while another change is pending."""
     config = NodeConfig(disable_conf_change_validation=True)
@@ -130,6 +133,7 @@ def test_plans_cover_their_intended_events() -> None:
     } <= seen
 
 
+@pytest.mark.slow
 def test_the_dialect_is_recognised() -> None:
     for dialect in (
         TracerDialect(),
@@ -140,6 +144,7 @@ def test_the_dialect_is_recognised() -> None:
         assert detect_tracer_dialect(trace(plan)) == dialect
 
 
+@pytest.mark.slow
 def test_an_older_tracer_writes_one_replicate_for_an_append() -> None:
     for seed in range(4):
         verdict = validate_trace(
