@@ -99,8 +99,12 @@ def _add_singles(
 
 
 def _describe_corners(space: AssumptionSpace, done: int, total: int) -> str:
-    which = "all" if has_few_corners(space) else "the main"
-    count = f"{which} {done:,}" if done == total else f"{done:,} of {total:,}"
+    if done < total:
+        count = f"{done:,} of {total:,}"
+    elif has_few_corners(space):
+        count = f"all {done:,}"
+    else:
+        count = f"{done:,} selected"
     names = " and ".join(names_in_corners(space)).replace("startup", "start-up")
     text = f"in {count} corners of the durations"
     if names:

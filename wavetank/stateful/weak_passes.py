@@ -349,4 +349,4 @@ def _deadline_gaps(execution: Execution[Any], plane: ControlPlane) -> Iterator[t
             f"it ends while {name} has been false for {plane.clock - since} s, {advice}",
         )
     if run.checker.last_deadline(run.readings) > plane.clock and is_plain_test(execution.machine):
-        yield "open", f"it ends while an @always invariant is false, {advice}"
+        yield "open", f"it ends while an @always or built-in invariant is false, {advice}"
