@@ -30,7 +30,7 @@ hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about
 
 unexport PYTHONDONTWRITEBYTECODE  # or every test process compiles the model again
 
-test: $(READY)  ## Run the quick tests and the saved traces, on all cores
+test: $(READY)  ## Run the quick tests and the saved traces, on all cores (about two minutes)
 	$(PYTEST)
 
 test-slow: $(READY)  ## Run the tests marked slow, on all cores

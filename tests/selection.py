@@ -13,13 +13,11 @@ SLOW_MODULE = re.compile(r"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
 
 
 def names_paths(config):
-    """Return whether the command line names less than the whole suite."""
+    """Return whether the command line names a path other than the whole suite."""
     if config.args_source is not pytest.Config.ArgsSource.ARGS:
         return False
-    whole = {config.rootpath, config.rootpath / "tests", config.rootpath / "traces"}
-    return any(
-        Path(config.invocation_params.dir, each).resolve() not in whole for each in config.args
-    )
+    named = {Path(config.invocation_params.dir, each).resolve() for each in config.args}
+    return not named <= {config.rootpath, config.rootpath / "tests"}
 
 
 def is_quick_run(config):
