@@ -239,7 +239,7 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFEC
     _print_findings(tour.outages, found)
     if passed:
         names = ", ".join(", ".join(result.manifests) or result.model for result in passed)
-        searched = format_count(sum(result.steps for result in passed), "random step")
+        searched = format_count(sum(result.steps for result in passed), "step")
         print_line(f"No violation in {searched} of the unmodified models: {names}")
     for path in [path for stop in tour.stops for path in stop.saved][:1]:
         print_line(f"View a counterexample: wavetank show {shlex.quote(str(path))}")
