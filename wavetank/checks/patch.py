@@ -95,13 +95,13 @@ class CheckPatch:
     edits: list[tuple[Manifests, str, list[Edit]]] = field(factory=list)
     changes: list[str] = field(factory=list)
     notes: list[str] = field(factory=list)
-    manual: list[str] = field(factory=list)
-    manual_edits: list[tuple[Manifests, str, list[Edit]]] = field(factory=list)
     tried: set[str] = field(factory=set)
     untried: set[str] = field(factory=set)
     left_over: dict[str, str] = field(factory=dict)
     has_rejection: bool = False
     is_cut_short: bool = False
+    manual: list[str] = field(factory=list)
+    manual_edits: list[tuple[Manifests, str, list[Edit]]] = field(factory=list)
 
     def build(self) -> Patch:
         """Return the patch of the user's files. This renders charts and overlays again."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from typing import Any
 
 from attrs import evolve
 
@@ -13,6 +14,7 @@ from wavetank.checks.overlap_findings import run_times_of
 from wavetank.checks.rules import (
     collect_rule_declarations,
     containers,
+    install_order,
     misconfigurations,
     missing_pods,
     rollouts,
@@ -28,6 +30,7 @@ from wavetank.model.scheduler.config import SchedulerConfig
 
 REPLACEMENTS = {
     "play_to_peak": "wavetank.engine.operations.cron_jobs:play_to_peak",
+    "is_installed_before": "wavetank.checks.rules.install_order:precedes_in_install",
     "": "wavetank.checks.rules:collect_rule_declarations",
     "with_default_spreading": "wavetank.manifests.inventory.default_cluster:as_default_cluster",
 }
@@ -45,6 +48,11 @@ play_to_peak = partial(cron_jobs.play_to_peak, run_times=run_times_of)
 
 REQUESTS_PER_TARGET = 4
 """The former number of requests per round in the ``traffic`` model. Nothing reads it."""
+
+
+def is_installed_before(first: Any, second: Any) -> bool:
+    """Return whether an installation of only these objects has the first in an earlier step."""
+    return install_order.precedes_in_install(Manifests((first, second)), first, second)
 
 
 def suspect_misconfigurations(manifests: Manifests) -> Iterator[ManifestFinding]:

@@ -18,6 +18,9 @@ from wavetank.stateful.phases.timelines import MachineClient
 
 REPLACEMENTS = {"": "wavetank.engine.search:search"}
 
+MIN_PAIRS = 50
+"""The former number of pairs from which timelines replaced random runs. Nothing reads it."""
+
 setup_under = MachineSetup.under
 
 

@@ -74,8 +74,8 @@ class Coverage:
     reduction: tuple[str, ...] = ()
     lineage: tuple[str, ...] = ()
     margins: tuple[str, ...] = ()
-    climbed: int = 0
     reducible_pods: int = 0
+    fails_if_closed: tuple[Any, list[str], list[str]] | None = None
+    climbed: int = 0
     passed_slice: Reduction | None = None
     failed_only_on_slice: str = ""
-    fails_if_closed: tuple[Any, list[str], list[str]] | None = None

@@ -67,7 +67,7 @@ def declared_fields(
     return declared
 
 
-def behaviours_of(
+def possible_behaviours(
     config: KubeConfig, pod: Pod, container: Container, durations: tuple[Durations, ...]
 ) -> list[Behaviour]:
     """Return a container's behaviour under each of the durations, with what is declared for it."""
@@ -105,7 +105,7 @@ def _runs_under_shell(spec: PodSpec, container: Container) -> bool:
     return unsignalled_server(script)[1] == script.shells
 
 
-def seconds_to_stop(config: KubeConfig, pod: Pod, durations: Durations) -> int:
+def longest_stop_seconds(config: KubeConfig, pod: Pod, durations: Durations) -> int:
     """Return the most seconds from a pod's deletion until its scripted containers have exited."""
     spec = pod.spec
     grace, seconds = spec.termination_grace_period_seconds or 0, 0
@@ -113,6 +113,6 @@ def seconds_to_stop(config: KubeConfig, pod: Pod, durations: Durations) -> int:
         has_hook = "preStop" in (container.rest.get("lifecycle") or ())
         if config.precise_kubelet and _runs_under_shell(spec, container):
             return grace
-        for each in behaviours_of(config, pod, container, (durations,)):
+        for each in possible_behaviours(config, pod, container, (durations,)):
             seconds += grace if has_hook or each.stops_in is None else each.stops_in
     return min(seconds, grace)

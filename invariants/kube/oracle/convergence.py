@@ -7,10 +7,10 @@ controller that makes no progress therefore always reaches it.
 from __future__ import annotations
 
 from wavetank.invariants.kube.oracle.container_times import (
-    behaviours_of,
+    longest_stop_seconds,
     pod_like,
+    possible_behaviours,
     probe_delay,
-    seconds_to_stop,
 )
 from wavetank.invariants.kube.oracle.public_facts import max_clock_skew
 from wavetank.invariants.kube.oracle.rollouts import rollout_bounds
@@ -95,7 +95,9 @@ def rounds_for_slow_containers(plane: ControlPlane) -> int:
         obeys_probe_delays=any(each.obeys_probe_delays for each in config.durations.values()),
     )
     start = max((slowest.startup, *(_seconds_to_start(config, each, slowest) for each in samples)))
-    stop = max((slowest.shutdown, *(seconds_to_stop(config, each, slowest) for each in samples)))
+    stop = max(
+        (slowest.shutdown, *(longest_stop_seconds(config, each, slowest) for each in samples))
+    )
     if creation := max((each.creation for each in config.durations.values()), default=0):
         # Each start in a pod waits for the next round.
         starts = 1 + max((len(each.spec.init_containers) for each in samples), default=0)
@@ -108,7 +110,7 @@ def _seconds_to_start(config: KubeConfig, pod: Pod, durations: Durations) -> int
     """Return how long a pod takes to become ready, or 0 if no rollout would wait that long."""
 
     def seconds(container: Container) -> int:
-        behaviours = behaviours_of(config, pod, container, (durations,))
+        behaviours = possible_behaviours(config, pod, container, (durations,))
         waits = [n for each in behaviours for n in (each.responds_after, probe_delay(container))]
         return 0 if any(map(outlasts_recovery, waits)) else sum(waits)
 

@@ -17,10 +17,10 @@ from wavetank.invariants.kube.oracle.config_references import (
     volumes_of,
 )
 from wavetank.invariants.kube.oracle.container_times import (
-    behaviours_of,
     declared_fields,
     durations_of,
     pod_like,
+    possible_behaviours,
     probe_delay,
 )
 from wavetank.invariants.kube.oracle.convergence import outlasts_recovery
@@ -163,7 +163,7 @@ def _passes_probes(config: KubeConfig, spec: PodSpec, obj: Any) -> bool:
     return all(
         _container_stays_healthy(container, behaviour)
         for container in (*spec.init_containers, *spec.containers)
-        for behaviour in behaviours_of(config, pod_like(spec, obj), container, durations)
+        for behaviour in possible_behaviours(config, pod_like(spec, obj), container, durations)
     )
 
 

@@ -268,7 +268,7 @@ def _install_phase_and_wave(manifests: Manifests, obj: Any) -> tuple[int, int] |
     return (MAIN, wave) if hooks.strip() in ("", "Sync") else None
 
 
-def is_installed_before(manifests: Manifests, first: Any, second: Any) -> bool:
+def precedes_in_install(manifests: Manifests, first: Any, second: Any) -> bool:
     """Return whether a first installation has both objects, and the first in an earlier step."""
     one = _install_phase_and_wave(manifests, first)
     other = _install_phase_and_wave(manifests, second)
@@ -295,7 +295,7 @@ def _is_applied_after_workload(manifests: Manifests, source: Any, workload: Work
     waiter = workload.template_of
     has_pods = workload.kind != "CronJob" and (workload.replicas or workload.kind == "DaemonSet")
     is_awaited = workload.kind in ("Job", "Pod") if _is_helm_hook(waiter) else has_pods
-    if not is_installed_before(manifests, waiter, source) or waiter.metadata.uid or not is_awaited:
+    if not precedes_in_install(manifests, waiter, source) or waiter.metadata.uid or not is_awaited:
         return False
     releases = release_index_of(manifests)
     if releases.of(waiter).startswith("Kustomization "):

@@ -18,7 +18,7 @@ from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, st
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import FormerId, ManifestFinding, Severity, describe_similar_objects
 from wavetank.checks.rules.dependencies import dependencies_of
-from wavetank.checks.rules.install_order import is_installed_before
+from wavetank.checks.rules.install_order import precedes_in_install
 from wavetank.core.support.errors import did_you_mean
 from wavetank.core.support.relations import shortest_cycle
 from wavetank.invariants.operations.object_intent import webhook_service_has_ready_pod
@@ -489,7 +489,7 @@ def _requests_for_backend(
         for each in dependencies_of(backend)
         if each.name in generated_secrets(manifests)
     ]
-    if is_installed_before(manifests, hook.configuration, backend.template_of):
+    if precedes_in_install(manifests, hook.configuration, backend.template_of):
         needed.append(backend.template_of)
     for each in needed:
         yield _EarlyRequest(
@@ -515,7 +515,7 @@ def _helm_requests(manifests: Manifests, hook: _FailClosedWebhook) -> Iterator[_
     for each in manifests.resources:
         is_later = kind_rank(each) > kind_rank(configuration)
         is_later &= HELM_HOOK not in annotations_of(each)
-        is_later &= not is_installed_before(manifests, each, configuration)
+        is_later &= not precedes_in_install(manifests, each, configuration)
         if is_later and releases.are_together(each, configuration):
             yield _EarlyRequest(
                 _custom_resource_creation(each, plurals),

@@ -105,7 +105,7 @@ def service_shapes(
     manifests: Manifests,
     config: KubeConfig,
     backends: Mapping[str, Sequence[Workload]],
-    is_contended: Callable[[str], bool],
+    is_contended: Callable[[str], bool] = lambda service: True,
 ) -> dict[str, Hashable]:
     """Return the shapes of the Services in ``backends``, by kind and key.
 
