@@ -150,6 +150,14 @@ def timed_steps(clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> ManualCl
 
 
 @pytest.fixture
+def helm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """PATH has helm, which keeps its files in ``tmp_path``."""
+    monkeypatch.setenv("PATH", str(Path(require_program("helm")).parent), prepend=os.pathsep)
+    for name in ("CACHE", "CONFIG", "DATA"):
+        monkeypatch.setenv(f"HELM_{name}_HOME", str(tmp_path / "helm"))
+
+
+@pytest.fixture
 def kustomize(monkeypatch: pytest.MonkeyPatch) -> None:
     """PATH has kustomize, or kubectl, which includes it."""
     program = find_program("kustomize") or require_program("kubectl")

@@ -14,7 +14,7 @@ from tests.checks.upgrade_inputs import claim, obj, service, template, workload
 from wavetank.cli import main
 
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
-needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="needs helm")
+needs_helm = pytest.mark.usefixtures("helm")
 
 INVALID = service("broken", ports=[{"port": 0}])
 LEFTOVER = service("leftover", selector={"app": "gone"}, type="NodePort")

@@ -9,7 +9,6 @@ import pytest
 from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.pairs import shop
 from tests.docs.output import assert_documented
-from tests.manifests.repository.conftest import helm  # noqa: F401
 from tests.manifests.repository.layouts import OWN_SOURCE, URL, chart, gitops_object
 from wavetank.cli import main
 

@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.real_programs import require_program
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
 from wavetank.core.support.errors import BadInput
@@ -55,11 +54,6 @@ PROBE = {"tcpSocket": {"port": 80}}
 def in_project(tmp_path, monkeypatch):
     (tmp_path / ".git").mkdir()
     monkeypatch.chdir(tmp_path)
-
-
-@pytest.fixture
-def helm(monkeypatch):
-    monkeypatch.setenv("PATH", str(Path(require_program("helm")).parent), prepend=os.pathsep)
 
 
 def write(files):
