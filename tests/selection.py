@@ -9,20 +9,25 @@ from pathlib import Path
 
 import pytest
 
+from tests.shipped_traces import TRACES, shipped_traces
+
 SLOW_MODULE = re.compile(r"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
 
 
 def names_paths(config):
-    """Return whether the command line names a path other than the whole suite."""
+    """Return whether the command line names paths other than those of the whole suite."""
     if config.args_source is not pytest.Config.ArgsSource.ARGS:
         return False
     named = {Path(config.invocation_params.dir, each).resolve() for each in config.args}
-    return not named <= {config.rootpath, config.rootpath / "tests"}
+    root = config.rootpath
+    return named not in ({root}, {root / "tests"}, {root / "tests", root / "traces"})
 
 
 def is_quick_run(config):
-    options = ("keyword", "markexpr", "lf")
-    return not names_paths(config) and not any(config.getoption(each, None) for each in options)
+    """Return whether no tests are chosen. Without failures, ``--last-failed`` chooses none."""
+    repeats_failures = config.getoption("lf", False) and config.cache.get("cache/lastfailed", {})
+    is_chosen = config.getoption("keyword") or config.getoption("markexpr") or repeats_failures
+    return not is_chosen and not names_paths(config)
 
 
 def pytest_ignore_collect(collection_path, config):
@@ -33,7 +38,14 @@ def pytest_ignore_collect(collection_path, config):
     return None
 
 
+def is_private_trace(path):
+    """A trace that an example has saved in the clone needs that example, and may fail."""
+    return path.parent == TRACES and path not in shipped_traces()
+
+
 def pytest_collection_modifyitems(config, items):
+    if not names_paths(config):
+        items[:] = [item for item in items if not is_private_trace(item.path)]
     if is_quick_run(config):
         items[:] = [item for item in items if not item.get_closest_marker("slow")]
 

@@ -6,6 +6,8 @@ import pytest
 
 from tests.docs.test_code_blocks import run
 from tests.paths import ROOT
+from tests.selection import is_private_trace
+from tests.shipped_traces import TRACES, shipped_traces
 
 pytestmark = pytest.mark.slow
 
@@ -50,6 +52,7 @@ def project(tmp_path):
         ("", {"quick"}),
         (".", {"quick"}),
         ("tests/", {"quick"}),
+        ("--last-failed", {"quick"}),
         ("-m slow", {"costly", "long"}),
         ("-k long", {"long"}),
         ("tests/test_module.py", {"long"}),
@@ -74,3 +77,8 @@ def test_a_run_of_the_suite_prints_only_unexpected_warnings(project, arguments, 
     assert "UserWarning: a surprise" in output
     assert ("an expected warning" in output) == is_whole
     assert ("the summary of a machine" in output) == is_whole
+
+
+def test_only_a_trace_that_git_does_not_know_is_private():
+    assert is_private_trace(TRACES / "full-replicas_converge-276797f6.json")
+    assert not any(map(is_private_trace, (*shipped_traces(), ROOT / "tests" / "test_a.py")))

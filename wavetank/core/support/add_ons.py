@@ -96,7 +96,7 @@ LABORATORY = AddOn(
     """,
     uses=f"""
         {_FOUNDATION} search.explore search.walks
-        search.generation programs.etcd programs.processes programs.serve
+        search.generation programs.etcd programs.processes programs.serve stateful.machines
     """,
     offers={
         "cli.tour": "run_tour TOUR_TRACE_DIR",
