@@ -10,7 +10,8 @@ THIRD = Path(__file__).parent / "releases" / "3644b9e3"
 FOURTH = Path(__file__).parent / "releases" / "caa8cdb3"
 FIFTH = Path(__file__).parent / "releases" / "30674355"
 SIXTH = Path(__file__).parent / "releases" / "383a31e5"
-RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH)
+SEVENTH = Path(__file__).parent / "releases" / "4861262d"
+RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH)
 
 EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 """Whether to run every case of the slow tests instead of a sample."""

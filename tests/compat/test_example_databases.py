@@ -13,14 +13,14 @@ from hypothesis.errors import Unsatisfiable
 from hypothesis.internal.reflection import function_digest
 from hypothesis.stateful import get_state_machine_test, run_state_machine_as_test
 
-from tests.compat.fixtures import FIFTH, FOURTH, SIXTH, frozen
+from tests.compat.fixtures import FIFTH, FOURTH, SEVENTH, SIXTH, frozen
 from wavetank.stateful.runner import run_machine_test
 
 pytestmark = pytest.mark.slow
 
 STORED = [
     pytest.param(release, name, id=f"{release.name}-{name}")
-    for release in (FOURTH, FIFTH, SIXTH)
+    for release in (FOURTH, FIFTH, SIXTH, SEVENTH)
     for name in frozen(release / "example_database", "keys")
     if name != "Shop"
 ]

@@ -4,13 +4,13 @@ import json
 
 import pytest
 
-from tests.compat.fixtures import FIFTH, FOURTH, SIXTH, THIRD, label
+from tests.compat.fixtures import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, label
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize(
-    "release, last", [(THIRD, 2), (FOURTH, 1), (FIFTH, 1), (SIXTH, 1)], ids=label
+    "release, last", [(THIRD, 2), (FOURTH, 1), (FIFTH, 1), (SIXTH, 1), (SEVENTH, 1)], ids=label
 )
 def test_traces_of_machines_reproduce_their_violations(release, last, wavetank):
     folder = release / "machine_traces"
@@ -20,7 +20,9 @@ def test_traces_of_machines_reproduce_their_violations(release, last, wavetank):
     assert [(each["outcome"], each["step"]) for each in results] == [("same", 3), ("same", last)]
 
 
-@pytest.mark.parametrize("release, count", [(FOURTH, 5), (FIFTH, 8), (SIXTH, 8)], ids=label)
+@pytest.mark.parametrize(
+    "release, count", [(FOURTH, 5), (FIFTH, 8), (SIXTH, 8), (SEVENTH, 8)], ids=label
+)
 def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(release, count, wavetank):
     folder = release / "example_database"
     traces = sorted(map(str, folder.glob("traces/*.json")))

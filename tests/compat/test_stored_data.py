@@ -7,7 +7,7 @@ import zlib
 
 import pytest
 
-from tests.compat.fixtures import EXHAUSTIVE, RELEASES, SECOND, SIXTH, frozen, label
+from tests.compat.fixtures import EXHAUSTIVE, RELEASES, SECOND, SEVENTH, frozen, label
 from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
@@ -57,7 +57,7 @@ def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path
     assert code == old["exit_code"], result
     assert {count: result[count] for count in COUNTS} == old["final"]
     backups = list((tmp_path / name).glob("wavetank-0.*"))
-    if (release, __version__) == (SIXTH, "0.5.0"):  # the present version migrates nothing
+    if (release, __version__) == (SEVENTH, "0.6.0"):  # the present version migrates nothing
         assert not backups
         return
     (backup,) = backups

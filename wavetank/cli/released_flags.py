@@ -132,7 +132,7 @@ _ADDED_IN_SIXTH = {  # 383a31e5
     "serve": "shutdown-seconds",
 }
 _SIXTH = {name: f"{(_FOURTH | _FIFTH)[name]} {added}" for name, added in _ADDED_IN_SIXTH.items()}
-_SEVENTH = {"check": f"{_SIXTH['check']} no-patch"}  # 0.6.0
+_SEVENTH = {"check": f"{_SIXTH['check']} no-patch"}  # 4861262d
 
 
 def released_flag(command: str, prefix: str) -> str | None:

@@ -1,0 +1,3 @@
+valuesFrom:
+  - {kind: ConfigMap, name: settings, valuesKey: count, targetPath: replicas}
+  - {kind: ConfigMap, name: sizes}

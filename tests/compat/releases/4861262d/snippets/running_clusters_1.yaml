@@ -1,0 +1,12 @@
+# k8s/db.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  replicas: 3
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      containers:
+        - {name: db, image: "db:1", readinessProbe: {tcpSocket: {port: 5432}}}

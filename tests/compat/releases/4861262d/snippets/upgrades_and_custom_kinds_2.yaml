@@ -1,0 +1,5 @@
+# site.yaml
+apiVersion: example.com/v1
+kind: Site
+metadata: {name: blog}
+spec: {servers: 2}
