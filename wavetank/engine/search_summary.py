@@ -136,6 +136,8 @@ def _add_later_stages(scope: SearchScope, space: AssumptionSpace, played: _Cover
     for stage, title in _LATER_STAGES.items():
         if first.left[stage]:
             sampled.append(f"{first.format_progress(stage)} {title}s")
+        elif first.played[stage] == 1:
+            complete.append(f"the one {title}")
         elif first.played[stage]:
             complete.append(f"all {first.played[stage]:,} {title}s")
     scope.complete += [" and ".join(complete) + where] if complete else []
