@@ -456,3 +456,29 @@ def test_a_sole_crashed_replica_is_the_cause_in_kube(start):
     assert cluster.inject("crash_process", "scheduler")
     cause = claim_lines(cluster, controllers_reconcile(within=5))[1]
     assert cause == "scheduler is down, and has no standby"
+
+
+WITHOUT_STANDBYS = """
+from wavetank import ControlPlaneConfig
+from wavetank.stateful import FullMachine, controllers_reconcile
+
+
+def test_without_standbys(tank_simulation):
+    hosts = ControlPlaneConfig(hosts=3)
+    cluster = tank_simulation(machine=FullMachine, control_plane=hosts, check_model=False)
+    cluster.claim(controllers_reconcile(within=40))
+    assert cluster.inject("crash_process", "scheduler#2")
+    assert cluster.inject("crash_process", "scheduler#3")
+    assert cluster.inject("crash_host", "cp1")
+    cluster.run_for(60)
+"""
+
+
+def test_crashed_standbys_are_the_reason_that_nobody_takes_the_lease(tmp_path):
+    (tmp_path / "test_plane.py").write_text(WITHOUT_STANDBYS)
+    report = run_pytest_in_fork(tmp_path, "-q").stdout.str()
+    assert "because a crash has stopped scheduler#2 and scheduler#3" in report
+    assert "usual remedy: keep a standby running" in report
+    assert "lease_duration" not in report
+    assert "test_plane.py:13: cluster.run_for(60)" in report
+    assert "raise AssertionError" not in report

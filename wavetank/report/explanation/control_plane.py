@@ -194,6 +194,8 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
         causes = dated(explain_server(then, server) or explain_blocked_lease(then), then, history)
     if not any(is_server_usable(plane, plane.connections[each]) for each in replicas):
         return [*causes, *control_plane_causes(kind, text, "run three control-plane hosts", fault)]
+    if fault is not None and (crashes := _explain_crashed_standbys(history, replicas, holder)):
+        return [*causes, *control_plane_causes(kind, text, "", fault), *crashes]
     topology = topology_of(plane)
     wait = f"allow for the lease_duration of {topology.lease_duration} s that a standby waits"
     if is_obstacle_gone:  # a more patient holder would have kept its Lease
@@ -202,6 +204,25 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
     else:
         advice = f"{wait}, or shorten it"
     return [*causes, *control_plane_causes(kind, text, advice, fault)]
+
+
+def _explain_crashed_standbys(
+    history: History, replicas: Sequence[ProcessName], holder: str
+) -> list[Cause]:
+    """Return that faults have stopped every standby that could take the Lease, if they have."""
+    plane = history.plane
+    others = (each for each in replicas if each != holder)
+    standbys = [each for each in others if is_server_usable(plane, plane.connections[each])]
+    faults = [history.disturbance_that_changed(partial(_is_up, name=each)) for each in standbys]
+    if not standbys or None in faults or any(_is_up(plane, each) for each in standbys):
+        return []
+    text = f"no standby takes over, because a crash has stopped {' and '.join(standbys)}"
+    advice = "keep a standby running on another host"
+    return control_plane_causes(CauseKind.LOST_LEASE, text, advice, *faults)
+
+
+def _is_up(plane: ControlPlane, name: ProcessName) -> bool:
+    return plane.processes[name].up
 
 
 def dated(causes: Sequence[Cause], then: History, now: History) -> list[Cause]:

@@ -11,6 +11,7 @@ import traceback
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Any, TypeVar
 
 from attrs import evolve
@@ -257,7 +258,8 @@ def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     frames = traceback.extract_tb(
         failure.traceback if error is failure.error else error.__traceback__
     )
-    entry = next((each for each in frames if each.name == failure.name), None)
+    named = (each for each in frames if each.name == failure.name)
+    entry = next((each for each in named if not _is_built_in_claim(each)), None)
     file = entry.filename if entry else file_of_module(failure.machine.__module__)
     lines = [_format_frame(each) for each in frames if each.filename == file][-1:]
     message = str(error) if isinstance(error, AssertionError) else _format_exception(error)
@@ -269,6 +271,10 @@ def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     if failure.refusal:
         lines.append(failure.refusal)
     return tuple(map(_escape_and_truncate, lines))
+
+
+def _is_built_in_claim(frame: traceback.FrameSummary) -> bool:
+    return Path(frame.filename).is_relative_to(Path(__file__).parents[1])
 
 
 def _format_frame(frame: traceback.FrameSummary) -> str:
