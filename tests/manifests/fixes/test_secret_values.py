@@ -18,7 +18,6 @@ from tests.manifests.fixes.test_rendered import (
     overlay,
     write,
 )
-from tests.manifests.fixes.test_rendered import helm as helm
 from tests.manifests.fixes.test_rendered import in_project as in_project
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput

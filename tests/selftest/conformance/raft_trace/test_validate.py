@@ -111,6 +111,7 @@ def test_an_unvalidated_change_may_be_appended_without_an_event() -> None:
     assert validate_trace(events, "t").agrees
 
 
+@pytest.mark.slow
 def test_plans_cover_their_intended_events() -> None:
     seen: set[str] = set()
     for name, plan in PLANS.items():
