@@ -348,6 +348,7 @@ def test_the_active_service_is_not_suggested_as_the_preview(tmp_path):
     assert "web-active" not in found.story[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cpu", "fits"), [(1.5, False), (2, True)])
 def test_blue_green_needs_room_for_a_second_set(cpu, fits, tmp_path):
     manifests = read(tmp_path, [rollout(BLUE_GREEN), service(), node("a", cpu)])

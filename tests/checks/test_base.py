@@ -556,6 +556,7 @@ def test_the_files_of_a_retired_application_count_as_removed(judge, container, c
     assert "ConfigMap shop/settings" in change["removed"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("generator", "code"), [("pullRequest", 0), ("pulRequest", 1)])
 def test_a_generator_that_needs_the_network_is_remote(judge, generator, code):
     spec = {"generators": [{generator: {}}], "template": {"spec": {"project": "default"}}}

@@ -73,6 +73,7 @@ def schedule(*objects, **config):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("objects", "nodes"),
     [

@@ -82,6 +82,7 @@ def test_a_misspelt_claim_is_one_error(checked):
     assert "did you mean 'data'" in finding.story[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("objects", "advice"),
     [

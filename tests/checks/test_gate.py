@@ -119,6 +119,7 @@ def test_a_finding_in_standard_input_names_its_helm_template(check, monkeypatch)
     assert '"uri": "charts/shop/templates/lost.yaml"' in check("", "--format=sarif", path="-")[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "code"),
     [

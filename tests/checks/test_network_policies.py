@@ -108,6 +108,7 @@ def test_exposed_services_need_a_rule_for_their_clients(tmp_path):
     assert verdicts(tmp_path, ORDERS[0], service("orders", type="LoadBalancer"), local) == warning
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "rules", [ingress(port=80), ingress(pod_peer("other")), egress({"to": [PUBLIC]})]
 )
@@ -128,6 +129,7 @@ def call_in_model(tmp_path, rules):
     return run, seen.outcome
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rules", "expected"), CASES)
 def test_the_model_and_its_invariants_agree(tmp_path, rules, expected):
     run, outcome = call_in_model(tmp_path, rules)

@@ -100,10 +100,7 @@ def test_suggestion_names_the_missing_setting(tmp_path: Path, container, pod, su
     path.write_text(shop(container=container, pod=pod) + SERVICE)
     manifests = read_manifests([str(path)])
     causes = list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))
-    if suggestion is None:
-        assert not causes
-    else:
-        assert causes[0].suggestion.startswith(suggestion)
+    assert causes[0].suggestion.startswith(suggestion)
 
 
 def test_pods_ready_before_they_listen_drop_requests(tmp_path: Path) -> None:

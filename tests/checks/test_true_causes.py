@@ -201,6 +201,7 @@ def test_pod_that_rejects_the_allowed_topology_does_not_pass(tmp_path, capsys):
     assert check(write(tmp_path / "app.yaml", *objects), capsys)[0] != 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("mode", "nodes"), [({}, 6), (IMMEDIATE, 3)])
 def test_machine_gets_more_nodes_only_if_it_needs_them(tank_simulation, tmp_path, mode, nodes):
     path = write(tmp_path / "app.yaml", storage_class({ZONE: ["x"]}) | mode, *archive())

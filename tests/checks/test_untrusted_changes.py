@@ -144,6 +144,7 @@ def test_old_version_is_confined_too(check):
     assert code == 2 and "outside the repository" in text and MARK not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--config=.wavetank.yaml",)])
 @pytest.mark.parametrize(
     "setting",

@@ -10,6 +10,8 @@ from wavetank.checks.upgrade.plan import plan_upgrade
 from wavetank.manifests import read_manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 
+pytestmark = pytest.mark.slow
+
 RBAC = "rbac.authorization.k8s.io/v1"
 LOST, REJECTED = "upgrade-removes-permissions", "upgrade-rejected"
 
@@ -66,7 +68,6 @@ def test_static_upgrade_findings(name, tmp_path):
     assert [each.type.id for each in found] == [expected] * bool(expected)
 
 
-@pytest.mark.slow
 def test_the_fix_for_a_claim_template_fits_the_changed_field(tmp_path):
     labelled = stateful_set()
     labelled["spec"]["volumeClaimTemplates"][0]["metadata"]["labels"] = {"team": "a"}

@@ -170,6 +170,7 @@ def test_shrink_reports_an_already_minimal_trace(
     assert "already minimal" in capsys.readouterr().out.splitlines()[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["models", "invariants", "defects"])
 def test_listings_print_as_tables_and_json(
     command: str, capsys: pytest.CaptureFixture[str]

@@ -84,6 +84,7 @@ def test_a_rollout_is_seen_in_the_store():
     assert any(is_rolling(transition.world.store) for *_, transition in steps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "defect, module, name, types, by",
     [

@@ -71,6 +71,7 @@ def test_every_name_resolves_except_those_listed_as_removed(run):
     run(check)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "statement, old, new",
     [

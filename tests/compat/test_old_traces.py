@@ -30,7 +30,7 @@ def only(release, pattern):
 
 @pytest.mark.slow
 def test_every_shipped_trace_opens():
-    assert len(SHIPPED) == 35 + 161 + 163 + 189 + 189 + 189
+    assert len(SHIPPED) == 35 + 161 + 163 + 189 + 189 + 189 + 190
     named_alike = 0
     for path in SHIPPED:
         trace = read_trace(path)
@@ -64,6 +64,7 @@ def test_a_trace_whose_states_were_corrected_keeps_its_violation(path):
     assert (outcome.outcome, outcome.drifted) == ("same", 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", [e for e in REPLAYED if e not in CORRECTED + DRIFTED], ids=label)
 def test_a_trace_reproduces_its_violation_without_drift(path):
     outcome = replay(read_trace(path))
@@ -114,6 +115,7 @@ def test_positions_select_what_they_selected_in_the_first_release(run):
     assert (outcome.outcome, outcome.drifted) == ("holds", None), outcome.why
 
 
+@pytest.mark.slow
 def test_a_position_that_selects_nothing_is_reported_at_its_step():
     trace = old_trace(actions=[{"do": "delete_pod", "position": 4, "force": False}], digests=[])
     assert trace.actions == (DeletePod("<position 4>"),)

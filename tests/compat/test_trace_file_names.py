@@ -32,6 +32,7 @@ def clone(tmp_path, monkeypatch):
     return tmp_path
 
 
+@pytest.mark.slow
 def test_every_released_name_resolves_to_the_trace_with_its_model_id_and_digest(clone):
     present = {identity(path): path for path in shipped_traces()}
     names = {path.name for release in RELEASES for path in release.glob("traces/*.json")}
@@ -68,6 +69,7 @@ def test_a_file_that_still_has_the_former_name_is_used(clone):
     assert resolve_bundled(Path("traces", OLD)) == Path("traces", OLD)
 
 
+@pytest.mark.slow
 def test_replay_and_show_take_a_former_name_outside_a_clone(wavetank, tmp_path):
     assert wavetank("replay", f"traces/{OLD}").returncode == 1
     assert wavetank("show", f"traces/{OLD}").returncode == 0
@@ -84,6 +86,7 @@ def test_rebasing_by_a_former_name_updates_the_renamed_file(wavetank, clone):
     assert json.loads(path.read_text())["digests"] != stale
 
 
+@pytest.mark.slow
 def test_pytest_takes_a_former_name_and_shows_the_present_one(clone):
     result = run_pytest_in_fork(clone, "-v", f"traces/{OLD}")
     result.assert_outcomes(passed=2)

@@ -33,6 +33,7 @@ def raft_invariants():
     return {invariant.name for invariant in invariants_for(model_named("raft"))}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "example", ["controller", "defect", "fault", "invariant", "proof", "model"]
 )

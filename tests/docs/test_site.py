@@ -14,6 +14,7 @@ def without_spacing(html):
     return re.sub(r"\s|</?p>", "", html)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "page",
     [

@@ -47,6 +47,7 @@ def test_z3_is_called_only_on_request(ask, z3_calls):
     assert (ask(4).z3, len(z3_calls)) == ("confirmed", 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replicas", "question", "verdict"),
     [

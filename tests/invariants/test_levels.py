@@ -213,6 +213,7 @@ def test_a_machines_own_invariant_is_custom_in_a_replay():
     assert placeholder_invariant("web_is_available").level is Level.CUSTOM
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("anomaly", ["kube-B2", "kube-K1", "kube-C3", "raft-R10"])
 def test_a_violated_anomaly_is_neither_a_guarantee_nor_a_deviation(anomaly):
     trace = read_trace(next((ROOT / "traces").glob(f"{anomaly}-*")))

@@ -22,6 +22,7 @@ def trace_and_claim(anomaly):
     return trace, claim
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("anomaly", CONFIRMABLE.split())
 def test_the_violated_claim_reads_only_public_state(anomaly):
     _, claim = trace_and_claim(anomaly)

@@ -149,6 +149,7 @@ def test_written_data_is_read_back(seed):
         assert parsed(as_json) == parsed(as_yaml) == [data]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_the_fast_parser_agrees_with_the_regular_one(seed):
     random, compared = Random(seed), 0

@@ -120,6 +120,7 @@ def test_store_index_agrees_with_listing(walk):
     assert len({state.endpoints("web") for state in walk}) > 1
 
 
+@pytest.mark.slow
 def test_idle_checks_miss_no_enabled_action(walk):
     for check, actions in (
         (has_pending_container_action, spontaneous_container_actions),

@@ -229,6 +229,7 @@ def test_show_prints_the_events_of_other_objects_on_request(capsys, tmp_path):
     assert "SuccessfulCreate" in show(capsys, "--step", "2", "-v", trace=path)[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "trace", "error"),
     [

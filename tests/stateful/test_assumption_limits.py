@@ -96,6 +96,7 @@ def test_a_declared_range_is_varied_for_workloads_that_rules_create(app):
     assert "a Job's run 0 to 60 s" in ranges.describe(lambda key, name, each: str(each))
 
 
+@pytest.mark.slow
 def test_a_lag_beyond_the_limit_is_refused(tank_simulation, app):
     with pytest.raises(BadInput, match="endpoints: expected whole seconds up to 300"):
         tank_simulation(app(web(), SERVICE).manifests, durations={"endpoints": 301})

@@ -160,6 +160,7 @@ def test_a_declared_behaviour_wins(app):
         duration_ranges(config, {"web": {"startup": 9}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "message"),
     [

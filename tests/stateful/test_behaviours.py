@@ -138,6 +138,7 @@ def test_memory_above_the_limit_is_explained_and_replayed(app, tmp_path):
     assert replay(read_trace(saved)).outcome == "same"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "changes", "message"),
     [

@@ -238,6 +238,7 @@ def test_a_service_for_one_pod_is_checked_only_if_nothing_else_matches(tmp_path,
     assert bool(selection.unchecked) == (pattern == "*")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "routed", "is_left_out"),
     [("grpc", 80, True), ("grpc", 81, False), ("admn", 80, False)],

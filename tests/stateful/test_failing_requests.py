@@ -93,6 +93,7 @@ def test_full_model_has_the_query(tank_simulation):
     assert causes(cluster, allow_partial=True) == {("cluster IP", "no endpoints")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "path"),
     [

@@ -54,6 +54,7 @@ def shop_machine(folder, strategy):
     return Shop
 
 
+@pytest.mark.slow
 def test_test_case_is_created_once_and_keeps_user_settings():
     class Mine(RaftMachine):
         pass

@@ -138,6 +138,7 @@ def test_objects_are_named_as_in_kubectl(tank_simulation):
     assert caught[0].filename == __file__
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "call, message",
     [

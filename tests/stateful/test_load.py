@@ -88,6 +88,7 @@ def test_requests_notice_an_overload_that_probes_do_not(start, probe):
     assert not cluster.state.failing_requests("api")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("loads", "capacities"),
     [

@@ -98,6 +98,7 @@ def test_an_outage_ends_when_the_node_is_dropped(start):
     assert cluster.state.clock - began == 22
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("durations", "message"),
     [

@@ -60,6 +60,7 @@ def restarted(cluster):
     return {each.name for each in statuses if each.restart_count}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("resources", "pod", "is_possible"),
     [
@@ -95,6 +96,7 @@ def test_a_node_that_reserves_nothing_hangs_until_it_is_healed(simulate_document
     assert cluster.run_until(lambda state: state.serving_pods("proxy"), within=60)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("proxy", "uses", "culprit", "killed"),
     [

@@ -1,11 +1,14 @@
 """The Hypothesis state machines of all five models, with every built-in invariant.
 
+The quick tests have one short machine of each model.
+
 These are ordinary Hypothesis tests: try ``--hypothesis-profile soak`` or ``--hypothesis-seed``.
 """
 
+import pytest
 from hypothesis.stateful import initialize, invariant
 
-from wavetank import Deployment, FullConfig
+from wavetank import Deployment, FullConfig, KubeConfig
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.invariant import Kind
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
@@ -51,9 +54,33 @@ class Full(FullMachine):
         assert len(self.state.etcd.group.members) == 3
 
 
-TestRaft = Raft.TestCase
-TestEtcd = Etcd.TestCase
-TestKube = Kube.TestCase
-TestNetwork = Network.TestCase
-TestGeneratedFull = GeneratedFull.TestCase
+class ShortRaft(RaftMachine):
+    default_examples = 10
+
+
+class ShortEtcd(EtcdMachine):
+    default_examples = 6
+
+
+class ShortKube(KubeMachine):
+    config = KubeConfig()
+    default_examples = 6
+    max_disturbances = 0
+
+
+class ShortNetwork(NetworkMachine):
+    default_examples = 3
+    max_disturbances = 0
+
+
+TestShortRaft = ShortRaft.TestCase
+TestShortEtcd = ShortEtcd.TestCase
+TestShortKube = ShortKube.TestCase
+TestShortNetwork = ShortNetwork.TestCase
 TestFull = Full.TestCase
+
+TestRaft = pytest.mark.slow(Raft.TestCase)
+TestEtcd = pytest.mark.slow(Etcd.TestCase)
+TestKube = pytest.mark.slow(Kube.TestCase)
+TestNetwork = pytest.mark.slow(Network.TestCase)
+TestGeneratedFull = pytest.mark.slow(GeneratedFull.TestCase)

@@ -8,6 +8,8 @@ from wavetank import read_trace, replay, save_trace
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine
 
+pytestmark = pytest.mark.slow
+
 ZONE = "topology.kubernetes.io/zone"
 AGENT = deployment("agent").replace("Deployment", "DaemonSet").replace("  replicas: 2\n", "")
 AGENT = AGENT.replace("strategy", "updateStrategy")
@@ -42,7 +44,6 @@ def hosts(cluster, workload="web"):
     return sorted(pod.spec.node_name for pod in cluster.state.serving_pods(workload))
 
 
-@pytest.mark.slow
 def test_an_applied_node_runs_pods(tank_simulation, app):
     cluster = tank_simulation(machine=app(deployment(pod="\n      nodeSelector: {}")))
     node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n4", "labels": {"a": "b"}}}
@@ -53,7 +54,6 @@ def test_an_applied_node_runs_pods(tank_simulation, app):
     assert hosts(cluster) == ["n4", "n4"]
 
 
-@pytest.mark.slow
 def test_add_node_copies_a_node(tank_simulation, app):
     cluster = tank_simulation(machine=app(AGENT))
     name = cluster.kubectl.add_node(like="n2", zone="zone-d", labels={"pool": "new"})
@@ -67,7 +67,6 @@ def test_add_node_copies_a_node(tank_simulation, app):
     assert name in hosts(cluster, "agent")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "machine, surge",
     [
@@ -95,7 +94,6 @@ def test_an_upgrade_replaces_all_nodes_within_the_budget(tank_simulation, app, m
     assert cluster.run_until(lambda state: len(state.pods_of("agent")) == 3, within=120)
 
 
-@pytest.mark.slow
 def test_a_blocked_drain_names_the_budget_and_continues_later(tank_simulation, app):
     cluster = tank_simulation(machine=app(deployment(spread=True), BUDGET))
     pod = cluster.state.ready_pods("web")[0]
@@ -108,7 +106,6 @@ def test_a_blocked_drain_names_the_budget_and_continues_later(tank_simulation, a
     assert pod.spec.node_name not in node_names(cluster)
 
 
-@pytest.mark.slow
 def test_the_node_goes_when_its_drain_times_out(tank_simulation, app):
     cluster = tank_simulation(machine=app(deployment(spread=True), BUDGET))
     began = cluster.state.clock
@@ -117,7 +114,6 @@ def test_the_node_goes_when_its_drain_times_out(tank_simulation, app):
     assert cluster.run_until(lambda: len(hosts(cluster)) == 2, within=120)
 
 
-@pytest.mark.slow
 def test_uncordoning_abandons_an_upgrade(tank_simulation, app):
     cluster = tank_simulation(machine=app(deployment(spread=True), BUDGET))
     assert not cluster.kubectl.upgrade_nodes()
@@ -127,7 +123,6 @@ def test_uncordoning_abandons_an_upgrade(tank_simulation, app):
     assert "n3" in node_names(cluster)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("zone, pods", [(None, 1), ("zone-d", 0)])
 def test_a_volume_needs_a_replacement_in_its_zone(tank_simulation, app, zone, pods):
     cluster = tank_simulation(machine=app(DATABASE))
@@ -136,7 +131,6 @@ def test_a_volume_needs_a_replacement_in_its_zone(tank_simulation, app, zone, po
     assert len(hosts(cluster, "db")) == pods
 
 
-@pytest.mark.slow
 def test_a_lost_zone_stays_down_until_it_is_healed(tank_simulation, app):
     cluster = tank_simulation(machine=app(AGENT))
     cluster.kubectl.add_node("n4", like="n1")
@@ -148,7 +142,6 @@ def test_a_lost_zone_stays_down_until_it_is_healed(tank_simulation, app):
     assert cluster.run_until(lambda: len(hosts(cluster, "agent")) == 4, within=60)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "options, action",
     [
@@ -173,7 +166,6 @@ def test_timelines_try_each_by_name(app, tmp_path, options, action):
     assert replay(saved).outcome == "same"
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("whole_search")
 def test_a_budget_survives_upgrades_in_timelines_and_random_runs(app):
     probe = '"web:v1", readinessProbe: {tcpSocket: {port: 80}}'
@@ -206,7 +198,6 @@ def test_bad_arguments_are_explained(tank_simulation, call, message):
         call(tank_simulation().kubectl)
 
 
-@pytest.mark.slow
 def test_smaller_nodes_leave_a_pod_pending(tank_simulation, app):
     requests = '"web:v1", resources: {requests: {memory: 1Gi}}'
     cluster = tank_simulation(machine=app(deployment(replicas=1).replace('"web:v1"', requests)))

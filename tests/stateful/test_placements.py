@@ -86,6 +86,7 @@ DOUBLES = "replicas: 2, strategy: {rollingUpdate: {maxSurge: 100%, maxUnavailabl
 EVERY_MINUTE = 'schedule: "* * * * *"'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("documents", "options", "is_rival"),
     [

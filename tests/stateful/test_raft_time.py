@@ -24,6 +24,7 @@ def test_a_plain_test_starts_with_a_leader(tank_simulation, machine):
     assert tank_simulation(machine=machine).state.leader() is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("members", [3, 5])
 @pytest.mark.parametrize("ticks", [3, 10])
 @pytest.mark.parametrize("pre_vote", [False, True])
@@ -42,6 +43,7 @@ def test_an_election_takes_one_to_two_seconds(tank_simulation, members, ticks, p
     assert cluster.state.node(old) is None
 
 
+@pytest.mark.slow
 @both_models
 def test_a_lost_quorum_lasts_until_it_is_healed(tank_simulation, machine):
     cluster = tank_simulation(machine=machine)
@@ -55,6 +57,7 @@ def test_a_lost_quorum_lasts_until_it_is_healed(tank_simulation, machine):
     assert group_of(cluster).node(leader) is None
 
 
+@pytest.mark.slow
 @both_models
 def test_a_partition_lasts_until_it_is_healed(tank_simulation, machine):
     cluster = tank_simulation(machine=machine)

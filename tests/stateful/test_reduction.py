@@ -110,6 +110,7 @@ spec:
 HOST_PORT = "ports: [{containerPort: 80, hostPort: 80}]"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "documents",
     [
@@ -255,6 +256,7 @@ spec: {{{limit}, selector: {{matchLabels: {{app: {name}}}}}}}
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operations", "count", "seconds", "is_kept"),
     [
@@ -367,6 +369,7 @@ def test_queries_name_what_they_read(watched, read, units):
     assert watcher.reads == ClaimReads(frozenset(units))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "read", [lambda s: s.store, lambda s: s.pods_on_node("n1"), lambda s: s.config.objects]
 )

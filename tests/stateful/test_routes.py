@@ -9,6 +9,8 @@ from wavetank.model.services.ingress import SERVICE_UPSTREAM_ANNOTATION
 from wavetank.model.services.topology_routing import hint_names
 from wavetank.stateful import NetworkMachine
 
+pytestmark = pytest.mark.slow
+
 MODE, OLD_MODE = (f"service.kubernetes.io/topology-{each}" for each in ("mode", "aware-hints"))
 
 
@@ -25,7 +27,6 @@ def node_of(cluster):
     return cluster.state.pods_of("web")[0].spec.node_name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("proxy", "paths"),
     [
@@ -98,7 +99,6 @@ def hints(cluster):
     return Counter(zone for each in endpoints for zone in hint_names(each, "forZones"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replicas", "annotations", "zones", "expected"),
     [
@@ -118,7 +118,6 @@ def test_topology_mode_overrides_traffic_distribution(
     assert hints(start([*documents, *nodes(*zones)])) == expected
 
 
-@pytest.mark.slow
 def test_automatic_hints_follow_the_nodes(start):
     cluster = start([*spread(2), *nodes("a", "b")])
     cluster.kubectl.patch("service/web", {"metadata": {"annotations": {MODE: "Auto"}}})
@@ -130,7 +129,6 @@ def test_automatic_hints_follow_the_nodes(start):
     assert not hints(cluster)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "is_kept"),
     [
@@ -154,7 +152,6 @@ def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, serv
     assert has_endpoint() is is_kept
 
 
-@pytest.mark.slow
 def test_a_zone_without_pods_borrows_an_endpoint(start):
     deployment, service = app(replicas=3)
     documents = [deployment, annotated(service, {MODE: "Auto"}), *nodes(*"aaab")]

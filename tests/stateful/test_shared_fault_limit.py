@@ -8,6 +8,7 @@ from wavetank import KUBE, Restrictions
 BOTH = {"lose_readiness", "container_crashes"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("faults", "possible"),
     [

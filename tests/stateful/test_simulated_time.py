@@ -90,6 +90,7 @@ def test_whole_seconds_may_be_a_float(tank_simulation):
     assert repr(cluster.state.clock - began) == "90"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "call, message",
     [

@@ -9,6 +9,8 @@ from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healt
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.execution.recovery import end_run
 
+pytestmark = pytest.mark.slow
+
 NODE = """
 apiVersion: v1
 kind: Node
@@ -30,7 +32,6 @@ def ready_images(cluster):
     return [pod.spec.containers[0].image for pod in cluster.state.serving_pods("web")]
 
 
-@pytest.mark.slow
 def test_a_rollout_to_a_slow_behaviour_completes(tank_simulation, app):
     slow = {"web:v2": Behaviour(opens_after=900)}
     cluster = tank_simulation(app(NODE, workload("Deployment")).manifests, behaviours=slow)
@@ -39,7 +40,6 @@ def test_a_rollout_to_a_slow_behaviour_completes(tank_simulation, app):
     assert ready_images(cluster) == ["web:v2"]
 
 
-@pytest.mark.slow
 def test_a_long_probe_delay_is_waited_for(tank_simulation, app):
     probe = "readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 800}"
     manifests = app(NODE, workload("Deployment", probe=probe)).manifests
@@ -49,7 +49,6 @@ def test_a_long_probe_delay_is_waited_for(tank_simulation, app):
     assert ready_images(cluster) == ["web:v2"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "options"),
     [
@@ -74,7 +73,6 @@ def test_teardown_sees_the_end_of_a_slow_rollout(app, tank_simulation, kind, opt
     assert seen == [["web:v2"]]
 
 
-@pytest.mark.slow
 def test_a_drain_that_waits_for_slow_replacements_is_not_blocked(tank_simulation, app):
     budget = BUDGET.replace("minAvailable: 2", "maxUnavailable: 1")
     manifests = app(NODE, workload("Deployment", replicas=2), budget).manifests

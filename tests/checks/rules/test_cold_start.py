@@ -170,6 +170,7 @@ def members(policy="Parallel", probe=TCP, **fields):
 BOOTSTRAP = ["--bootstrap=http://web-0.peers:80", "--advertise=http://$(POD).peers:80"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("manifest", "is_published", "expected"),
     [

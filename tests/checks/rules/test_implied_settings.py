@@ -10,6 +10,8 @@ from wavetank.checks.rules.quorums import check_quorum_deadlocks
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
 
+pytestmark = pytest.mark.slow
+
 ROUTES = "cluster { routes: [nats://web-0.web:6222, nats://web-1.web:6222] }"
 JETSTREAM = f"jetstream {{ store_dir: /data }}\n{ROUTES}"
 

@@ -27,6 +27,7 @@ SERVER = container(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [
@@ -55,6 +56,7 @@ RUN = behaviour_annotations(main="ends_after=125")
 EVERY_TWO_MINUTES = {"schedule": "*/2 * * * *", "concurrencyPolicy": "Replace"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [
@@ -87,6 +89,7 @@ def container_with_pre_stop(script):
     return container(lifecycle={"preStop": {"exec": {"command": ["/bin/sh", "-c", script]}}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [
@@ -126,6 +129,7 @@ def container_with_port(name, port=80, protocol="TCP", **fields):
     return container(name, ports=[{"containerPort": port, "protocol": protocol}], **fields)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [
@@ -163,6 +167,7 @@ def test_host_ports_clash_on_any_nodes():
     assert not findings(host_network_workload("a", pool="x"), host_network_workload("b", pool="y"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("other", "limit", "expected"),
     [
@@ -224,6 +229,7 @@ def workload_with_affinity(kind, app, **term):
 SPREAD = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [

@@ -27,6 +27,7 @@ def node_pool_with_arch(*values):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("question", "objects", "code", "text"),
     [

@@ -91,6 +91,7 @@ DRAINS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", DRAINS)
 def test_feasible_and_whatif_agree_on_whether_a_drain_completes(says: Says, case: str) -> None:
     says(FEASIBLE, *DRAINS[case])

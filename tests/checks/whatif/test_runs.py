@@ -35,6 +35,7 @@ def noop_program(*given: Any, **more: Any) -> Any:
     yield from ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("broken", "items"),
     [
@@ -129,6 +130,7 @@ def test_a_large_upgrade_fails_early_with_a_small_trace(
     assert "is waiting for 1 pod to be scheduled" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3, 9))
 def test_plan_and_simulation_agree(seed: int) -> None:
     answer = run_whatif("remove n0", random_cluster(seed), force=True)

@@ -31,6 +31,7 @@ ZONES = node("n1", zone="a"), node("n2", zone="b"), node("n3", zone="c")
 ONE_MAY_GO = budget("web", maxUnavailable=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("items", "why"),
     [

@@ -74,6 +74,7 @@ TRACES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TRACES)
 def test_a_trace_is_replayed_or_refused_in_one_line(name: str, capsys: Printed) -> None:
     expected, said = TRACES[name]

@@ -23,6 +23,7 @@ from wavetank.cli import main
 # What was not looked at is not called good.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "feasible"])
 @pytest.mark.parametrize("text", ["", "\n", "# a chart that failed\n---\n"])
 def test_empty_stdin_is_bad_input(wavetank: Wavetank, command: str, text: str) -> None:

@@ -122,6 +122,7 @@ STEPS_BY_HAND = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize(
     ("faults", "limit"), [(None, 1), ({"crash_node": 1}, 0), ({"Rack-Outage": 3}, 3)]

@@ -40,6 +40,7 @@ def resource_edits(root: dict[str, Any], **spec: Any) -> ResourceEdits:
     return ResourceEdits(WEBSITE.new("home", spec), [decode_object(crd_with_schema(root))])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("node", "value", "others"),
     [

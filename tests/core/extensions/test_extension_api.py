@@ -14,6 +14,8 @@ import pytest
 
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 MODEL_SOURCE = '''
 from collections.abc import Iterator
 
@@ -81,7 +83,6 @@ def a_till_holds_three(shop: Shop) -> Iterator[str]:
 '''
 
 
-@pytest.mark.slow
 def test_custom_model_is_hunted_listed_replayed_shrunk_and_shown(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
@@ -104,7 +105,6 @@ def test_custom_model_is_hunted_listed_replayed_shrunk_and_shown(
     assert "the trace needs --with shop.py" in without.stderr
 
 
-@pytest.mark.slow
 def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     command = [
@@ -253,7 +253,6 @@ add_controller(controller("mine", "Deployment", reconcile))
 """
 
 
-@pytest.mark.slow
 def test_program_yielding_a_non_request_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
@@ -283,7 +282,6 @@ add_controller(controller('welcomer', 'Deployment', reconcile))
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "code", "said"),
     [

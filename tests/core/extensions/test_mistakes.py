@@ -198,6 +198,7 @@ SHOPS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("change", "said"), SHOPS.values(), ids=SHOPS)
 def test_model_breaking_the_contract_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path, change: str, said: str

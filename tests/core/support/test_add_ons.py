@@ -16,6 +16,7 @@ MODULES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("add_on", ADD_ONS, ids=lambda each: each.name)
 def test_every_pattern_matches_a_module(add_on):
     for pattern in (*add_on.modules.split(), *add_on.uses.split()):

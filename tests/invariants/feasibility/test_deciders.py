@@ -82,6 +82,7 @@ def test_anti_affine_pods_need_separate_nodes(nodes: int) -> None:
     assert answer.by == "greedy" if nodes == 60 else shortage in answer.summary
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("for_z3", [0, 600])
 def test_relaxation_detects_pods_that_fit_only_large_nodes(monkeypatch, for_z3: int) -> None:
     monkeypatch.setattr(relaxation, "MAX_Z3_ONLY_PAIRS", for_z3)
@@ -92,6 +93,7 @@ def test_relaxation_detects_pods_that_fit_only_large_nodes(monkeypatch, for_z3: 
     assert (answer.by, len(answer.reasons), answer.minimal) == ("relaxation", 3, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "times"), [("patterns", 100), ("parts", 10), ("integers", 2), ("z3", 1)]
 )

@@ -69,6 +69,7 @@ def test_latest_list_from_a_stale_cache_is_not_linearizable() -> None:
         assert is_linearizable(history_of_run(model, CONFIG_WITH_READER, actions)) is False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("trace", "options", "code", "words"),
     [

@@ -119,6 +119,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("anomaly", FAULTS)
 def test_a_fault_without_the_trigger_is_reported(anomaly):
     config, script, (module, *edit) = FAULTS[anomaly]
@@ -154,6 +155,7 @@ def anomaly_traces():
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", anomaly_traces(), ids=lambda path: path.name.split("-")[1])
 def test_an_anomaly_is_reported_only_in_its_own_hunt(path):
     model, anomaly, name, _ = path.name.split("-")

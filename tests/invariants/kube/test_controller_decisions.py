@@ -174,6 +174,7 @@ WRONG: list[tuple[Monitor, Callable[[], ControllerDriver], Any, str, Any]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("monitor", "story", "module", "function", "wrong"),
     WRONG,

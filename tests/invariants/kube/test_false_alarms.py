@@ -80,6 +80,7 @@ def test_a_deployment_whose_max_surge_overflows_gets_no_pods():
     assert rs.metadata.annotations["deployment.kubernetes.io/max-replicas"] == "-2147483647"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replicas", "surge", "sizes"),
     [(3, 2**31 - 1, (0, 3)), (5, 2**31 - 1, (0, 5)), (3, 2**30, (715827885, 357913942))],
@@ -134,6 +135,7 @@ def test_an_unchanged_value_may_violate_a_tightened_schema():
     assert list(schema_errors([old, {"name": "b"}], {"items": item}, old=[old]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "scenario",
     read_scenarios(Path(__file__).with_name("false_alarms.jsonl")),
@@ -158,6 +160,7 @@ def scenario_runs(name, invariant=None):
     return [search.play(each).run for each in WRITTEN[name].expanded()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(WRITTEN.keys() - {RESTORE}))
 def test_written_scenario_has_no_violation(name):
     assert not [each.evidence for run in scenario_runs(name) for each in run.findings]

@@ -82,6 +82,7 @@ MISTAKES = {
 """By invariant: the variant, a name in the model, its replacement, and the actions."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MISTAKES)
 def test_faulty_request_is_detected(name: str, monkeypatch) -> None:
     config, place, wrong, actions = MISTAKES[name]

@@ -32,6 +32,7 @@ def test_rollout_without_one_of_its_controllers_is_no_violation(controller):
     assert not run.settle()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "controller"),
     [

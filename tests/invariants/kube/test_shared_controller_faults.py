@@ -99,6 +99,7 @@ def findings(name, recipe, script):
     return [each.invariant.name for each in outcome.run.findings]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_the_invariant_holds_until_the_fault_is_planted(name):
     (module, *edit), recipe, script = FAULTS[name]

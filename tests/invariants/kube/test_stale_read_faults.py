@@ -54,6 +54,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_the_invariant_detects_the_fault_and_holds_without_it(name):
     (module, *edit), recipe, script = FAULTS[name]

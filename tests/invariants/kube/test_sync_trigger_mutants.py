@@ -121,6 +121,7 @@ def violated_invariants(start: Run, actions) -> list[str]:
     return [each.invariant.name for each in run.findings or run.settle()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MISTAKES)
 def test_sync_trigger_mutant_is_detected(name: str, monkeypatch) -> None:
     variant, place, wrong, actions = MISTAKES[name]

@@ -79,6 +79,7 @@ def test_a_catalogued_bug_breaks_the_refinement(defect, proof):
     assert [trace.invariant for trace in result.traces] == [f"refines_{proof}"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "function", "wrong", "evidence"),
     [

@@ -104,6 +104,7 @@ def assert_is_edited(manifests):
     assert len(manifests.of_kind("PodDisruptionBudget")) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [["patch", "-p0"], ["git", "apply"]], ids=["patch", "git"])
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_applying_the_diff_gives_the_text_that_was_tried(tmp_path, layout, command):

@@ -95,6 +95,7 @@ REJECTED = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", REJECTED)
 def test_pods_rejected_by_admission_are_reported(case, run):
     policy, containers, admitted, reason = REJECTED[case]
@@ -179,6 +180,7 @@ NOT_REPLACED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", NOT_REPLACED)
 @pytest.mark.parametrize(
     "command",

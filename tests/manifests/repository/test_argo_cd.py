@@ -157,6 +157,7 @@ def test_go_templates_give_the_values_of_argo_cd(helm, options, expected):
     assert generated(read(FILES | files)) == {"a": "|".join(expected.values())}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "cause"),
     [
@@ -218,6 +219,7 @@ def test_a_key_of_an_unknown_cluster_is_not_called_missing():
     assert failure(FILES | files).startswith("unavailable: ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("generator", "cause"),
     [

@@ -8,6 +8,7 @@ from tests.manifests.repository.layouts import chart, read, write
 from wavetank.manifests.repository.helm import has_remote_schema
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "reason"),
     [

@@ -204,6 +204,7 @@ def test_a_plugin_runs_only_on_request(kustomize, tmp_path):
         assert replicas(read({}, plugins=True)) == [{"default/shop": 3}]
 
 
+@pytest.mark.slow
 def test_kubectl_builds_an_overlay_if_kustomize_is_missing(tmp_path, monkeypatch):
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/kubectl").symlink_to(require_program("kubectl"))

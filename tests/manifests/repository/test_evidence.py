@@ -97,6 +97,7 @@ def with_neighbour_workload(name):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("finding", "build", "faulty", "legitimate"),
     [

@@ -121,6 +121,7 @@ FOLDERS = (
 FILES = f"{{git: {{repoURL: '{URL}', files: [{{path: 'e/**/config.json'}}]}}}}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("generator", "name", "expected"),
     [

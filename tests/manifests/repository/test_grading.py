@@ -43,6 +43,7 @@ def only_finding(objects, extent=None):
     return finding
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("assumption", "assumed", "corroborated"),
     [

@@ -63,6 +63,7 @@ def test_a_volume_never_moves_in_a_single_node_cluster():
 NODE_TABLE = "| Host | Role |\n| - | - |\n| a | Control Plane |\n| b | Worker |\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("readme", "is_reported"),
     [

@@ -68,6 +68,7 @@ def test_the_stand_in_is_said_to_be_assumed(helm):
     assert found.all_triggers == ["common"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "other",
     [library("0.4.0", 3), library("0.3.1", 3, more=dependency("common", "0.3.1"))],

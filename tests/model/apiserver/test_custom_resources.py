@@ -292,6 +292,7 @@ def test_failed_cel_rule_returns_its_message(strict: Client) -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "spec", "why"),
     [

@@ -90,6 +90,7 @@ def test_api_server_crash_closes_watches_and_restart_reloads_etcd(two):
     assert shown.spec.replicas == 4
 
 
+@pytest.mark.slow
 def test_a_request_whose_api_server_is_down_waits(two):
     two.do(Scale("default/web", 4), ServerReceives("api-1"))
     two.do(Receive("pod-maker/Deployment"), Reconcile("pod-maker"), CrashServer("api-1"))

@@ -253,6 +253,7 @@ def test_restarted_leader_sends_a_store_ahead_of_its_snapshot_index() -> None:
     assert snapshot.index < snapshot.data.consistent_index
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mistake", MISTAKES, ids=lambda each: each[1])
 def test_injected_defect_is_detected(mistake: Any) -> None:
     name, where, wrong, variant, actions = mistake

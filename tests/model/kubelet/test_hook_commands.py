@@ -129,6 +129,7 @@ def test_real_shells_sleep_as_long(shell, tmp_path):
         assert int(slept) == seconds, command
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("script", "seconds", "unread"),
     [

@@ -131,6 +131,7 @@ DISKS = decode_items(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("invariant", "objects", "module", "name", "wrong"),
     [

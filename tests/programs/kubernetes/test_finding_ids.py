@@ -45,6 +45,7 @@ def real_alarm(recipe, script, *components):
     return Alarm.of(trial, (run,))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("script", "words"),
     [

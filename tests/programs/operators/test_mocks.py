@@ -179,6 +179,7 @@ def test_exec_with_open_stdin_eventually_runs():
     assert b"NonZeroExitCode" in sent[2] and talk.is_closed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mock", "message"),
     [

@@ -70,6 +70,7 @@ def test_a_namespace_that_only_the_code_names(
     assert message in done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "asked",
     [

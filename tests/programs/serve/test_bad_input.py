@@ -56,6 +56,7 @@ def test_invalid_request_is_refused_with_a_reason(
     assert (found, status["kind"], status["reason"]) == (code, "Status", reason)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "body",
     [

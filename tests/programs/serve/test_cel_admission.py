@@ -129,6 +129,7 @@ def test_a_policy_applies_to_the_pods_of_controllers(client):
     assert any("failed expression" in each["message"] for each in conditions)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("expression", "binding", "policy", "code", "warns"),
     [

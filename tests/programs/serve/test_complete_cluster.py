@@ -212,6 +212,7 @@ def test_controllers_own_the_status_that_they_write(client):
     assert response.code == 409
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("indexes", "code"), [("0,2-4", 201), ("0,5", 422), ("2,1", 422), ("3-1", 422), ("x", 422)]
 )

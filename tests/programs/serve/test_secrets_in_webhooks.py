@@ -9,6 +9,8 @@ from tests.programs.serve.test_webhooks import MAPS, register_webhook, replayed_
 from tests.programs.serve.webhook_server import patch_response, running_webhooks, send_request
 from wavetank.programs.serve import serving
 
+pytestmark = pytest.mark.slow
+
 CORE = "/api/v1/namespaces/default"
 SENT, ADDED = "sent-by-the-client", "added-by-the-webhook"
 
@@ -91,7 +93,6 @@ def test_invalid_webhook_patch_of_a_secret_is_redacted(cluster, hooks, tmp_path,
     assert_absent(tmp_path / "session.json", SENT, ADDED)
 
 
-@pytest.mark.slow
 def test_value_injected_into_a_pod_by_a_webhook_is_redacted(cluster, hooks, tmp_path):
     def inject(request):
         secret = send_request(cluster, "GET", f"{CORE}/secrets/login")[1]
@@ -116,7 +117,6 @@ def test_value_injected_into_a_pod_by_a_webhook_is_redacted(cluster, hooks, tmp_
     assert_absent(tmp_path / "session.json", SENT)
 
 
-@pytest.mark.slow
 def test_requested_token_is_redacted(hooks, tmp_path):
     with serving(controllers="none", time="manual", tls=True) as cluster:
         user = json.loads(cluster.kubeconfig.read_text())["users"][0]["user"]

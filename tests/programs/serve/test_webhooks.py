@@ -296,6 +296,7 @@ def test_an_admission_webhook_gets_the_version_that_it_names(bare, hooks):
     assert (review["kind"]["version"], review["requestKind"]["version"]) == ("v1", "v2")
 
 
+@pytest.mark.slow
 def test_a_notice_says_that_controllers_bypass_a_webhook(bare, hooks):
     with serving(time="manual") as full:
         for cluster in (bare, full):

@@ -35,6 +35,7 @@ def variant(name, host):
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("host", "fault", "expected"),
     [

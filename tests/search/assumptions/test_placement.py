@@ -180,6 +180,7 @@ ON_N1 = ["packed on node n1"]
 HOST_PORT = {"ports": [{"containerPort": 80, "hostPort": 80}]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("web", "zones", "expected", "most"),
     [

@@ -59,6 +59,7 @@ def without_surge(web):
     return web
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("documents", "zones", "expected"),
     [
@@ -165,6 +166,7 @@ def test_a_drawn_label_is_stored_started_and_shrunk(worst):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "label", ["n1, n1 (Deployment web)", "n1, n9 (Deployment web)", "n1 (Deployment web)", "n1 (x)"]
 )

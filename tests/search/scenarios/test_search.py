@@ -20,6 +20,7 @@ from wavetank.search.scenarios.seed_corpus import Scenario, seed_tiers, shipped_
 CHECKER = Checker.of(KUBE, invariants_for(KUBE, ""))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("subject", all_subjects())
 def test_a_recipe_builds_the_same_valid_cluster_again(subject):
     random = Random(0)

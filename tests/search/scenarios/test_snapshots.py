@@ -66,6 +66,7 @@ def test_a_snapshot_is_valid_and_holds(name):
     assert not violated_invariants(name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("invariant", "seed", "function", "old", "new"),
     [

@@ -75,6 +75,7 @@ def test_a_compaction_waits_for_a_slow_watch(real: Any, monkeypatch: pytest.Monk
     assert SequenceComparison(*real).run(steps) is None
 
 
+@pytest.mark.slow
 def test_wrong_model_is_detected(real: Any) -> None:
     from wavetank.selftest.conformance.etcd.comparison import SequenceComparison
 

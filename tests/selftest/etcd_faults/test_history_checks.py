@@ -92,6 +92,7 @@ CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
 """By what it breaks: the kind of line, which of those, and what is done to what it says."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CORRUPTED)
 def test_one_corrupted_line_is_reported(name: str) -> None:
     kind, is_fit, corrupt = CORRUPTED[name]

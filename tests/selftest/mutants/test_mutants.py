@@ -238,6 +238,7 @@ def test_cached_verdict_is_invalidated_by_a_recording_change(tmp_path: Path) -> 
     assert VerdictCache(kept).of(case, mistake) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("content", [b"my notes\n", b"{}", b"\x92\x00"])
 def test_unrelated_file_is_refused_as_a_verdict_cache(tmp_path: Path, content: bytes) -> None:
     notes = tmp_path / "notes"

@@ -209,6 +209,7 @@ def test_a_session_passes_on_the_model(name):
     assert not violated_invariants(session(name))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("invariant", "name", "function", "old", "new"), FAULTS)
 def test_a_fault_in_a_session_is_reported(invariant, name, function, old, new):
     with inject_edit(function, old, new):

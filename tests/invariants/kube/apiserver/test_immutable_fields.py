@@ -112,6 +112,7 @@ def test_skipped_api_server_validation_is_detected():
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "expected"),
     [

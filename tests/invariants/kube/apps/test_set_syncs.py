@@ -129,6 +129,7 @@ def play(invariant, recipe, script, model=KUBE):
     return player.run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_planted_fault_is_detected(name):
     recipe, script, (module, *edit), expected = FAULTS[name]

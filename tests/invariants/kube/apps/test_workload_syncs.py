@@ -63,6 +63,7 @@ def violations(name, recipe, script):
     return [each.invariant.name for each in search.play(scenario).run.findings]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "scenario", "function", "old", "new"), FAULTS)
 def test_a_planted_fault_is_detected(name, scenario, function, old, new):
     module, _, function = f"wavetank.model.controllers.{function}".rpartition(".")

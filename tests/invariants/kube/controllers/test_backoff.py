@@ -61,6 +61,7 @@ def evidence(site, refusals):
     return run.findings[0].evidence[0] if run.findings else ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("site", FAULTS)
 def test_a_retry_without_backoff_is_reported(site):
     (module, *edit), refusals, expected = FAULTS[site]

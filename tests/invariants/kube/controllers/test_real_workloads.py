@@ -35,6 +35,7 @@ def play_script(recipe, script, *invariants):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("invariant", "recipe", "script", "edit"),
     [

@@ -50,6 +50,7 @@ def event_dropping_edit(module, first_line, condition):
 POD_UPDATE = 'event.kind == "Pod" and event.type == "MODIFIED"'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("objects", "module", "first_line", "condition"),
     [
@@ -76,6 +77,7 @@ def test_quota_waiting_for_its_resync_is_detected():
     assert_detected(ON_EVENT, cluster(QUOTA, STATEFUL_SET), script, edits, "is not due for another")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("workload", "module", "function"),
     [

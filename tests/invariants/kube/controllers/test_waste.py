@@ -83,6 +83,7 @@ def test_futile_update_with_an_old_resource_version_is_detected():
     assert_detected(FUTILE, cluster(WEB), [ROUND] * 3, edits, "409 Conflict")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "expected"),
     [

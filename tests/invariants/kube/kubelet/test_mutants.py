@@ -32,6 +32,8 @@ from wavetank.model.kubelet import (
 )
 from wavetank.model.machines.commands import KillPod
 
+pytestmark = pytest.mark.slow
+
 USER_OPERATIONS: dict[str, dict[int, Action]] = {
     "container_lifecycle": {14: DeletePod("default/web"), 15: DeletePod("default/leak")},
     "pod_completion": {3: DeletePod("default/other")},
@@ -61,7 +63,6 @@ def _fair_actions(run: Run[Any], operations: dict[int, Action]) -> Iterator[Acti
         yield PassUntilDue()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_unmodified_kubelet_violates_no_invariant(variant: str) -> None:
     assert violations_in_fair_run(variant) == set()

@@ -109,6 +109,7 @@ FAULTS = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_planted_fault_is_detected(name):
     recipe, script, (module, *edit), expected = FAULTS[name]

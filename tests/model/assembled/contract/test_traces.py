@@ -28,6 +28,7 @@ def sample_actions_per_kind(model: Model[Any]) -> tuple[Action, ...]:
     return tuple(action for actions in found.values() for action in actions)
 
 
+@pytest.mark.slow
 def test_every_action_round_trips_through_a_trace(model: Model[Any]) -> None:
     actions = sample_actions_per_kind(model)
     trace = Trace(

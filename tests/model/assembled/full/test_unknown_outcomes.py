@@ -35,6 +35,7 @@ def run_actions(run: Run[FullState], *actions: Action) -> None:
         assert run.step(action) == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fate",
     [(Send(SCHEDULER), TimeOutWrite(SCHEDULER)), (LoseAnswer(SCHEDULER),)],

@@ -40,6 +40,7 @@ def walk(seed: int, draws: float = 400):
     yield state, None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_every_enabled_action_gives_a_printable_digestible_state(seed: int) -> None:
     for state, action in walk(seed):

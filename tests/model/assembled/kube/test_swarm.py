@@ -10,6 +10,7 @@ from wavetank.core.variants.kube_swarm import load_subjects, random_config
 from wavetank.model.assembled.kube import KUBE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("subject", load_subjects())
 def test_random_config_starts_and_round_trips_through_a_trace(subject: str) -> None:
     configs = [random_config(Random(seed), subject) for seed in range(3)]

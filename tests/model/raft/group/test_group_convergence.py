@@ -93,6 +93,7 @@ def recovery_verdict_after(config: dict[str, Any], *actions: Action) -> Any:
     return run_recovery_phase(checker, readings, group)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setup", SETUPS.values(), ids=list(SETUPS))
 def test_undisturbed_group_elects_a_leader(setup: dict[str, Any]) -> None:
     verdict = recovery_verdict_after(setup)
@@ -103,6 +104,7 @@ def test_undisturbed_group_elects_a_leader(setup: dict[str, Any]) -> None:
 SEVERAL = {name: setup for name, setup in SETUPS.items() if setup.get("members") != 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setup", SEVERAL.values(), ids=list(SEVERAL))
 def test_group_converges_after_crash_partition_and_election(setup: dict[str, Any]) -> None:
     """A leader that has not replicated crashes, a link is cut, another has stood meanwhile."""
@@ -137,6 +139,7 @@ def test_read_is_served_on_any_member(setup: dict[str, Any]) -> None:
     assert all(len(memory(group, i).asked) == 0 for i in _members(group))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "changes",
     [

@@ -228,6 +228,7 @@ def next_event_index(events: Sequence[TracingEvent], position: int) -> int:
     return next(n for n in range(position + 1, len(events)) if events[n].node == node)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
