@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from tests.apart import ProcessResult, run_in_fork
 from tests.clock import HANG_SECONDS, ManualClock
@@ -33,6 +34,10 @@ settings.register_profile(  # the machine may be busy
     "suite", settings.default, deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
 settings.load_profile("suite")
+
+# Hypothesis also draws the constants of the local modules that happen to be imported. What a seeded
+# test draws would then depend on the tests before it.
+providers.is_local_module_file = lambda path: False
 
 collect_ignore = ["cli/regressions/project_with_a_model_package"]
 """A project of somebody else's, whose tests run elsewhere."""
