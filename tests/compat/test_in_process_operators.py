@@ -105,8 +105,8 @@ def test_an_operator_runs_in_this_process(is_killed, tmp_path, monkeypatch):
     from wavetank.serve.fate import Fate
 
     monkeypatch.setenv("no_proxy", "*")
-    (tmp_path / "mine.py").write_text(OPERATOR)
-    program = Program(str(tmp_path / "mine.py"))
+    (tmp_path / "in_process_operator.py").write_text(OPERATOR)
+    program = Program(str(tmp_path / "in_process_operator.py"))
     hunt = Hunt(program, config_of([str(SECOND / "examples" / "operator")]))
     tank = Tank(hunt.config, whole_lives(hunt.full)[:1], Fate(0, ()))
 
