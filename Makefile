@@ -1,5 +1,5 @@
-# `make hunt` finds a counterexample, `make test` runs the quick tests, `make test-slow` runs the
-# other tests, and `make check` runs the linters.
+# `make hunt` finds a counterexample, and `make test` runs the quick tests. `make gate` checks a
+# change before you submit it, and `make test-long` runs the other tests.
 # Each creates .venv, with uv if it is installed and otherwise with venv and pip. `make hunt`
 # installs only wavetank's dependencies; the other targets add the development tools.
 
@@ -13,17 +13,19 @@ NODE_CLIENT := build/node/node_modules/@kubernetes/client-node
 OPERATORS := build/operators
 PINS := requirements-dev.txt
 NEWEST_PYTHON := 3.15
-# CI prints the longest tests, and keeps the duration of every test.
-DURATIONS = $(if $(CI),--durations=20 --junit-xml=build/durations/$@.xml)
-PYTEST = $(BIN)/python -m pytest -q -n auto --dist worksteal $(DURATIONS)
+SHARDS := test-long-1 test-long-2 test-long-3 test-long-4
+# Each target logs the duration of every test, for `make durations`. CI prints the longest tests.
+LOGS := build/durations
+PYTEST = $(BIN)/python -m pytest -q -n auto --dist worksteal \
+  --record-durations=$(LOGS)/$@.jsonl $(if $(CI),--durations=20)
 SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
   tests/compat/test_example_databases.py::test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed \
   tests/packaging/test_dependencies.py tests/invariants/feasibility/test_deciders.py \
   tests/model/test_values.py \
   traces/kube-B1-* traces/raft-R3-* traces/full-E2-*
 
-.PHONY: hunt test test-slow test-lowest test-newest pins site check-workflows programs \
-  real-programs check docs mutants clean
+.PHONY: hunt test test-slow gate test-gate test-long test-long-shards $(SHARDS) test-lowest \
+  test-newest durations pins site check-workflows programs real-programs check docs mutants clean
 
 hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
@@ -35,6 +37,24 @@ test: $(READY)  ## Run the quick tests and the saved traces, on all cores (about
 
 test-slow: $(READY)  ## Run the tests marked slow, on all cores
 	$(PYTEST) -m slow
+
+gate: $(READY)  ## Run the linters, build the site, and run the gate's tests (under 20 minutes)
+	@$(MAKE) --no-print-directory -j2 check site
+	@$(MAKE) --no-print-directory test-gate
+
+test-gate: $(READY)  ## Run the quick tests, the cheap slow ones, and a few end-to-end tests
+	WAVETANK_COMPAT=all $(PYTEST) --tier=gate
+
+test-long: test-long-shards test-lowest test-newest  ## Run every test that the gate leaves out
+
+test-long-shards: $(READY)  ## Run all four shards in one session
+	WAVETANK_COMPAT=all $(PYTEST) --tier=long
+
+$(SHARDS): test-%: $(READY)  ## Run one shard
+	WAVETANK_COMPAT=all $(PYTEST) --tier=$*
+
+durations: $(READY)  ## Merge the logs of earlier runs into tests/durations.txt
+	$(BIN)/python -m tests.durations $(wildcard $(LOGS)/*.jsonl)
 
 test-lowest: $(READY)  ## Run a sample of the tests on the lowest declared dependencies
 	$(call test_sample,$(BIN)/python,lowest-direct)

@@ -18,7 +18,9 @@ from tests.clock import HANG_SECONDS, ManualClock
 from tests.real_programs import find_program, require_program
 from tests.registries import restored_registries
 from tests.selection import (  # noqa: F401
+    pytest_addoption,
     pytest_collection_modifyitems,
+    pytest_configure,
     pytest_ignore_collect,
     pytest_terminal_summary,
 )

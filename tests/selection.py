@@ -1,17 +1,48 @@
-"""Runs the quick tests unless tests are chosen, and keeps the end of such a run short.
+"""Selects the tests of a run, limits their time, and keeps the end of the run short.
 
 ``pytest`` and ``pytest tests`` leave out the tests marked ``slow``. A path, ``-k``, ``-m`` or
-``--last-failed`` chooses tests, and every chosen test runs.
+``--last-failed`` chooses tests, and every chosen test runs. ``--tier`` keeps the tests of one tier
+(``tests/tiers.py``), of the whole suite or of the chosen tests.
 """
 
 import re
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
+from tests.durations import Recorder, read_durations
 from tests.shipped_traces import TRACES, shipped_traces
+from tests.tiers import GATE, SHARDS, Tiers
 
 SLOW_MODULE = re.compile(r"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
+
+TIER_CHOICES = {GATE: (GATE,), "long": SHARDS} | {shard: (shard,) for shard in SHARDS}
+
+BASE_TIME_LIMIT = 600
+"""Any test may be the one that sets up a shared fixture, or may wait for ``HANG_SECONDS``."""
+
+SLOWDOWN = 20
+"""Allows for a computer that is five times slower, and runs four processes on each core."""
+
+UNRECORDED_SECONDS = 60
+"""What the time limit assumes of a slow test without a duration."""
+
+
+def pytest_addoption(parser):
+    parser.addoption("--tier", choices=TIER_CHOICES, help="run only the tests of this tier")
+    parser.addoption(
+        "--record-durations", type=Path, metavar="LOG", help="write each test's duration to LOG"
+    )
+
+
+def pytest_configure(config):
+    if name := config.getoption("record_durations"):
+        log = config.invocation_params.dir / name
+        if not hasattr(config, "workerinput"):  # the workers of xdist share the log
+            log.parent.mkdir(parents=True, exist_ok=True)
+            log.write_text("")
+        config.pluginmanager.register(Recorder(log))
 
 
 def names_paths(config):
@@ -26,7 +57,7 @@ def names_paths(config):
 def is_quick_run(config):
     """Return whether no tests are chosen. Without failures, ``--last-failed`` chooses none."""
     repeats_failures = config.getoption("lf", False) and config.cache.get("cache/lastfailed", {})
-    is_chosen = config.getoption("keyword") or config.getoption("markexpr") or repeats_failures
+    is_chosen = any(map(config.getoption, ("keyword", "markexpr", "tier"))) or repeats_failures
     return not is_chosen and not names_paths(config)
 
 
@@ -43,11 +74,39 @@ def is_private_trace(path):
     return path.parent == TRACES and path not in shipped_traces()
 
 
+def is_slow(item):
+    return item.get_closest_marker("slow") is not None
+
+
+def in_tier(items, choice, durations):
+    tiers = Tiers(durations)
+    wanted = TIER_CHOICES[choice]
+    return [item for item in items if tiers.tier_of(item.nodeid, is_slow(item)) in wanted]
+
+
+def limit_time(item, durations):
+    """Use the alarm, which wavetank's timers share. A second thread would disable its workers."""
+    seconds = durations.get(item.nodeid, UNRECORDED_SECONDS) if is_slow(item) else 0
+    item.add_marker(pytest.mark.timeout(BASE_TIME_LIMIT + SLOWDOWN * seconds, method="signal"))
+
+
+def has_default_time_limits(config):
+    """The environments of the dependency samples lack pytest-timeout, and ``--timeout`` wins."""
+    return config.pluginmanager.hasplugin("timeout") and config.getoption("timeout") is None
+
+
+@pytest.hookimpl(trylast=True)  # or `-k timeout` would match the marker of every test
 def pytest_collection_modifyitems(config, items):
     if not names_paths(config):
         items[:] = [item for item in items if not is_private_trace(item.path)]
     if is_quick_run(config):
-        items[:] = [item for item in items if not item.get_closest_marker("slow")]
+        items[:] = [item for item in items if not is_slow(item)]
+    durations = read_durations(config.rootpath)
+    if choice := config.getoption("tier"):
+        items[:] = in_tier(items, choice, durations)
+    if has_default_time_limits(config):
+        for item in items:
+            limit_time(item, durations)
 
 
 def is_expected(warning):
@@ -55,6 +114,17 @@ def is_expected(warning):
     is_compat = (warning.nodeid or "").startswith("tests/compat/")
     is_deprecation = "DeprecationWarning: wavetank." in warning.message
     return "WeakPassWarning: " in warning.message or (is_compat and is_deprecation)
+
+
+def tier_summary(stats, durations):
+    """Yield what a tier has skipped, and how many of its slow tests have no duration."""
+    reasons = Counter(report.longrepr[-1] for report in stats.get("skipped", ()))
+    for reason, count in sorted(reasons.items()):
+        yield f"{count} skipped: {reason.removeprefix('Skipped: ')}"
+    slow = [report for report in stats.get("passed", ()) if "slow" in report.keywords]
+    if new := [report for report in slow if report.nodeid not in durations]:
+        seconds = sum(report.duration for report in new)
+        yield f"{len(new)} slow tests ({seconds:.0f} s) have no duration: run `make durations`."
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -70,6 +140,9 @@ def pytest_terminal_summary(terminalreporter, config):
     result = yield
     if is_quick_run(config):
         terminalreporter.write_line(
-            "Slow tests were left out: run `make test-slow`, or name a path."
+            "Slow tests were left out: run `make test-slow` or `make gate`, or name a path."
         )
+    if config.getoption("tier"):
+        for line in tier_summary(stats, read_durations(config.rootpath)):
+            terminalreporter.write_line(line)
     return result

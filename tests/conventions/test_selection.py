@@ -1,13 +1,16 @@
-"""A plain ``pytest`` runs the quick tests, and a test that is chosen always runs."""
+"""A plain ``pytest`` runs the quick tests, a chosen test always runs, and a tier runs its own."""
 
+import json
 import shutil
 
 import pytest
 
 from tests.docs.test_code_blocks import run
+from tests.durations import DURATIONS, format_durations
 from tests.paths import ROOT
 from tests.selection import is_private_trace
 from tests.shipped_traces import TRACES, shipped_traces
+from tests.tiers import GATE_SECONDS
 
 pytestmark = pytest.mark.slow
 
@@ -82,3 +85,53 @@ def test_a_run_of_the_suite_prints_only_unexpected_warnings(project, arguments, 
 def test_only_a_trace_that_git_does_not_know_is_private():
     assert is_private_trace(TRACES / "full-replicas_converge-276797f6.json")
     assert not any(map(is_private_trace, (*shipped_traces(), ROOT / "tests" / "test_a.py")))
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        ("--tier=gate", {"quick", "long"}),
+        ("--tier=gate tests/test_mixed.py", {"quick"}),
+        ("--tier=long", {"costly"}),
+        ("--tier=long-1", {"costly"}),
+        ("--tier=long-2", set()),
+    ],
+)
+def test_a_tier_runs_its_own_tests(project, arguments, expected):
+    durations = {"tests/test_mixed.py::test_costly": GATE_SECONDS + 1}
+    (project / DURATIONS).write_text(format_durations(durations))
+    _, output = run(f"pytest -v {arguments}", project)
+    passed = {name for name in ("quick", "costly", "long") if f"test_{name} PASSED" in output}
+    assert passed == expected, output
+    assert ("1 slow tests" in output) == ("long" in expected)
+
+
+def test_a_tier_says_what_it_skipped_and_records_what_passed(project):
+    (project / "tests/test_other.py").write_text(
+        "import pytest\n"
+        "def test_skipped(): pytest.skip('needs helm')\n"
+        "def test_failed(): assert False\n"
+    )
+    (project / "log").write_text("an earlier run\n")
+    _, output = run("pytest -n 1 --tier=gate --record-durations=log", project)
+    assert "1 skipped: needs helm" in output
+    recorded = [json.loads(line)[0] for line in (project / "log").read_text().splitlines()]
+    assert recorded == [
+        "tests/test_mixed.py::test_quick",
+        "tests/test_mixed.py::test_costly",
+        "tests/test_module.py::test_long",
+    ]
+
+
+def test_a_hang_fails_one_test_even_inside_a_timer_of_wavetank(project):
+    conftest = project / "tests/conftest.py"
+    conftest.write_text(conftest.read_text() + "\nBASE_TIME_LIMIT = 0.5\n")
+    (project / "tests/test_hang.py").write_text(
+        "import time\n"
+        "from wavetank.core.support.deadlines import time_limit\n"
+        "def test_hang():\n"
+        "    with time_limit(100):\n"
+        "        time.sleep(100)\n"
+    )
+    _, output = run("pytest -k 'hang or costly or timeout'", project)
+    assert "Timeout (>0.5s)" in output and "1 failed, 1 passed, 2 deselected" in output, output

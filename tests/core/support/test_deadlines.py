@@ -97,7 +97,8 @@ def test_another_librarys_alarm_is_handed_back(foreign_alarm):
     assert 0 < signal.getitimer(signal.ITIMER_REAL)[0] < NEVER
 
 
-def test_a_timer_in_another_thread_leaves_the_alarm_alone():
+def test_a_timer_in_another_thread_leaves_the_alarm_alone(foreign_alarm):
+    signal.setitimer(signal.ITIMER_REAL, 0)  # the time limit of this test
     seen = []
 
     def work():
