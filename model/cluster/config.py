@@ -44,6 +44,7 @@ from wavetank.model.faults import limits_by_budget_name
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour, Durations
 from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.unset_count import unless_stated
 from wavetank.model.values import frozen
 
 GIB = 1024**3
@@ -246,6 +247,8 @@ class KubeConfig:
     - ``graceful_node_shutdown``: the kubelet of a spot node that is not drained stops its pods
       (``node_shutdown.py``). Otherwise they are deleted through the API.
     - ``has_scripted_quorums``: ``quorums`` also apply to containers with a behaviour or durations.
+    - ``crashes_stand_ins``: on a sole host, a crash of a controller or of the scheduler also stops
+      the replica that stands for its restarted process.
     """
 
     nodes: tuple[Node, ...] = (
@@ -262,9 +265,9 @@ class KubeConfig:
     max_user_operations: int = 4
     faults: FrozenMap[str, int] = field(default=DEFAULT_FAULTS, converter=limits_by_budget_name)
     controllers: tuple[str, ...] = ()
-    api_servers: int = field(default=1, validator=[ge(1), le(MAX_HOSTS)])
+    api_servers: int = field(default=unless_stated(1), validator=[ge(1), le(MAX_HOSTS)])
     watch_window: int = 48
-    controller_replicas: int = field(default=1, validator=[ge(1), le(MAX_HOSTS)])
+    controller_replicas: int = field(default=unless_stated(1), validator=[ge(1), le(MAX_HOSTS)])
     stale_controller_consistency: bool = True
     warm_up: int = 0
     flags: FrozenMap[str, int] = field(default=FrozenMap(), validator=validate_flags)
@@ -327,6 +330,7 @@ class KubeConfig:
     overloads_at_once: bool = field(default=False, kw_only=True, metadata={"digest": False})
     graceful_node_shutdown: bool = field(default=False, kw_only=True, metadata={"digest": False})
     has_scripted_quorums: bool = field(default=False, kw_only=True, metadata={"digest": False})
+    crashes_stand_ins: bool = field(default=False, kw_only=True, metadata={"digest": False})
 
     @property
     def scripts_containers(self) -> bool:

@@ -18,8 +18,9 @@ from wavetank.model.cluster.cluster import (
     ControlPlane,
     split_informer_name,
 )
-from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.controller_registry import ControllerRegistry, component_name_of
 from wavetank.model.cluster.host_outages import power_off_host
+from wavetank.model.cluster.hosts import is_on_sole_host
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST
 from wavetank.model.cluster.processes import (
@@ -168,6 +169,19 @@ def _why_not_crash(plane: ControlPlane, action: Crash) -> str | None:
     return None if plane.processes[action.process].up else "the process is already down"
 
 
+def _crash(cast: ControllerRegistry, plane: ControlPlane, action: Crash) -> ClusterTransition:
+    """Stop a process. A sole host has no standby, so the other replica must not take over there."""
+    stopped = [action.process]
+    if plane.config.crashes_stand_ins and is_on_sole_host(plane, action.process):
+        component = component_name_of(action.process)
+        if action.process in (component, *plane.controller_leaders(component)):
+            stopped = [name for name in plane.names if component_name_of(name) == component]
+    for name in stopped:
+        if plane.processes[name].up:
+            plane = terminate_process(cast, plane, name)
+    return Transition(plane)
+
+
 def _why_not_break_watch(plane: ControlPlane, action: BreakWatch) -> str | None:
     name, stream = split_informer_name(action.informer)
     return None if plane.informers[stream][name].connected else "the watch is already closed"
@@ -268,7 +282,7 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
         fault_rule(
             "crash process",
             Crash,
-            lambda plane, action: Transition(terminate_process(cast, plane, action.process)),
+            partial(_crash, cast),
             process_choices,
             _why_not_crash,
             weight=2,

@@ -55,6 +55,11 @@ def why_host_not_running(plane: ControlPlane, host: str) -> str | None:
     return f"host {host} is paused" if has_outage(plane, PAUSE, host) else None
 
 
+def is_on_sole_host(plane: ControlPlane, process: ProcessName) -> bool:
+    """Return whether a process is one of the two replicas that stand for a sole host's process."""
+    return bool(plane.host_of(process)) and len(topology_of(plane).hosts) == 1
+
+
 def why_api_server_is_silent(plane: ControlPlane, process: ProcessName) -> str | None:
     """Return why a process gets no reply from its API server, not even a refusal, or None."""
     host = plane.host_of(plane.connections[process])

@@ -80,7 +80,9 @@ class ClusterMachine(ModelMachine[W]):
     Nodes are generated if they have none. A dump of a running cluster starts converged, with its
     pods on their nodes. Without manifests and ``config``, each run of
     ``KubeMachine`` and ``FullMachine`` generates a cluster; with own rules or ``start_converged``,
-    and in ``NetworkMachine``, it has one Deployment and Service named ``web``.
+    and in ``NetworkMachine``, it has one Deployment and Service named ``web``. The manifests
+    replace the nodes and objects of ``config``. Its ``schedulers`` replace theirs, and its
+    ``edits``, ``images``, ``bad_images`` and ``granted`` are added to theirs.
     """
 
     values: ClassVar[str | Path | Sequence[str | Path]] = ()

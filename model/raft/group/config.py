@@ -16,6 +16,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.node import NodeConfig, ReadOnlyOption
 from wavetank.model.semantic_types import MemberId, Ticks
+from wavetank.model.unset_count import unless_stated
 from wavetank.model.values import frozen
 
 
@@ -83,7 +84,7 @@ class RaftConfig:
     - ``stories``: enables the compound actions that reach rare states (``compound_actions.py``).
     """
 
-    members: int = field(default=3, validator=[ge(1), le(7)])
+    members: int = field(default=unless_stated(3), validator=[ge(1), le(7)])
     learners: int = field(default=0, validator=[ge(0), le(3)])
     spares: int = field(default=1, validator=[ge(0), le(9)])
     terms: int = 4

@@ -285,7 +285,7 @@ def _reduce_config(
         each for each in (*COUNT_FIELDS, *LIST_FIELDS, *fields) if each in fields
     ):
         value, default = fields[name], getattr(defaults, name)
-        if name in COUNT_FIELDS and type(value) is int:
+        if name in COUNT_FIELDS and isinstance(value, int):
             # Adopt the smallest count that still gives the counterexample.
             any(map(takes, range(COUNT_FIELDS[name], value)))
         elif name in LIST_FIELDS and type(value) is tuple:

@@ -29,6 +29,7 @@ from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stored_names import stored_name
 from wavetank.model.type_structure import unwrap_newtype
+from wavetank.model.unset_count import UnsetCount
 
 _API_CLASSES = frozenset(row.cls for row in KIND_TABLE)
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
@@ -70,7 +71,7 @@ def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
     if isinstance(value, tuple):
         inner = (_tuple_args(hint) or (None,))[0]
         return [to_json_data(item, terse=terse, hint=inner) for item in value]
-    return value
+    return int(value) if isinstance(value, UnsetCount) else value
 
 
 def _field_default(field: attrs.Attribute[Any]) -> Any:

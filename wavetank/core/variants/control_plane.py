@@ -9,6 +9,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.support.input_warnings import report_warning
 from wavetank.core.variants.restrictions import (
     ETCD_OPERATIONS,
     Restrictions,
@@ -25,6 +26,7 @@ from wavetank.model.cluster.host_faults import DEFAULT_HOST_FAULTS, TIMED_FAULTS
 from wavetank.model.cluster.node_copies import zone_of
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
 from wavetank.model.interface import Model
+from wavetank.model.unset_count import UnsetCount
 
 SPARE_MEMBERS = 3
 """The etcd servers that users can add to a control plane with hosts."""
@@ -43,10 +45,11 @@ def has_failover(config: Any) -> bool:
     return cluster is not config or cluster.api_servers > 1 or cluster.controller_replicas > 1
 
 
-def with_control_plane(config: Any, given: object = None) -> Any:
+def with_control_plane(config: Any, given: object = None, *, for_format_9: bool = False) -> Any:
     """Return a configuration with the control plane that is ``given``, or else with its own.
 
-    One that has failover and names no control plane gets the default. Raises ``BadInput``.
+    One that has failover and names no control plane gets the default. ``for_format_9``: as in a
+    trace of that format, only ``members`` other than 3 outrank the Nodes. Raises ``BadInput``.
     """
     if not isinstance(given, ControlPlaneConfig | None):
         raise BadInput(f"control_plane: expected ControlPlaneConfig(hosts=3), found {given!r:.60}")
@@ -57,15 +60,19 @@ def with_control_plane(config: Any, given: object = None) -> Any:
     has_raft = cluster is not config
     topology = named or ControlPlaneConfig()
     members = _chosen_members(config) if has_raft else None
-    if has_raft and not topology.hosts:
+    if has_raft and not topology.hosts and (for_format_9 or _nodes_agree(config, topology)):
         topology = _with_hosts_of_nodes(topology, cluster, members)
     with errors_at("control_plane", ValueError):
         topology = _with_all_hosts(topology, cluster, has_raft)
-    if topology.member_hosts and members not in (None, len(topology.member_hosts)):
-        raise BadInput(
-            f"control_plane: etcd has {format_count(len(topology.member_hosts), 'host')}, but "
-            f"config has RaftConfig(members={members}); leave that out"
+    hosts = len(topology.member_hosts)
+    if has_raft and hosts and not _agrees(config.raft.members, hosts):
+        conflict = (
+            f"control_plane: etcd has {format_count(hosts, 'host')}, but "
+            f"config has RaftConfig(members={config.raft.members}); leave that out"
         )
+        if members is not None:
+            raise BadInput(conflict)
+        report_warning(conflict)  # 0.6.0 accepted the default number, and used the hosts
     if not has_raft and (topology.member_hosts or topology.quota):
         raise BadInput(
             'control_plane: the etcd of this model never fails; use FullMachine, or etcd="external"'
@@ -92,13 +99,28 @@ def with_control_plane_for(model: Model[Any], config: Any, restrictions: Restric
     topology = cluster.control_plane or ControlPlaneConfig()
     if topology.hosts:
         return config
-    return with_control_plane(config, evolve(topology, hosts=config.raft.members))
+    return with_control_plane(config, evolve(topology, hosts=int(config.raft.members)))
 
 
 def _chosen_members(config: Any) -> int | None:
     """Return the number of etcd's members, if it is not the default."""
     members: int = config.raft.members
     return None if members == type(config)().raft.members else members
+
+
+def _agrees(count: int, hosts: int) -> bool:
+    return count == hosts or isinstance(count, UnsetCount)
+
+
+def _nodes_agree(config: Any, topology: ControlPlaneConfig) -> bool:
+    """Return whether the control-plane Nodes, as hosts, agree with every count that is stated."""
+    counts = [config.kube.api_servers, config.kube.controller_replicas]
+    if not topology.etcd_hosts:
+        if config.raft.learners or config.raft.spares > SPARE_MEMBERS:
+            return False
+        counts.append(config.raft.members)
+    hosts = len(_control_plane_nodes(config.kube))
+    return all(_agrees(count, hosts) for count in counts)
 
 
 def _control_plane_nodes(cluster: KubeConfig) -> list[str]:
@@ -176,6 +198,6 @@ def describe_control_plane(config: Any) -> Iterator[str]:
             f"{topology.etcd} etcd; renewals of Leases that are certain to succeed are skipped"
         )
     elif cluster is not config and _control_plane_nodes(cluster):
-        yield "control plane: no hosts, because the number of control-plane Nodes does not fit etcd"
+        yield "control plane: no hosts, because the control-plane Nodes do not fit `config`"
     if "restore_snapshot" in (*(cluster.user_operations or ()), *cluster.extra_operations):
         yield "after a restore, the built-in safety invariants of Kubernetes are not checked"

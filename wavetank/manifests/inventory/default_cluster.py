@@ -28,6 +28,7 @@ CONTAINER_RULES: dict[str, Any] = {
     "overloads_at_once": True,
     "graceful_node_shutdown": True,
     "has_scripted_quorums": True,
+    "crashes_stand_ins": True,
 }
 """The fields that every new run sets. A trace without them replays by the rules of its time."""
 

@@ -17,8 +17,10 @@ from wavetank.core.variants.effects import do_limits_fit, rules_of_fault, why_im
 from wavetank.core.variants.restrictions import OPERATION_NAMES, fault_named
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.host_faults import SlowDisk
 from wavetank.model.cluster.memory_exhaustion import ExhaustMemory
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.spot_nodes import ReclaimSpotNodes
 from wavetank.model.faults import fault_label
 from wavetank.model.interface import Action, Row
@@ -93,6 +95,10 @@ def inject_extra_fault(
             if fault in ("crash_node", "cut_node"):
                 note_disturbed_node(execution, getattr(action, "node", ""))
             return execution.advance_if_enabled(action, as_is=True)
+    if row.action is Crash and target:
+        cause = execution.schedule.outages.held.get(Restart(target[0]))
+        if isinstance(cause, Crash) and cause.process != target[0]:
+            return True  # on a sole host, it has stopped together with the other replica
     is_prevented = row.action is ExhaustMemory and do_limits_fit(run.state, target)
     reason = why_impossible(run.model, fault, row, granted.state, target)
     problem = f"inject had no effect, because {fault} was not possible: {reason}"

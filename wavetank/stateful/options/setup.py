@@ -166,18 +166,22 @@ def load_machine_setup(
     for_old_trace: bool = False,
     is_untimed: bool = False,
     has_old_containers: bool = False,
+    for_format_9: bool = False,
 ) -> MachineSetup:
     """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
 
     ``for_old_trace`` leaves out what trace format 8 added: the default cluster, the precise kubelet
     and the default delay of load balancers. ``is_untimed`` leaves out the default control plane,
     and ``has_old_containers`` the rules for containers and the further nodes of a zone, which
-    format 9 added.
+    format 9 added. ``for_format_9`` leaves out what format 10 added: ``config`` outranks the
+    manifests, and a sole host has no standby.
     """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine, for_old_trace, is_untimed, has_old_containers)
+        return _build_machine_setup(
+            machine, for_old_trace, is_untimed, has_old_containers, for_format_9
+        )
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -190,7 +194,11 @@ def _class_location_prefix(machine: type[Any]) -> str:
 
 
 def _build_machine_setup(
-    machine: Any, for_old_trace: bool, is_untimed: bool, has_old_containers: bool
+    machine: Any,
+    for_old_trace: bool,
+    is_untimed: bool,
+    has_old_containers: bool,
+    for_format_9: bool,
 ) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
@@ -221,6 +229,8 @@ def _build_machine_setup(
             raise BadInput(f"the {model.name} model takes no manifests; use KubeMachine")
         config, notes, loaded = _with_manifests(machine, config, manifest_paths(machine, manifests))
         accepted = load_accepted_outages(machine, loaded.manifests)
+        if machine.config is not None and not for_format_9:
+            config = with_cluster_config(config, **_stated_fields(machine.config, loaded.config))
     read = loaded.manifests
     has_generated_nodes = manifests is not None and not read.of_kind("Node")
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
@@ -229,6 +239,7 @@ def _build_machine_setup(
         for cause in describe_invalid_annotations(_objects_of(cluster_config(config))):
             warn_if_test_passes(machine, cause)
         config = with_cluster_config(with_declarations(config), **CONTAINER_RULES)
+        config = with_cluster_config(config, crashes_stand_ins=not for_format_9)
     config = with_node_pools(config, read_option(machine, "node_pools", {}))
     if has_generated_nodes and not has_old_containers and _may_lose_zone(machine, model, config):
         few = loaded.config
@@ -248,7 +259,8 @@ def _build_machine_setup(
         notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster))
     topology = read_option(machine, "control_plane")
     if topology is not None or not (is_untimed or is_prepared or generates_clusters(machine)):
-        config = with_control_plane(config, topology)
+        with listen_for_warnings(partial(warn_if_test_passes, machine)):
+            config = with_control_plane(config, topology, for_format_9=for_format_9)
     restrictions = Restrictions(
         cluster is not None and (machine.start_converged or cluster.adopts_running),
         machine.faults,
@@ -495,6 +507,17 @@ def _with_manifests(
         (*loaded.made_up, *_describe_granted(loaded.config.granted), *loaded.left_out),
         loaded,
     )
+
+
+def _stated_fields(config: Any, loaded: KubeConfig) -> dict[str, Any]:
+    """Return the manifests' lists with what ``config`` adds. Its schedulers replace theirs."""
+    stated = cluster_config(config)
+    assert stated is not None
+    fields: dict[str, Any] = {"schedulers": stated.schedulers or loaded.schedulers}
+    for name in ("edits", "images", "bad_images", "granted"):
+        if getattr(stated, name) != getattr(type(stated)(), name):
+            fields[name] = tuple(dict.fromkeys((*getattr(loaded, name), *getattr(stated, name))))
+    return fields
 
 
 def _describe_granted(names: tuple[str, ...]) -> list[str]:

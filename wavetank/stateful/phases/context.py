@@ -103,11 +103,13 @@ class MachineTest:
         for_old_trace: bool = False,
         is_untimed: bool = False,
         has_old_containers: bool = False,
+        for_format_9: bool = False,
     ) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
         self._for_old_trace = for_old_trace
         self._is_untimed = is_untimed
         self._has_old_containers = has_old_containers
+        self._for_format_9 = for_format_9
         self.timelines: MachineOutcome | None = None
         self.failed_timeline: MachineOutcome | None = None
         self.last_failure: CaseFailure | None = None
@@ -149,6 +151,7 @@ class MachineTest:
                     for_old_trace=self._for_old_trace,
                     is_untimed=self._is_untimed,
                     has_old_containers=self._has_old_containers,
+                    for_format_9=self._for_format_9,
                 )
             except BadInput as error:
                 self._setup = str(error)
@@ -231,7 +234,8 @@ def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> Abstract
     is_old = cluster is not None and not (cluster.default_cluster or cluster.precise_kubelet)
     is_untimed = cluster is not None and not cluster.control_plane and has_failover(trace.config)
     has_old_containers = cluster is not None and not cluster.fails_interrupted_runs
-    if not (is_old or is_untimed or has_old_containers):
+    for_format_9 = cluster is not None and not cluster.crashes_stand_ins
+    if not (is_old or is_untimed or has_old_containers or for_format_9):
         return running(current_test(machine))
     return running(
         MachineTest(
@@ -239,6 +243,7 @@ def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> Abstract
             for_old_trace=is_old,
             is_untimed=is_untimed,
             has_old_containers=has_old_containers,
+            for_format_9=for_format_9,
         )
     )
 
