@@ -381,6 +381,7 @@ def full_recovery_round(state: FullState) -> tuple[Action, ...]:
         for action in recovery_round(state.plane)
     )
     voters = newest_configuration(state.etcd.group).voters
+    # A member may stay down or cut off, so prefer those that can serve the API servers now.
     voters = tuple(each for each in voters if can_commit_through(state.etcd.group, each)) or voters
     connecting = [
         ConnectApiServer(each.name, each.member if each.member in voters else voters[0])

@@ -92,6 +92,18 @@ def test_spare_etcd_server_need_not_catch_up_for_recovery() -> None:
     assert run_recovery_phase(checker, checker.start(state)[0], state).verdict == "reached"
 
 
+@pytest.mark.slow
+def test_recovery_moves_an_api_server_off_a_member_that_stays_down() -> None:
+    config = FullConfig()
+    port = ClusterDriver(evolve(config, raft=evolve(config.raft, minority_stays_down=True)))
+    port.do(ElectFirst(2), CrashMember(1))
+    assert port.state.plane.servers["api-1"].member == 1
+    port.recover()
+    assert port.state.etcd.group.gone() == (1,)
+    assert port.state.plane.servers["api-1"].member == 2
+    assert len(port.sets()) == 1
+
+
 def driver_with_api_servers(servers: int = 1) -> ClusterDriver:
     faults = KubeConfig().faults.set("crash api server", 3).set("reconnect", 3)
     kube = evolve(KubeConfig(), api_servers=servers, faults=faults)
