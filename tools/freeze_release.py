@@ -2,8 +2,9 @@
 
 It runs the code in CHECKOUT, and writes ``tests/compat/releases/NAME``. The command lines, searches
 and input files are those in the folder of the release PREVIOUS. Of the code's names, it freezes
-only the public API and the imports of the manual and the examples. It needs the development
-dependencies, and takes about two minutes.
+only the public API and the imports of the manual and the examples. The new folder keeps an index,
+and only the files that are not stored yet. It needs the development dependencies, and takes about
+two minutes.
 """
 
 from __future__ import annotations
@@ -183,7 +184,8 @@ def write_table(path: Path, table: dict[str, Any] | list[Any]) -> None:
 
 
 def freeze(checkout: Path, previous: Path, folder: Path) -> None:
-    if (folder / "traces").exists():
+    """Write the release's complete folder. ``previous`` is that of the previous release."""
+    if (folder / "traces").exists() or (folder / "index.txt").exists():
         sys.exit(f"{folder} is frozen already; never regenerate it")
     sys.path.insert(0, str(checkout))
     os.environ["PYTHONPATH"] = str(checkout)
@@ -209,7 +211,17 @@ def freeze(checkout: Path, previous: Path, folder: Path) -> None:
     write_table(folder / "json_outputs.json", list(json_outputs(folder, previous)))
 
 
+def main(checkout: str, previous: str, name: str) -> None:
+    store = runpy.run_path(str(COMPAT / "release_store.py"))
+    folder = COMPAT / "releases" / name
+    with TemporaryDirectory() as unpacked:
+        freeze(Path(checkout).resolve(), store["Release"](previous).unpack(Path(unpacked)), folder)
+    # A clone would lack the files that git ignores, so the index must not list them.
+    subprocess.run(["git", "clean", "-dfqX", "."], cwd=folder, check=True)
+    store["index_release"](folder)
+
+
 if __name__ == "__main__":
     if len(sys.argv) != 4:
         sys.exit(__doc__)
-    freeze(Path(sys.argv[1]).resolve(), *(COMPAT / "releases" / name for name in sys.argv[2:]))
+    main(*sys.argv[1:])

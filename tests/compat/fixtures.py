@@ -4,13 +4,15 @@ import json
 import os
 from pathlib import Path
 
-FIRST = Path(__file__).parent / "releases" / "07ac9cd9"
-SECOND = Path(__file__).parent / "releases" / "c07ea808"
-THIRD = Path(__file__).parent / "releases" / "3644b9e3"
-FOURTH = Path(__file__).parent / "releases" / "caa8cdb3"
-FIFTH = Path(__file__).parent / "releases" / "30674355"
-SIXTH = Path(__file__).parent / "releases" / "383a31e5"
-SEVENTH = Path(__file__).parent / "releases" / "4861262d"
+from tests.compat.release_store import STORE, Release, group_by_content
+
+FIRST = Release("07ac9cd9")
+SECOND = Release("c07ea808")
+THIRD = Release("3644b9e3")
+FOURTH = Release("caa8cdb3")
+FIFTH = Release("30674355")
+SIXTH = Release("383a31e5")
+SEVENTH = Release("4861262d")
 RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH)
 
 EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
@@ -19,11 +21,21 @@ EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 
 def frozen(release, name):
     """Return the content of one of a release's JSON files."""
-    return json.loads((release / f"{name}.json").read_text())
+    return json.loads(release.index[f"{name}.json"].read_text())
+
+
+def distinct_files(releases, pattern):
+    """Return the stored files of the paths that match in these releases, each once."""
+    return list(dict.fromkeys(file for each in releases for file in each.glob(pattern).values()))
+
+
+def distinct_releases(releases, *patterns):
+    """Leave out each release whose matching files equal those of an earlier one."""
+    return [group[0] for group in group_by_content(releases, *patterns)]
 
 
 def label(value):
-    """Return a test id that names a fixture by its release and file."""
+    """Return a test id that names a release, or a stored file and its first release."""
     if isinstance(value, Path):
-        return value.name if value in RELEASES else f"{value.parents[1].name}-{value.stem}"
-    return None
+        return f"{value.relative_to(STORE).parts[0]}-{value.stem}"
+    return value.name if isinstance(value, Release) else None

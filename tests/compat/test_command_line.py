@@ -3,12 +3,13 @@
 import argparse
 import json
 import shlex
-import shutil
+from functools import cache
 
 import pytest
 
-from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, frozen, label
+from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, distinct_releases, frozen, label
 from tests.compat.observe import key_paths
+from tests.compat.release_store import group_by_content
 from wavetank import cli
 from wavetank.plugin import plugin
 
@@ -50,7 +51,7 @@ def test_every_command_accepts_its_flags(release):
                 assert set(map(action.type or str, was["choices"])) <= set(action.choices)
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=label)
+@pytest.mark.parametrize("release", distinct_releases(RELEASES, "pytest.json"), ids=label)
 def test_pytest_has_its_options_and_fixtures(release, pytestconfig):
     old = frozen(release, "pytest")
     for option in old["options"]:
@@ -61,37 +62,44 @@ def test_pytest_has_its_options_and_fixtures(release, pytestconfig):
     assert set(old["profiles"]) <= set(plugin.HYPOTHESIS_PROFILES)
 
 
-OUTPUTS = [
-    pytest.param(release, row, id=f"{release.name}-{row['arguments'][:45]}")
-    for release in (RELEASES if EXHAUSTIVE else RELEASES[-1:])
-    for row in frozen(release, "json_outputs")
-    if EXHAUSTIVE or not row["arguments"].startswith(SLOW)
-]
+OUTPUTS = {
+    release: {row["arguments"]: row for row in frozen(release, "json_outputs")}
+    for release in RELEASES
+}
+
+
+def distinct_commands():
+    """Yield each command line with the releases that give it the same input files."""
+    for arguments in dict.fromkeys(each for rows in OUTPUTS.values() for each in rows):
+        releases = [release for release in RELEASES if arguments in OUTPUTS[release]]
+        inputs = [f"{word}*" for word in shlex.split(arguments) if "/" in word]
+        for group in group_by_content(releases, *inputs):
+            is_sampled = RELEASES[-1] in group and not arguments.startswith(SLOW)
+            if EXHAUSTIVE or is_sampled:
+                yield pytest.param(group, arguments, id=f"{group[-1].name}-{arguments[:45]}")
 
 
 @pytest.fixture(scope="module")
-def copies(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("releases")
-    for release in RELEASES:
-        shutil.copytree(release, folder / release.name)
-    return folder
+def folder_of(tmp_path_factory):
+    """``folder_of(release)``: the release's complete folder, in which commands may write."""
+    return cache(lambda release: release.unpack(tmp_path_factory.mktemp(release.name)))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release, old", OUTPUTS)
-def test_a_json_output_has_all_its_keys(release, old, copies, monkeypatch, capsys):
-    monkeypatch.chdir(copies / release.name)
-    code = 1 if old["arguments"].startswith(CORRECTED) else old["exit_code"]
-    assert cli.main(shlex.split(old["arguments"])) == code
+@pytest.mark.parametrize("releases, arguments", list(distinct_commands()))
+def test_a_json_output_has_all_its_keys(releases, arguments, folder_of, monkeypatch, capsys):
+    latest = releases[-1]
+    monkeypatch.chdir(folder_of(latest))
+    codes = {OUTPUTS[release][arguments]["exit_code"] for release in releases}
+    assert {cli.main(shlex.split(arguments))} == ({1} if arguments.startswith(CORRECTED) else codes)
     keys = key_paths(json.loads(capsys.readouterr().out))
     released = {
         key
-        for each in RELEASES[: RELEASES.index(release) + 1]
-        for row in frozen(each, "json_outputs")
-        if row["arguments"] == old["arguments"]
-        for key in row["keys"]
+        for each in RELEASES[: RELEASES.index(latest) + 1]
+        if arguments in OUTPUTS[each]
+        for key in OUTPUTS[each][arguments]["keys"]
         if each != FIRST or not key.startswith(CHANGED_ENTRIES)
-        if each == release or not key.startswith("$.requests.")  # each has its own history
+        if each in releases or not key.startswith("$.requests.")  # each has its own history
     }
     assert released - keys == set()
 

@@ -1,6 +1,5 @@
 """Failures that earlier releases stored in Hypothesis's example database fail again."""
 
-import shutil
 import sys
 from contextlib import suppress
 from importlib.util import module_from_spec, spec_from_file_location
@@ -13,15 +12,18 @@ from hypothesis.errors import Unsatisfiable
 from hypothesis.internal.reflection import function_digest
 from hypothesis.stateful import get_state_machine_test, run_state_machine_as_test
 
-from tests.compat.fixtures import FIFTH, FOURTH, SEVENTH, SIXTH, frozen
+from tests.compat.fixtures import FIFTH, FOURTH, SEVENTH, SIXTH, distinct_releases, frozen
 from wavetank.stateful.runner import run_machine_test
 
 pytestmark = pytest.mark.slow
 
+LOADED_FILES = [
+    f"example_database/{each}" for each in ("*.py", "*.yaml", "keys.json", "examples/*")
+]
 STORED = [
     pytest.param(release, name, id=f"{release.name}-{name}")
-    for release in (FOURTH, FIFTH, SIXTH, SEVENTH)
-    for name in frozen(release / "example_database", "keys")
+    for release in distinct_releases((FOURTH, FIFTH, SIXTH, SEVENTH), *LOADED_FILES)
+    for name in frozen(release, "example_database/keys")
     if name != "Shop"
 ]
 
@@ -31,15 +33,13 @@ def stored(tmp_path, monkeypatch):
     """Return a release's machine, and a copy of its database for the installed Hypothesis."""
 
     def load(release, name):
-        folder = release / "example_database"
+        folder = release.unpack(tmp_path / "saved", "example_database")
         spec = spec_from_file_location("stored_machines", folder / "stored_machines.py")
         monkeypatch.setitem(sys.modules, spec.name, module := module_from_spec(spec))
         spec.loader.exec_module(module)
         machine = getattr(module, name)
-        database = DirectoryBasedExampleDatabase(
-            shutil.copytree(folder / "examples", tmp_path / "examples")
-        )
-        keys = frozen(folder, "keys")[name]
+        database = DirectoryBasedExampleDatabase(folder / "examples")
+        keys = frozen(release, "example_database/keys")[name]
         test = get_state_machine_test(machine).hypothesis.inner_test
         test._hypothesis_internal_add_digest = bytes.fromhex(keys["digest"])
         for suffix in (b"", b".secondary"):

@@ -14,14 +14,15 @@ from wavetank.search.walks.corpus import read_corpus, write_corpus
 from wavetank.selftest.etcd_faults.checker import check_history_file
 from wavetank.selftest.etcd_faults.history import format_history
 
-CONFIG = THIRD / "snippets" / "check_1.yaml"
-SCRIPT = THIRD / "snippets" / "operators_1.yaml"
-HISTORY = THIRD / "histories" / "live-0.jsonl"
-(CORPUS,) = THIRD.glob("corpus/raft-*")
+CONFIG = THIRD.file("snippets/check_1.yaml")
+SCRIPT = THIRD.file("snippets/operators_1.yaml")
+HISTORY = THIRD.file("histories/live-0.jsonl")
+CORPUS = THIRD.file("corpus/raft-*")
 
 
 def script_of(path):
-    return read_script(path, load_cluster_config([str(THIRD / "examples" / "operator")]))
+    manifests = THIRD.glob("examples/operator/*.yaml").values()
+    return read_script(path, load_cluster_config(list(map(str, manifests))))
 
 
 def config_of(path):

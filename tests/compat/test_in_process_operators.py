@@ -107,7 +107,8 @@ def test_an_operator_runs_in_this_process(is_killed, tmp_path, monkeypatch):
     monkeypatch.setenv("no_proxy", "*")
     (tmp_path / "in_process_operator.py").write_text(OPERATOR)
     program = Program(str(tmp_path / "in_process_operator.py"))
-    hunt = Hunt(program, config_of([str(SECOND / "examples" / "operator")]))
+    manifests = SECOND.unpack(tmp_path / "manifests", "examples/operator")
+    hunt = Hunt(program, config_of([str(manifests)]))
     tank = Tank(hunt.config, whole_lives(hunt.full)[:1], Fate(0, ()))
 
     def connect(address, *_, **__):

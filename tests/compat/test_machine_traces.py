@@ -12,8 +12,8 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize(
     "release, last", [(THIRD, 2), (FOURTH, 1), (FIFTH, 1), (SIXTH, 1), (SEVENTH, 1)], ids=label
 )
-def test_traces_of_machines_reproduce_their_violations(release, last, wavetank):
-    folder = release / "machine_traces"
+def test_traces_of_machines_reproduce_their_violations(release, last, wavetank, tmp_path):
+    folder = release.unpack(tmp_path / "saved", "machine_traces")
     traces = sorted(map(str, folder.glob("*.json")))
     done = wavetank("replay", *traces, "--json", "--with", f"{folder}/saved_machines.py")
     results = map(json.loads, done.stdout.splitlines())
@@ -23,16 +23,18 @@ def test_traces_of_machines_reproduce_their_violations(release, last, wavetank):
 @pytest.mark.parametrize(
     "release, count", [(FOURTH, 5), (FIFTH, 8), (SIXTH, 8), (SEVENTH, 8)], ids=label
 )
-def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(release, count, wavetank):
-    folder = release / "example_database"
+def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(
+    release, count, wavetank, tmp_path
+):
+    folder = release.unpack(tmp_path / "saved", "example_database")
     traces = sorted(map(str, folder.glob("traces/*.json")))
     done = wavetank("replay", *traces, "--json", "--with", f"{folder}/stored_machines.py")
     assert [json.loads(line)["outcome"] for line in done.stdout.splitlines()] == ["same"] * count
 
 
-def test_an_old_trace_replays_on_its_machine_with_its_own_configuration(wavetank):
+def test_an_old_trace_replays_on_its_machine_with_its_own_configuration(wavetank, tmp_path):
     """A precise kubelet would change its course, and drop its saved margins and fixes."""
-    folder = FIFTH / "example_database"
+    folder = FIFTH.unpack(tmp_path / "saved", "example_database")
     trace = folder / "traces" / "kube-replaced-6e8dc885.json"
     done = wavetank("replay", str(trace), "--json", "--with", f"{folder}/stored_machines.py")
     assert json.loads(done.stdout)["explanation"] == json.loads(trace.read_text())["explanation"]

@@ -46,7 +46,7 @@ def test_traces_of_both_formats_survive_the_move_of_a_model_module(tmp_path):
             path.write_text(text.replace(OLD, NEW))
     table = tmp_path / "wavetank" / "compat" / "aliases.txt"
     table.write_text(table.read_text().replace(f"{OLD}:", f"{NEW}:") + f"{OLD} {NEW}\n")
-    traces = [str(next(base.glob("traces/kube-G3-*"))) for base in (SECOND, ROOT)]
+    traces = [SECOND.file("traces/kube-G3-*"), next(ROOT.glob("traces/kube-G3-*"))]
     command = [sys.executable, "-c", REPLAY, *traces]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
@@ -57,8 +57,8 @@ def test_traces_of_both_formats_survive_the_move_of_a_model_module(tmp_path):
 
 @pytest.mark.slow
 def test_traces_of_both_formats_survive_the_renaming_of_an_extension(wavetank, tmp_path):
-    (old,) = SECOND.glob("extension_traces/kube-*")
-    original = SECOND / "examples" / "own_controller.py"
+    old = SECOND.file("extension_traces/kube-*")
+    original = SECOND.file("examples/own_controller.py")
     shutil.copy(original, tmp_path / "renamed.py")
     shutil.copy(old, tmp_path)
     wavetank("replay", old.name, "--rebase", "--with", str(original))

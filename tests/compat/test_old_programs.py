@@ -7,11 +7,15 @@ import warnings
 import pytest
 
 from tests.apart import run_in_fork
-from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, label
+from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, distinct_releases, label
 from wavetank.cli import main
 from wavetank.invariants.renamed import present_name
 
-TRACES = [path for release in RELEASES for path in sorted(release.glob("extension_traces/*"))]
+TRACES = [
+    pytest.param(release, path, id=label(path))
+    for release in RELEASES
+    for path in release.glob("extension_traces/*").values()
+]
 HUNTS = {
     "own_invariant.py": ("raft", "terms_stay_small"),
     "own_fault.py": ("raft", "the_disk_never_goes_back"),
@@ -20,10 +24,10 @@ HUNTS = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("path", TRACES, ids=label)
-def test_an_example_loads_and_reproduces_the_trace_that_it_gave(path, wavetank):
+@pytest.mark.parametrize("release, path", TRACES)
+def test_an_example_loads_and_reproduces_the_trace_that_it_gave(release, path, wavetank):
     example = json.loads(path.read_text())["made_by"]["extensions"]
-    done = wavetank("replay", str(path), "--json", "--with", str(path.parents[1] / example))
+    done = wavetank("replay", str(path), "--json", "--with", str(release.file(example)))
     outcome = json.loads(done.stdout)
     assert (outcome["outcome"], outcome["drifted"]) == ("same", None)
 
@@ -34,7 +38,7 @@ def test_an_example_of_the_first_release_works_inside_a_program(example, tmp_pat
     model, invariant = HUNTS[example]
 
     def program():
-        runpy.run_path(str(FIRST / "examples" / example))
+        runpy.run_path(str(FIRST.file(f"examples/{example}")))
         options = ["--invariant", invariant, "--plain", "--budget", "20000", "--no-save"]
         return main(["hunt", "--world", model, *options])
 
@@ -49,7 +53,7 @@ def test_the_command_line_shows_the_warnings_of_an_extension_file(tmp_path):
         warnings.resetwarnings()
         warnings.simplefilter("ignore", DeprecationWarning)  # Python's default
         warnings.showwarning = lambda message, *place: print(message)
-        return main(["worlds", "--with", str(FIRST / "examples" / "own_fault.py")])
+        return main(["worlds", "--with", str(FIRST.file("examples/own_fault.py"))])
 
     assert (
         "add_rule is deprecated; use wavetank.core.registration.add_rule"
@@ -58,10 +62,17 @@ def test_the_command_line_shows_the_warnings_of_an_extension_file(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("example", ["own_plugin.py", "own_world.py"])
-@pytest.mark.parametrize("release", RELEASES[1:], ids=label)
+@pytest.mark.parametrize(
+    "release, example",
+    [
+        (release, example)
+        for example in ("own_plugin.py", "own_world.py")
+        for release in distinct_releases(RELEASES[1:], f"examples/{example}")
+    ],
+    ids=label,
+)
 def test_the_other_examples_load(release, example, wavetank):
-    done = wavetank("worlds", "--with", str(release / "examples" / example))
+    done = wavetank("worlds", "--with", str(release.file(f"examples/{example}")))
     assert done.returncode == 0, done.stderr
 
 
@@ -70,7 +81,7 @@ def test_the_other_examples_load(release, example, wavetank):
 )
 def test_a_program_in_the_docs_of_the_first_release_runs(name, tmp_path):
     def program():
-        runpy.run_path(str(FIRST / "snippets" / f"{name}.py"))
+        runpy.run_path(str(FIRST.file(f"snippets/{name}.py")))
         return 0
 
     done = run_in_fork(program, tmp_path)

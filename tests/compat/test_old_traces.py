@@ -5,7 +5,16 @@ import json
 import pytest
 from attrs import evolve
 
-from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, THIRD, frozen, label
+from tests.compat.fixtures import (
+    EXHAUSTIVE,
+    FIRST,
+    RELEASES,
+    SECOND,
+    THIRD,
+    distinct_files,
+    frozen,
+    label,
+)
 from tests.shipped_traces import shipped_traces
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import rebase_trace, replay
@@ -17,33 +26,35 @@ from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.frozen_map import FrozenMap
 
-SHIPPED = [path for release in RELEASES for path in sorted(release.glob("traces/*.json"))]
-HUNTED = sorted((FIRST / "hunted_traces").iterdir())
+SHIPPED = distinct_files(RELEASES, "traces/*.json")
+HUNTED = distinct_files([FIRST], "hunted_traces/*")
 MIGRATED = [path for path in SHIPPED + HUNTED if path.match("07ac9cd9/*/kube-*")]
 REPLAYED = SHIPPED + HUNTED if EXHAUSTIVE else sorted({*SHIPPED[::12], *HUNTED[:2], *MIGRATED[:8]})
 
 
 def only(release, pattern):
-    (path,) = (release / "traces").glob(pattern)
-    return path
+    return release.file(f"traces/{pattern}")
 
 
 @pytest.mark.slow
 def test_every_shipped_trace_opens():
-    assert len(SHIPPED) == 35 + 161 + 163 + 189 + 189 + 189 + 190
+    counts = [len(release.glob("traces/*.json")) for release in RELEASES]
+    assert counts == [35, 161, 163, 189, 189, 189, 190]
+    of_first = set(FIRST.index.values())
+    of_second = set(SECOND.index.values())
     named_alike = 0
     for path in SHIPPED:
         trace = read_trace(path)
-        if not path.is_relative_to(FIRST):
+        if path not in of_first:
             assert len(trace.digests) == len(trace.actions) + 1, path
             stem = path.stem.replace(released_name(trace.invariant), trace.invariant)
-            named_alike += path.is_relative_to(SECOND) and trace_name(trace) == stem
+            named_alike += path in of_second and trace_name(trace) == stem
         else:  # recognized as one whose digests say nothing about the present model
             assert not trace.digests, path
     assert named_alike == 154  # as in c07ea808, which had kept seven names from earlier commits
 
 
-CORRECTED = [only(release, "kube-B2-*") for release in RELEASES[:3]]
+CORRECTED = distinct_files(RELEASES[:3], "traces/kube-B2-*")
 """These relied on a requeue at the expiry of expectations, which Kubernetes does not have."""
 
 
@@ -53,7 +64,7 @@ def test_a_trace_of_a_corrected_model_error_names_the_impossible_step(path):
     assert (outcome.outcome, outcome.step) == ("not_enabled", 4)
 
 
-DRIFTED = [only(release, "kube-F5-*") for release in (SECOND, THIRD)]
+DRIFTED = distinct_files((SECOND, THIRD), "traces/kube-F5-*")
 """Their warm-up synced both of two overlapping budgets, which Kubernetes does not (anomaly F21)."""
 
 
@@ -83,8 +94,8 @@ def test_drift_in_a_trace_of_the_second_release_is_detected(pattern):
 
 @pytest.mark.slow
 def test_saving_an_old_trace_again_keeps_it_valid_and_rebasing_gives_the_present_format():
-    for release in RELEASES:
-        old = read_trace(only(release, "kube-G3-*"))
+    for path in distinct_files(RELEASES, "traces/kube-G3-*"):
+        old = read_trace(path)
         assert load_trace(dump_trace(old), "x.json") == old
     new = rebase_trace(read_trace(only(SECOND, "raft-R3-match*")))
     assert json.loads(dump_trace(new))["version"] == TRACE_VERSION

@@ -42,7 +42,7 @@ RENAMES = {
 def test_traces_replay_and_are_saved_alike_only_with_the_rows_of_a_rename(tmp_path):
     for name in ("wavetank", "model", "invariants"):  # with the compiled files, which saves time
         shutil.copytree(ROOT / name, tmp_path / name, symlinks=True)
-    traces = [next(FOURTH.glob(f"traces/{each}-*")) for each in ("raft-R3", "kube-G3")]
+    traces = [FOURTH.file(f"traces/{each}*") for each in ("raft-R3-leader", "kube-G3-")]
 
     def replayed():
         command = [sys.executable, "-c", REPLAY, *traces]

@@ -160,7 +160,7 @@ def test_a_machines_own_check_is_never_renamed(method):
 
 
 def test_a_corpus_keeps_one_entry_for_each_target(tmp_path):
-    folder = ROOT / "tests" / "compat" / "releases" / SECOND / "corpus"
+    folder = SECOND.unpack(tmp_path / "frozen", "corpus")
     key, shelf = next(iter(read_corpus(folder, "kube").items()))
     assert "watch_cache_lags_behind_etcd" in shelf
     write_corpus(tmp_path, {key: shelf})

@@ -1,13 +1,21 @@
 """Corpora, checkpoints, recordings, histories and caches of earlier releases still open."""
 
 import json
-import shutil
 import sys
 import zlib
 
 import pytest
 
-from tests.compat.fixtures import EXHAUSTIVE, RELEASES, SECOND, SEVENTH, frozen, label
+from tests.compat.fixtures import (
+    EXHAUSTIVE,
+    RELEASES,
+    SECOND,
+    SEVENTH,
+    distinct_files,
+    distinct_releases,
+    frozen,
+    label,
+)
 from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
@@ -18,15 +26,19 @@ from wavetank.version import __version__
 CHECKPOINTS = frozen(SECOND, "checkpoints")
 COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
 
-each_release = pytest.mark.parametrize("release", RELEASES[1:], ids=label)
+CORPORA = [
+    (release, model)
+    for model in ("raft", "etcd", "kube")
+    for release in distinct_releases(RELEASES[1:], f"corpus/{model}-*")
+]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", ["raft", "etcd", "kube"])
-@each_release
-def test_a_corpus_opens_whole(release, model):
-    order, corpus = HuntRequest.of(model=model), read_corpus(release / "corpus", model)
-    assert len(corpus) == len(list(release.glob(f"corpus/{model}-*"))) > 0
+@pytest.mark.parametrize("release, model", CORPORA, ids=label)
+def test_a_corpus_opens_whole(release, model, tmp_path):
+    order = HuntRequest.of(model=model)
+    corpus = read_corpus(release.unpack(tmp_path, "corpus"), model)
+    assert len(corpus) == len(release.glob(f"corpus/{model}-*")) > 0
     ways = [way for shelf in corpus.values() for each in shelf.values() for way in each]
     assert ways
     for way in ways:
@@ -40,7 +52,7 @@ def resume(tmp_path, capsys):
 
     def run(name, *arguments, release=SECOND):
         if not (tmp_path / name).exists():
-            shutil.copytree(release / "checkpoints" / name, tmp_path / name)
+            release.unpack(tmp_path / name, f"checkpoints/{name}")
         options = ["--checkpoint", str(tmp_path / name), "--no-save", "--json"]
         code = main(["explore", *(arguments or CHECKPOINTS[name]["arguments"]), *options])
         printed = capsys.readouterr()
@@ -49,9 +61,15 @@ def resume(tmp_path, capsys):
     return run
 
 
+RESUMED = [
+    (release, name)
+    for name in ("raft", "kube", *["kube_plain", "raft_symmetry"] * EXHAUSTIVE)
+    for release in distinct_releases(RELEASES[1:], f"checkpoints/{name}/*", "checkpoints.json")
+]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["raft", "kube", *["kube_plain", "raft_symmetry"] * EXHAUSTIVE])
-@each_release
+@pytest.mark.parametrize("release, name", RESUMED, ids=label)
 def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path):
     (code, result), old = resume(name, release=release), frozen(release, "checkpoints")[name]
     assert code == old["exit_code"], result
@@ -61,7 +79,7 @@ def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path
         assert not backups
         return
     (backup,) = backups
-    for path in (release / "checkpoints" / name).iterdir():
+    for path in release.unpack(tmp_path / "original", f"checkpoints/{name}").iterdir():
         assert (backup / path.name).read_bytes() == path.read_bytes()
 
 
@@ -90,7 +108,7 @@ def test_a_checkpoint_of_another_search_is_rejected_and_kept(arguments, differen
 
 @pytest.mark.slow
 def test_a_checkpoint_of_a_newer_format_is_rejected(resume, tmp_path):
-    shutil.copytree(SECOND / "checkpoints" / "raft", tmp_path / "raft")
+    SECOND.unpack(tmp_path / "raft", "checkpoints/raft")
     path = tmp_path / "raft" / "checkpoint"
     content = b'{"version": 3, ' + path.read_bytes()[1:-4]
     path.write_bytes(content + zlib.crc32(content).to_bytes(4))
@@ -116,8 +134,8 @@ FIRST = {}
 def test_the_states_of_an_old_checkpoint_are_verified_with_the_present_files(
     is_changed, wavetank, tmp_path
 ):
-    shutil.copytree(SECOND / "checkpoints" / "own_world", tmp_path / "saved")
-    source = (SECOND / "examples" / "own_world.py").read_text()
+    SECOND.unpack(tmp_path / "saved", "checkpoints/own_world")
+    source = SECOND.file("examples/own_world.py").read_text()
     (tmp_path / "own_world.py").write_text(source + ONLY_THE_START * is_changed)
     options = ("--with", "own_world.py", "--checkpoint", "saved", "--no-save", "--json")
     done = wavetank("explore", "polite", "candidates=3", *options)
@@ -131,7 +149,7 @@ def test_the_states_of_an_old_checkpoint_are_verified_with_the_present_files(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("path", sorted(SECOND.parent.glob("*/recordings/session*")), ids=label)
+@pytest.mark.parametrize("path", distinct_files(RELEASES, "recordings/session*"), ids=label)
 def test_a_served_session_replays_without_drift(path):
     trace = read_trace(path)
     outcome = replay(trace)
@@ -139,35 +157,44 @@ def test_a_served_session_replays_without_drift(path):
 
 
 @pytest.mark.slow
-def test_a_served_session_is_served_again_with_its_fault(wavetank):
-    folder = SECOND / "recordings"
+def test_a_served_session_is_served_again_with_its_fault(wavetank, tmp_path):
+    folder = SECOND.unpack(tmp_path / "recordings", "recordings")
     again = ("--again", str(folder / "session_with_faults.json"), "--no-save")
     done = wavetank("serve", *again, "--", sys.executable, str(folder / "client.py"))
     assert (done.returncode, done.stdout.split()[:4]) == (0, ["POST", "504", "GET", "200"])
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not EXHAUSTIVE, reason="runs a real operator")
-@each_release
-def test_the_trace_of_an_operator_hunt_replays(release, wavetank):
-    traces = sorted(release.glob("recordings/served-*"))
-    operator = release / "examples" / "operator" / "forgetful.py"
+@pytest.mark.parametrize(
+    "release",
+    distinct_releases(RELEASES[1:], "recordings/served-*", "examples/operator/*"),
+    ids=label,
+)
+def test_the_trace_of_an_operator_hunt_replays(release, wavetank, tmp_path):
+    traces = release.glob("recordings/served-*").values()
+    operator = release.unpack(tmp_path / "operator", "examples/operator") / "forgetful.py"
     codes = {wavetank("replay", str(e), "--operator", str(operator)).returncode for e in traces}
     assert codes == {1}
 
 
-@each_release
-def test_histories_get_their_verdicts(release):
-    assert main(["live", "--history", str(release / "histories" / "live-0.jsonl")]) == 0
-    assert main(["linearizable", str(release / "histories" / "stale_read.jsonl")]) == 1
+@pytest.mark.parametrize("path", distinct_files(RELEASES, "histories/live-0.jsonl"), ids=label)
+def test_a_recorded_history_is_linearizable(path):
+    assert main(["live", "--history", str(path)]) == 0
+
+
+@pytest.mark.parametrize("path", distinct_files(RELEASES, "histories/stale_read.jsonl"), ids=label)
+def test_a_history_with_a_stale_read_is_not_linearizable(path):
+    assert main(["linearizable", str(path)]) == 1
 
 
 @pytest.mark.slow
 def test_cached_measurements_of_older_code_are_neither_reused_nor_lost(tmp_path, capsys):
     from wavetank.selftest.mutants.campaign import VerdictCache
 
-    shutil.copytree(SECOND / "keep", tmp_path, dirs_exist_ok=True)
+    SECOND.unpack(tmp_path, "keep")
     assert main(["bench", "defects", "R3", "--keep", str(tmp_path / "defects.json")]) == 2
     assert "from a different version" in capsys.readouterr().err
     assert VerdictCache(tmp_path / "mutants.jsonl").known == {}
-    for path in (SECOND / "keep").iterdir():
+    for path in SECOND.glob("keep/*").values():
         assert (tmp_path / path.name).read_bytes() == path.read_bytes()

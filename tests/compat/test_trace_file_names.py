@@ -35,7 +35,7 @@ def clone(tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_every_released_name_resolves_to_the_trace_with_its_model_id_and_digest(clone):
     present = {identity(path): path for path in shipped_traces()}
-    names = {path.name for release in RELEASES for path in release.glob("traces/*.json")}
+    names = {Path(path).name for release in RELEASES for path in release.glob("traces/*.json")}
     kept = [Path("traces", name) for name in names if identity(Path(name))[2] not in REPLACED]
     assert len(kept) >= 189
     for path in kept:

@@ -1,9 +1,0 @@
-- name: Run the tests
-  run: >
-    pytest "$TESTS" --tank-save "$RUNNER_TEMP/traces"
-    -W error::wavetank.stateful.WeakPassWarning
-- uses: actions/upload-artifact@v4
-  if: failure()
-  with:
-    name: wavetank-traces
-    path: ${{ runner.temp }}/traces

@@ -1,3 +1,0 @@
-valuesFrom:
-  - {kind: ConfigMap, name: settings, valuesKey: count, targetPath: replicas}
-  - {kind: ConfigMap, name: sizes}

@@ -1,5 +1,0 @@
-# site.yaml
-apiVersion: example.com/v1
-kind: Site
-metadata: {name: blog}
-spec: {servers: 2}
