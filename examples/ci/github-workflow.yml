@@ -37,12 +37,16 @@ jobs:
           --format sarif > wavetank.sarif
 
       # Optional: annotates the changed lines, if the repository has code scanning.
+      # The findings quote your manifests, as the summary does; see the next step.
       - uses: github/codeql-action/upload-sarif@v4
         if: ${{ !cancelled() }}
         continue-on-error: true
         with:
           sarif_file: wavetank.sarif
           category: wavetank
+
+      # Traces contain your manifests, with ConfigMaps and literal env values. A password can remain
+      # if it is short, or if no readable Secret of the input holds it. See docs/inputs.md.
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -40,6 +40,7 @@ class View(Queries):
     - ``now``: the time of the snapshot, in seconds on the process's own clock.
     - ``flags``: the command-line flags that differ from their defaults.
     - ``cpu_capacities``: for an autoscaler, the millicores that each overloaded pod can use.
+    - ``template_hashes``: those of the configuration.
     """
 
     kinds: tuple[str, ...] = ()
@@ -47,6 +48,9 @@ class View(Queries):
     now: Moment = 0
     flags: FrozenMap[str, int] = field(default=FrozenMap(), repr=False, metadata={"digest": False})
     cpu_capacities: FrozenMap[Uid, int] = field(default=FrozenMap(), repr=False)
+    template_hashes: FrozenMap[str, str] = field(
+        default=FrozenMap(), repr=False, metadata={"digest": False}
+    )
 
     def flag(self, name: str) -> int:
         """Return the value of a command-line flag, or its default if it is not set."""

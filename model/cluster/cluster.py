@@ -504,7 +504,14 @@ class ControlPlane(ClusterQueries):
         caches = []
         for stream in streams:
             caches.append(informers[stream][name].objects)
-        return View(kinds, tuple(caches), self.clock + self.processes[name].skew, self.config.flags)
+        now = self.clock + self.processes[name].skew
+        return View(
+            kinds,
+            tuple(caches),
+            now,
+            self.config.flags,
+            template_hashes=self.config.template_hashes,
+        )
 
 
 ClusterTransition = Transition[ControlPlane]

@@ -12,7 +12,7 @@ That does not scale as far, but has every controller, heartbeats and scripted co
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any
 
@@ -141,15 +141,20 @@ def import_running_cluster(
 
 
 def store_adopted_objects(
-    store: Store, ids: IdGenerator, objects: Iterable[Any], now: Moment
+    store: Store,
+    ids: IdGenerator,
+    objects: Iterable[Any],
+    now: Moment,
+    recorded: Mapping[str, str] = FrozenMap(),
 ) -> tuple[Store, IdGenerator]:
     """Store ReplicaSets and pods that passed admission earlier, with new UIDs and no status.
 
-    Each follows its owner, which it refers to by name.
+    Each follows its owner, which it refers to by name. ``recorded`` are the template hashes of
+    the configuration.
     """
     for obj in objects:
         uid, ids = ids.uid()
-        obj = _with_stored_owner(store, evolve(obj, status=type(obj.status)()))
+        obj = _with_stored_owner(store, evolve(obj, status=type(obj.status)()), recorded)
         meta = evolve(obj.metadata, uid=Uid(uid), generation=1, creation_timestamp=now)
         store = store.put(store_key_of(obj), evolve(obj, metadata=meta))
         prefix, dash, suffix = meta.name.rpartition("-")
@@ -159,7 +164,7 @@ def store_adopted_objects(
     return store, ids
 
 
-def _with_stored_owner(store: Store, obj: Any) -> Any:
+def _with_stored_owner(store: Store, obj: Any, recorded: Mapping[str, str]) -> Any:
     """Refer to the stored owner. A pod of a StatefulSet or DaemonSet gets its current revision."""
     reference, meta = controller_of(obj), obj.metadata
     if reference is None:
@@ -167,7 +172,8 @@ def _with_stored_owner(store: Store, obj: Any) -> Any:
     placeholder = kind_by_name(reference.kind).cls(ObjectMeta(reference.name, meta.namespace))
     owner, labels = store.keys[store_key_of(placeholder)].value, meta.labels
     if isinstance(owner, StatefulSet | DaemonSet):
-        revision = new_revision(owner, template_to_patch(owner.spec.template), 1, 0).metadata
+        patch = template_to_patch(owner.spec.template)
+        revision = new_revision(owner, patch, 1, 0, recorded).metadata
         is_named = isinstance(owner, StatefulSet)
         value = revision.name if is_named else revision.labels[REVISION_HASH_LABEL]
         labels = labels.set(REVISION_HASH_LABEL, value)

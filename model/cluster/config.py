@@ -244,6 +244,8 @@ class KubeConfig:
     - ``reads_annotations``: ``behaviours`` also gets the pod annotations of each manifest that a
       test applies.
     - ``overloads_at_once``: requests to an overloaded pod fail from its first moment (``load.py``).
+    - ``template_hashes``: in a saved trace, the original hash of each pod template in which a
+      placeholder replaces a Secret's value, so that pods and revisions keep their names.
     - ``graceful_node_shutdown``: the kubelet of a spot node that is not drained stops its pods
       (``node_shutdown.py``). Otherwise they are deleted through the API.
     - ``has_scripted_quorums``: ``quorums`` also apply to containers with a behaviour or durations.
@@ -329,6 +331,9 @@ class KubeConfig:
     reads_annotations: bool = field(default=False, kw_only=True, metadata={"digest": False})
     overloads_at_once: bool = field(default=False, kw_only=True, metadata={"digest": False})
     graceful_node_shutdown: bool = field(default=False, kw_only=True, metadata={"digest": False})
+    template_hashes: FrozenMap[str, str] = field(
+        default=FrozenMap(), kw_only=True, metadata={"digest": False}
+    )
     has_scripted_quorums: bool = field(default=False, kw_only=True, metadata={"digest": False})
     crashes_stand_ins: bool = field(default=False, kw_only=True, metadata={"digest": False})
 

@@ -113,7 +113,9 @@ def initial_control_plane(
         server = advance_watch_cache(server, store, config.watch_window)
         if not response.ok:
             raise ValueError(f"{obj.kind} {key_of(obj)}: {response.reason}: {response.message}")
-    store, id_generator = store_adopted_objects(store, id_generator, config.running or (), begins)
+    store, id_generator = store_adopted_objects(
+        store, id_generator, config.running or (), begins, config.template_hashes
+    )
     if config.gives_addresses:
         addresses = RangeAllocation(ObjectMeta(IP_RANGE_NAMES["IPv4"], ""))
         store = store.put(store_key_of(addresses), addresses)

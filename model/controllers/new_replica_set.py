@@ -8,6 +8,7 @@ collisions are frequent enough to matter (kubernetes/kubernetes#29735).
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 from wavetank.model.api.codec import encode
@@ -55,18 +56,28 @@ _ANNOTATIONS_TO_SKIP = {
 """Annotations that are not copied between a Deployment and its ReplicaSets."""
 
 
-def template_hash(template: PodTemplate, collision_count: int) -> str:
+def template_hash(
+    template: PodTemplate, collision_count: int, recorded: Mapping[str, str] = FrozenMap()
+) -> str:
     """Return the template's hash; ``collision_count`` changes it after a collision.
 
     The hash covers the template's JSON, so it does not depend on which fields the model reads.
+    A hash that is ``recorded`` for the template's digest is used instead.
     """
     hash_value = _base_template_hash(template)
+    if recorded:
+        hash_value = recorded.get(template_digest(template), hash_value)
     return f"{hash_value}c{collision_count}" if collision_count else hash_value
 
 
 @memoize_recent_calls(256)
 def _base_template_hash(template: PodTemplate) -> str:
-    return str(int(digest(freeze(encode(template, terse=True))), 16) % TEMPLATE_HASH_BUCKETS)
+    return str(int(template_digest(template), 16) % TEMPLATE_HASH_BUCKETS)
+
+
+def template_digest(template: PodTemplate) -> str:
+    """Return the digest of the template's JSON."""
+    return digest(freeze(encode(template, terse=True)))
 
 
 def is_hash_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
@@ -106,7 +117,7 @@ def create_new_replica_set(
 
     Models ``getNewReplicaSet``: a collision is detected from the API server's response.
     """
-    wanted = new_replica_set(deployment, owned, strategy)
+    wanted = new_replica_set(deployment, owned, strategy, view.template_hashes)
     name = wanted.metadata.name
     created: Response = yield Create(wanted)
     if created.reason != "AlreadyExists":
@@ -134,11 +145,14 @@ def create_new_replica_set(
 
 
 def new_replica_set(
-    deployment: Deployment, owned: list[ReplicaSet], strategy: ResolvedStrategy
+    deployment: Deployment,
+    owned: list[ReplicaSet],
+    strategy: ResolvedStrategy,
+    recorded: Mapping[str, str] = FrozenMap(),
 ) -> ReplicaSet:
     """Build the ReplicaSet for the Deployment's template, with its initial replica count."""
     meta, spec = deployment.metadata, deployment.spec
-    hash_value = template_hash(spec.template, deployment.status.collision_count)
+    hash_value = template_hash(spec.template, deployment.status.collision_count, recorded)
     total = sum(rs.spec.replicas for rs in owned)
     replicas = new_replica_set_replicas(strategy, total, 0)
     labels = spec.template.labels.set(POD_TEMPLATE_HASH_LABEL, hash_value)

@@ -8,7 +8,7 @@ If a different revision has that name, the collision count is incremented, which
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
@@ -27,6 +27,7 @@ from wavetank.model.controllers.adoption import claim_objects
 from wavetank.model.controllers.writes import send_writes
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 from wavetank.model.values import frozen
 
@@ -94,7 +95,7 @@ def sync_revision_history(
         return RevisionHistory(
             (*revisions, response.obj), response.obj, owner.status.collision_count
         )
-    return (yield from _create_controller_revision(owner, tuple(revisions), patch, number))
+    return (yield from _create_controller_revision(view, owner, tuple(revisions), patch, number))
 
 
 def _revision_sort_key(revision: ControllerRevision) -> tuple[int, int, str]:
@@ -103,12 +104,16 @@ def _revision_sort_key(revision: ControllerRevision) -> tuple[int, int, str]:
 
 
 def _create_controller_revision(
-    owner: RevisionOwner, revisions: tuple[ControllerRevision, ...], patch: FrozenJson, number: int
+    view: View,
+    owner: RevisionOwner,
+    revisions: tuple[ControllerRevision, ...],
+    patch: FrozenJson,
+    number: int,
 ) -> Program[Effect, Any, RevisionHistory | Response]:
     """Create the revision, incrementing the collision count until its name is unique."""
     collisions = owner.status.collision_count
     while True:
-        revision = new_revision(owner, patch, number, collisions)
+        revision = new_revision(owner, patch, number, collisions, view.template_hashes)
         response: Response = yield Create(revision)
         if response.reason == "AlreadyExists":
             response = yield Get(ControllerRevision.kind, key_of(revision))
@@ -121,10 +126,15 @@ def _create_controller_revision(
 
 
 def new_revision(
-    owner: RevisionOwner, patch: FrozenJson, number: int, collisions: int
+    owner: RevisionOwner,
+    patch: FrozenJson,
+    number: int,
+    collisions: int,
+    recorded: Mapping[str, str] = FrozenMap(),
 ) -> ControllerRevision:
-    """Build a ControllerRevision for the owner's template."""
+    """Build a ControllerRevision for the owner's template, with its ``recorded`` hash if any."""
     revision_hash = hash_controller_revision(patch, collisions)
+    revision_hash = recorded.get(revision_hash, revision_hash)
     metadata = ObjectMeta(
         name=f"{owner.metadata.name}-{revision_hash}",
         namespace=owner.metadata.namespace,

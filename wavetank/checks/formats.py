@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections import Counter
@@ -25,6 +24,7 @@ from wavetank.checks.locations import object_index
 from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import describe_unmodelled_input, encode_scope, format_scope
 from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.trace import Trace
 from wavetank.engine.acceptance.config_file import find_repository_root
 from wavetank.manifests.confinement import Confinement
@@ -173,7 +173,7 @@ def format_sarif(checked: CheckResult) -> str:
         "properties": {"scope": format_scope(checked), **encode_scope(checked)},
     }
     schema = "https://json.schemastore.org/sarif-2.1.0.json"
-    return json.dumps({"$schema": schema, "version": "2.1.0", "runs": [run]}, indent=2)
+    return format_json({"$schema": schema, "version": "2.1.0", "runs": [run]}, indent=2)
 
 
 def _sarif_message(text: str, limit: int | None = None) -> dict[str, str]:

@@ -30,6 +30,7 @@ from wavetank.manifests.inventory.workloads import (
     selected_workloads,
 )
 from wavetank.manifests.repository import ReadOptions
+from wavetank.manifests.secret_values import SECRET_VARIABLES
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service
 from wavetank.search.assumptions.durations import ENDPOINTS, STARTUP, duration_ranges
@@ -42,7 +43,7 @@ Run them with pytest. Delete a question that does not matter, allow a short outa
 accept a finding in .wavetank.yaml.
 """
 
-from hypothesis.stateful import rule
+{imports}from hypothesis.stateful import rule
 
 from wavetank.stateful import KubeMachine, ReadOptions, operations_finish, requests_succeed
 
@@ -183,6 +184,7 @@ def format_test_file(
         needs += "\n"
     text = _HEADER.format(
         name=row.name,
+        imports="import os\n\n" if _secret_variables(options, manifests) else "",
         service=literal(key, port),
         needs=needs,
         inferred=indent("\n".join(_inferred_options(checked, values, options)), "    "),
@@ -257,21 +259,35 @@ def _inferred_options(
     files = ("=".join(map(os.path.relpath, filter(None, each))) for each in options.values)
     if values := [*files, *values]:
         yield f"values = {json.dumps(values, ensure_ascii=False)}"
-    yield f"read_options = ReadOptions({', '.join(_arguments_of(options, checked.manifests))})"
+    secret = _secret_variables(options, checked.manifests)
+    if secret:
+        yield "# Values of Secrets come from the environment. Export them if the tests need them."
+    yield f"read_options = ReadOptions({', '.join(_arguments_of(options, secret))})"
 
 
-def _arguments_of(options: ReadOptions, manifests: Manifests) -> Iterator[str]:
-    """Yield the arguments that differ from the defaults. No variable keeps a Secret's value."""
+def _secret_variables(options: ReadOptions, manifests: Manifests) -> set[str]:
+    """Return the names of the variables that come from a Secret, or that fill one."""
     known = {each.secrets for each in manifests.places if each.secrets}
-    variables = {
-        name: REDACTED if any(each.may_come_from(value) for each in known) else value
+    return {
+        name
         for name, value in options.variables.items()
+        if value in SECRET_VARIABLES or any(each.may_come_from(value) for each in known)
     }
+
+
+def _arguments_of(options: ReadOptions, secret: set[str]) -> Iterator[str]:
+    """Yield the arguments that differ from the defaults. No variable keeps a Secret's value."""
+    variables = (
+        f"{name!r}: os.getenv({name!r}, {REDACTED!r})" if name in secret else f"{name!r}: {value!r}"
+        for name, value in options.variables.items()
+    )
     sources = {url: os.path.relpath(folder) for url, folder in options.sources.items()}
-    written = evolve(options, values=(), base_values=None, variables=variables, sources=sources)
+    written = evolve(options, values=(), base_values=None, variables={}, sources=sources)
     for name in fields_dict(ReadOptions):
         if (value := getattr(written, name)) != getattr(_NO_OPTIONS, name):
             yield f"{name}={value!r}"
+    if options.variables:
+        yield f"variables={{{', '.join(variables)}}}"
 
 
 def _calls_from(manifests: Manifests, first: str) -> dict[str, list[str]]:

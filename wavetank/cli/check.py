@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -75,6 +74,7 @@ from wavetank.cli.terminal import is_quiet, is_verbose, logged_status_line, prin
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
 from wavetank.core.support.jobs import usable_cores
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
@@ -465,7 +465,7 @@ def _format_json(checked: CheckResult, kept: SaveResult) -> str:
         "linters": with_former_names(_linter_verdicts(checked)),
         "saved": [str(path) for path in kept.saved],
     }
-    return json.dumps(data, indent=2)
+    return format_json(data, indent=2)
 
 
 OUTPUT_FORMATTERS: dict[str, Callable[[CheckResult, SaveResult], str]] = {

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
@@ -11,6 +10,7 @@ from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import warn_if_unsaved
 from wavetank.cli.terminal import print_line, print_lines, print_result
 from wavetank.core.defects.defect import Defect
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
 
@@ -25,7 +25,7 @@ def report_exploration(
     """Save any counterexample, and print the result: JSON data, or lines that end in a verdict."""
     kept = save_traces([trace] if trace else [], folder)
     if isinstance(result, dict):
-        print(json.dumps({**result, "saved": list(map(str, kept.saved))}, indent=2))
+        print(format_json({**result, "saved": list(map(str, kept.saved))}, indent=2))
     else:
         if trace is not None:
             print_counterexample(trace, kept.paths[0], notes, with_loop=True)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -30,6 +29,7 @@ from wavetank.core.proofs.refinement import (
     is_refinement,
     summarize_refinement_coverage,
 )
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.variants.renamed import released_variant
@@ -75,7 +75,7 @@ def report_hunt(
             if coverage is None
             else {"coverage": asdict(coverage) | {"combinations": combinations}}
         )
-        print(json.dumps(_to_json(result, kept, harms) | more, indent=2))
+        print(format_json(_to_json(result, kept, harms) | more, indent=2))
     else:
         for cause, path, harm in zip(result.causes, kept.paths, harms, strict=True):
             notes = [f"variant: {cause.variant}"] if cause.variant else []

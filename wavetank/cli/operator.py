@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 import re
 import shlex
 from collections import Counter
@@ -48,6 +47,7 @@ from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.script_words import Notation
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
@@ -121,7 +121,7 @@ def report_operator_hunt(
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
     if options.format == "json":
         data = result_to_json(result, kept, options.show_fault_free) | report.to_json(result)
-        print(json.dumps(extend_json(data), indent=2))
+        print(format_json(extend_json(data), indent=2))
     else:
         print_fault_free_run(result, options)
         print_details(kept)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 import sys
 from pathlib import Path
 from typing import Any
@@ -30,6 +29,7 @@ from wavetank.core.scene import diff_cards
 from wavetank.core.support.bundled_files import is_bundled, resolve_renamed
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.replay import (
@@ -140,7 +140,7 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     trace = outcome.explained(trace)
     if options.format == "json":
         print(
-            json.dumps(
+            format_json(
                 {
                     "file": str(path),
                     "outcome": outcome.outcome,

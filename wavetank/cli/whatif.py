@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 import time
 from collections.abc import Iterator, Sequence
 from itertools import groupby
@@ -39,6 +38,7 @@ from wavetank.cli.terminal import logged_status_line, print_line, print_result, 
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.deadlines import deadline
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.adapters.translation import with_adapted_objects
@@ -172,7 +172,7 @@ def run(options: argparse.Namespace) -> int:
     kept = save_traces([answer.trace] if answer.trace else [], folder)
     warn_if_unsaved(kept)
     if options.format == "json":
-        print(json.dumps(_to_json(answer, assumed, kept.saved), indent=2))
+        print(format_json(_to_json(answer, assumed, kept.saved), indent=2))
     else:
         print_line(
             "\n".join(

@@ -19,7 +19,6 @@ import attrs
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.approximations import REPLICATION_CONTROLLER
-from wavetank.manifests.documents import Document
 from wavetank.manifests.dump_gaps import MASK, require_no_gaps
 from wavetank.manifests.fast_parser import (
     SKIPPED_FIELDS,
@@ -35,7 +34,7 @@ from wavetank.manifests.read import (
 )
 from wavetank.manifests.repository.one_cluster import read_rendered
 from wavetank.manifests.resource import Resource
-from wavetank.manifests.secret_values import SecretValues, secrets_of
+from wavetank.manifests.secret_values import secrets_of
 from wavetank.manifests.unmodelled_kinds import KARPENTER_NODE_POOL_KIND
 from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.causes import (
@@ -100,11 +99,11 @@ def read_dump_with_gaps(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> 
     return attrs.evolve(manifests, files=files, resources=resources, unread=unread)
 
 
-def _secrets_in(name: str, text: str) -> SecretValues:
-    """Return the values of a dump's Secrets. It is parsed for that only if it may have one."""
-    items = parse_items(text) if _SECRET_KIND.search(text) else ()
-    found = (each.data for each in items if each.data.get("kind") == "Secret")
-    return secrets_of([Document.of(each, SourceLocation(name, 1, 1)) for each in found])
+def _hide_secrets_of(name: str, text: str) -> None:
+    """Keep the values of Secrets out of all output. A dump is parsed for that only if needed."""
+    secrets = secrets_of(())
+    if secrets or _SECRET_KIND.search(text):
+        secrets.add_objects([each.data for each in parse_items(text)], [name])
 
 
 class _ParsedDump:
@@ -121,7 +120,7 @@ class _ParsedDump:
         self._statuses: dict[bytes, PodStatus] = {}
         self._skipped_by_kind: dict[str, dict[str, int]] = {}
         line, previous_offset, has_masks = 1, 0, any(each in text for each in MASK_HINTS)
-        secrets = _secrets_in(name, text)
+        _hide_secrets_of(name, text)
         for item in parse_items(text):
             line += text.count("\n", previous_offset, item.starts)
             previous_offset = item.starts
@@ -130,8 +129,7 @@ class _ParsedDump:
                 if has_masks and _may_have_needed_mask(item):
                     raise UnsupportedSyntax
                 is_pod = item.data["kind"] == "Pod" and item.data["apiVersion"] == "v1"
-                has_copies = secrets and item.data["kind"] != "Secret"
-                data = secrets.redact(item.data, is_built_in=True) if has_copies else item.data
+                data = item.data
                 found: Sequence[Any] = (self._pod(data) if is_pod else _decode_builtin(data),)
             except (UnsupportedSyntax, Undecodable, LookupError, TypeError, AttributeError):
                 found = self._read_with_regular_reader(item, place)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -37,14 +37,13 @@ from wavetank.manifests.located_yaml import (
 )
 from wavetank.manifests.overlay import overlaid_documents, record_read
 from wavetank.manifests.resource import Resource
-from wavetank.manifests.secret_values import SecretValues, secrets_of
+from wavetank.manifests.secret_values import secrets_of
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.api.codec import uninterpreted_field_paths
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.object_codec import CustomKindTable
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quota import LimitRange, ResourceQuota
 
@@ -164,7 +163,9 @@ def read_documents(
     first_by_key: dict[tuple[str, str], Any] = {}
     locations_by_name: dict[tuple[str, str, str], SourceLocation] = {}
     secrets = secrets_of(documents)
-    for document in _without_secret_copies(documents, secrets, defined):
+    if secrets:
+        documents = [Document(e.item, evolve(e.place, secrets=secrets)) for e in documents]
+    for document in documents:
         item, place = as_replica_set(document.item), document.place
         try:
             resolved = resolve_kind(item, place, defined)
@@ -220,27 +221,6 @@ def read_documents(
         resources=tuple(resources),
         unread=tuple(invalid),
     )
-
-
-def _without_secret_copies(
-    documents: Sequence[Document], secrets: SecretValues, defined: CustomKindTable
-) -> Iterator[Document]:
-    """Yield the objects with placeholders for the values of Secrets, where a CRD accepts those."""
-    for document in documents:
-        redacted = secrets.redact_document(document)
-        is_checked = redacted.item is not document.item and not document.is_built_in
-        if is_checked and not _is_valid(redacted, defined) and _is_valid(document, defined):
-            redacted = Document(document.item, redacted.place)
-        yield redacted
-
-
-def _is_valid(document: Document, defined: CustomKindTable) -> bool:
-    try:
-        if resolved := resolve_kind(document.item, document.place, defined):
-            read_object(resolved, document.item, document.place, defined)
-    except BadInput:
-        return False
-    return True
 
 
 def _differs_in_api_version(one: Any, other: Any) -> bool:

@@ -6,13 +6,13 @@ as text, so nothing in a trace file can execute.
 
 from __future__ import annotations
 
-import json
 from html import escape
 from importlib.resources import files
 from pathlib import Path
 from string import Template
 from typing import Any
 
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.trace import Trace
 from wavetank.report.output_file import write_atomically
 from wavetank.report.page_data import build_page_data
@@ -76,5 +76,5 @@ def _embed_json(data: dict[str, Any]) -> str:
     """Encode JSON for a ``script`` element, escaping ``<`` and line separators that could end
     it.
     """
-    text = json.dumps(data, ensure_ascii=True, separators=(",", ":"))
+    text = format_json(data, separators=(",", ":"))
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

@@ -21,6 +21,7 @@ from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind
 from wavetank.core.support.bisection import first_where
 from wavetank.core.traces.drift import DriftDetector
 from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay
+from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needs_users_code
 from wavetank.core.variants.restrictions import OPERATION_NAMES
@@ -40,6 +41,7 @@ MAX_SUBSTEPS_SHOWN = 500
 
 def build_page_data(trace: Trace) -> dict[str, Any]:
     """Replay ``trace`` with its defect injected and return all the data for its page."""
+    trace = without_secret_copies(trace)
     focus = EventRanker.of(trace)
     outcome = current_replay_result(trace, focus.timeline)
     return {

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from attrs import define, field, frozen
 
+from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
 from wavetank.report.focus import EventRanker
 from wavetank.report.output_file import write_atomically
@@ -66,8 +67,9 @@ class _PackedTraces:
         """Return the trace's length, and its index in ``packed``."""
         if id(trace) not in self._references:
             self.on_progress(f"report: drawing trace {len(self.packed) + 1:,}")
-            focus = EventRanker.of(trace)  # the trace is new, so no replay needs to confirm it
-            data = describe_outcome(trace, focus) | StepEncoder(focus).encode_from(0)
+            drawn = without_secret_copies(trace)
+            focus = EventRanker.of(drawn)  # the trace is new, so no replay needs to confirm it
+            data = describe_outcome(drawn, focus) | StepEncoder(focus).encode_from(0)
             self._references[id(trace)] = {"length": data["length"], "packed": len(self.packed)}
             self.packed.append(b64encode(zlib.compress(json.dumps(data).encode())).decode())
         return self._references[id(trace)]

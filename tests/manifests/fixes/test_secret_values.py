@@ -21,6 +21,8 @@ from tests.manifests.fixes.test_rendered import (
 from tests.manifests.fixes.test_rendered import in_project as in_project
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_texts import format_json
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.fixes.diffs import NO_CONTEXT_NOTE
 from wavetank.manifests.fixes.merging import MergedFixes, pop_fixes, record_fix
@@ -84,10 +86,11 @@ def assert_hidden_and_applies(project, patch, command=("patch", "-p0", "--fuzz=0
         (f"postgres://u:{PLAIN}@db/shop", PLAIN),
     ],
 )
-def test_a_copy_in_another_object_is_replaced(value, copy):
+def test_a_copy_is_read_as_it_is_and_hidden_in_messages(value, copy):
     manifests = read(with_variable(copy) + secret(value))
-    assert variable_of(manifests) != copy
-    assert_hidden(f"{manifests.objects[0]} {manifests.places[0].data()}")
+    assert variable_of(manifests) == copy
+    assert escape_output(copy) != copy
+    assert_hidden(escape_output(copy) + format_json({"story": [copy]}))
 
 
 @pytest.mark.parametrize("value", ["true", "1", "web", "web:80", "localhost", "Deployment"])
@@ -101,26 +104,26 @@ def test_a_short_or_public_value_changes_no_object_and_no_diff(value):
     assert diffs[0] == diffs[1]
 
 
-def test_a_url_keeps_its_host_and_a_placeholder_is_no_host():
+def test_a_url_that_a_secret_repeats_is_still_a_call():
     url = f"postgres://u:{PLAIN}@db:5432/shop"
     calls = all_calls(read(with_variable(url, "DB_URL") + secret(url)))
     assert [each.address.host for each in calls] == ["db"]
-    assert not all_calls(read(with_variable("a.example.com", "DB_HOST") + secret("a.example.com")))
 
 
-def test_a_url_without_a_password_keeps_only_a_public_host():
-    url = f"http://web:81/{PLAIN}"
-    manifests = read(with_variable(url, "API_URL") + secret(url))
-    assert variable_of(manifests) == "http://web:81/redacted_1"
-    assert [str(each.address) for each in all_calls(manifests)] == ["web:81"]
-    url = "https://web.MARKER.example/a"
-    assert variable_of(read(with_variable(url) + secret(url))) == "redacted_1"
+def test_a_truncated_quotation_is_hidden():
+    read(with_variable(PLAIN) + secret(PLAIN))
+    assert escape_output(f"runs `a -p{PLAIN[:8]}...`") == "runs `a -predacted...`"
 
 
-def test_the_attributes_of_a_volume_make_no_value_public():
-    volume = f"{{name: a, csi: {{driver: a, volumeAttributes: {{key: {PLAIN}}}}}}}"
-    manifests = read(f"{with_variable(PLAIN)}      volumes: [{volume}]\n{secret(PLAIN)}")
-    assert_hidden(str(manifests.objects[0]))
+@pytest.mark.parametrize(("key", "shown"), [("MODE", "cluster"), ("DB_PASSWORD", "redacted")])
+def test_messages_keep_an_ordinary_word_unless_it_is_a_credential(key, shown):
+    read(f"{with_variable('cluster')}{HEADER}stringData: {{{key}: cluster}}\n")
+    assert escape_output("the cluster") == f"the {shown}"
+
+
+def test_messages_keep_a_value_that_no_object_repeats():
+    read(WEB + secret("node loss"))
+    assert escape_output("node loss") == "node loss"
 
 
 @pytest.mark.parametrize(
@@ -163,36 +166,20 @@ def test_no_diff_adds_an_encoded_placeholder():
     assert "keep your own" in "\n".join(patch.lines())
 
 
-def test_a_copy_in_a_custom_resource_is_replaced():
-    resource = "apiVersion: a.example/v1\nkind: Db\nmetadata: {name: a}\n"
-    resource += f"spec: {{b: {PLAIN}, c: 98712345, d: 5}}\n"
-    (found,) = read(resource + secret(PLAIN, "98712345")).resources
-    assert found.data["spec"] == {"b": "redacted_3", "c": 0, "d": 5}
-
-
-def test_the_fast_reader_of_dumps_replaces_a_copy():
+def test_the_fast_reader_of_dumps_finds_a_copy():
     items = [*yaml.safe_load_all(with_variable(PLAIN) + secret(PLAIN))]
     write({"dump.json": json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, indent=4)})
     manifests = read_dump(["dump.json"], large=1)
     assert manifests.places[0].tree is None  # only the regular reader keeps one
-    assert variable_of(manifests) == "redacted_1"
+    assert variable_of(manifests) == PLAIN
+    assert escape_output(f"web {PLAIN}") == "web redacted"
 
 
-def test_two_versions_differ_exactly_if_their_values_do():
+def test_the_secret_of_one_version_hides_the_copy_in_another():
     with sharing_secrets(SecretValues()):
-        new, other = (read(with_variable(e) + secret(e)) for e in (PLAIN, f"2-{ENCODED}"))
-        without_secret = read(with_variable(PLAIN))
-    assert variable_of(without_secret) == variable_of(new) != variable_of(other)
-
-
-@pytest.mark.slow
-def test_an_applied_manifest_has_the_placeholders_of_the_cluster(tank_simulation):
-    write({"app.yaml": with_variable(PLAIN) + secret(PLAIN)})
-    cluster = tank_simulation("app.yaml", check_model=False)
-    cluster.kubectl.apply(with_variable(PLAIN))
-    cluster.run_for(5)
-    assert len(cluster.state.objects("ReplicaSet")) == 1
-    assert_hidden(repr(cluster.state.config))
+        read(WEB + secret(PLAIN))
+        read(with_variable(PLAIN))
+    assert_hidden(escape_output(PLAIN))
 
 
 def test_a_fix_keeps_a_copy_in_its_file():
@@ -215,6 +202,8 @@ VALUES = {
     "whole": (f"a: {PLAIN}\n", "{{ .Values.a | quote }}"),
     "part": (f"a: {PLAIN}\n", "'amqp://{{ .Values.a }}/x'"),
     "encoded": (f"a: {ENCODED}\n", "{{ .Values.a | b64dec }}"),
+    "in a URL": ("a: MARKER/+ !\n", "postgres://u:{{ .Values.a | urlquery }}@db.example/a"),
+    "in a query": ("a: MARKER=@/\n", "https://db.example/?a={{ .Values.a | urlquery }}"),
     "encoded twice": (f"a: {PLAIN}\n", "{{ .Values.a | b64enc }}"),
     "lines": (f"a: |\n  1 {PLAIN}\n\n  b = MARKER\n", "{{ .Values.a | quote }}"),
     "folded": ("a: MARKER one\n  MARKER two\n", "{{ .Values.a | quote }}"),
@@ -272,6 +261,6 @@ def test_no_output_of_check_has_a_copy(capsys):
     outputs = ["--save=out", "--save-all", "--summary=summary.md", "--html=page.html"]
     main(["check", "app.yaml", *flags, *outputs])
     traces = [each.read_text() for each in Path("out").glob("*.json")]
-    assert any("redacted_1@absent" in each for each in traces)
+    assert any('"value": "redacted_1"' in each for each in traces)
     files = (*Path("out").iterdir(), Path("summary.md"), Path("page.html"))
     assert_hidden("".join([*capsys.readouterr(), *map(Path.read_text, files)]))

@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 
 from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.secret_texts import hide_in_message
 
 _INVISIBLE_CHARACTERS = (
     *(0x061C, 0x200B, 0x200E, 0x200F, 0xFEFF),
@@ -46,7 +47,7 @@ def escape_commands(text: str) -> str:
 
 
 def escape_output(text: str) -> str:
-    """Escape commands, and the first character of each line that could start a diff."""
+    """Hide Secrets' values. Escape commands, and the start of each line that could start a diff."""
     return _DIFF_SYNTAX.sub(
-        lambda found: f"{found[1]}\\x{ord(found[2]):02x}", escape_commands(text)
+        lambda found: f"{found[1]}\\x{ord(found[2]):02x}", escape_commands(hide_in_message(text))
     )

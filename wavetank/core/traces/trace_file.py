@@ -38,6 +38,7 @@ from wavetank.core.traces.codec import (
     to_json_data,
 )
 from wavetank.core.traces.machines import placeholder_invariant
+from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import TRACE_VERSION, MachineRecord, Section, Trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.renamed import released_name
@@ -78,6 +79,11 @@ class NeedsExtensions(BadInput):
 
 def dump_trace(trace: Trace) -> str:
     """Return the text of a trace's file. Raises ``BadInput`` if it could not be read again."""
+    return encode_trace(without_secret_copies(trace))
+
+
+def encode_trace(trace: Trace) -> str:
+    """Like :func:`dump_trace`, but with the values of Secrets, as a worker process sends it."""
     _check_action_count(len(trace.actions) + len(trace.loop), "the trace")
     model = model_named(trace.model)
     actions, loop = (
@@ -376,6 +382,7 @@ def save_trace(trace: Trace, folder: Path) -> Path:
                 "dataclasses, attrs classes, enums or named tuples that are defined at the top "
                 "level of a module"
             )
+    trace = without_secret_copies(trace)
     released_file_name = trace_name(trace).replace(
         f"-{trace.invariant}-", f"-{released_name(trace.invariant)}-"
     )
@@ -387,7 +394,7 @@ def save_trace(trace: Trace, folder: Path) -> Path:
                 return path
     names = (f"{trace_name(trace)}{f'-{n}' if n > 1 else ''}.json" for n in range(1, 1000))
     return create_under_free_name(
-        dump_trace(trace), folder, names, str(folder), lambda path: _reuse_file(path, trace)
+        encode_trace(trace), folder, names, str(folder), lambda path: _reuse_file(path, trace)
     )
 
 
@@ -425,5 +432,5 @@ def _reuse_file(path: Path, trace: Trace) -> bool:
     is_explained = bool(trace.explanation) or (trace.machine and other.machine) is not None
     if is_explained and other.explanation != trace.explanation and other.version == trace.version:
         with suppress(BadInput):  # the counterexample is saved even if the file is read-only
-            replace_file(path, dump_trace(trace))
+            replace_file(path, encode_trace(trace))
     return True

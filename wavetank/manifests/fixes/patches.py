@@ -148,7 +148,7 @@ def build_patch(
         for edit in own:
             place = known[target := edit.target if edit.path else title]
             file = _source_key(place)
-            places[file, target] = place.as_written()
+            places[file, target] = place
             if (located := ObjectEdit(file, target, edit)) not in edits:
                 edits.append(located)
     if not has_diff:

@@ -41,6 +41,7 @@ from wavetank.manifests.repository.substitution import (
     substitute_variables,
 )
 from wavetank.manifests.repository.workspace import ReleaseDraft, is_within, merge_values
+from wavetank.manifests.secret_values import SECRET_VARIABLES
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 _NOT_LOCAL_PATH = re.compile(r"(?i)/|git::|gh:|ssh://|https?://|git@|github\.com[:/]|file:///")
@@ -286,10 +287,14 @@ def _post_build_substitution(
     """Return the ``postBuild`` step. An unknown value becomes a host name, and is reported."""
     values: dict[str, str | None] = {}
     has_all_sources = True
+    given = draft.space.renderer.options.variables
     for each in owner.each("spec.postBuild.substituteFrom"):
         found = known.find(draft, each.get("kind"), owner.namespace, each.get("name"))
         values |= config_or_secret_data(found) if found else {}
         has_all_sources &= found is not None
+        if each.get("kind") == "Secret":  # one that is not in the repository may have any key
+            keys = config_or_secret_data(found) if found else given
+            SECRET_VARIABLES.update(given[name] for name in keys if name in given)
     values |= {
         name: "" if value is None else str(value)
         for name, value in owner.get("spec.postBuild.substitute", {}).items()
@@ -303,7 +308,7 @@ def _post_build_substitution(
     def lookup(name: str, has_default: bool) -> str:
         value = values.get(name)
         if value is None:
-            value = draft.space.renderer.options.variables.get(name)
+            value = given.get(name)
         if value is None and name not in values and has_all_sources and not has_default:
             undefined.add(name)
         if value is not None or (name not in values and (has_all_sources or has_default)):

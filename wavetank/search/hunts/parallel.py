@@ -22,7 +22,7 @@ from attrs import evolve, field, frozen
 
 from wavetank.core.extensions import load_extensions
 from wavetank.core.traces.shrinking import is_cut_short
-from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.core.traces.trace_file import encode_trace, load_trace
 from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.causes import FindingGroup, group_by_cause
@@ -195,7 +195,7 @@ def _run_request(
             order, budget=evolve(order.budget, seconds=max(task.until - time.time(), 0.001))
         )
     result = order.carry_out_with(timelines, task.findings, on_progress)
-    traces = tuple(dump_trace(trace) for trace in result.traces)
+    traces = tuple(encode_trace(trace) for trace in result.traces)
     return TaskResult(task.number, evolve(result, traces=(), invariants=()), traces)
 
 

@@ -22,7 +22,7 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import block_sigint
-from wavetank.core.traces.trace_file import dump_trace
+from wavetank.core.traces.trace_file import encode_trace
 from wavetank.search.hunts.hunt import HuntProgress
 from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, PoolResult, PoolTask, TaskFinding
 
@@ -32,7 +32,7 @@ MAX_TASK_ATTEMPTS = 3
 
 def _report_progress(pipe: Any, task: PoolTask, now: HuntProgress) -> None:
     if now.found is not None:
-        pipe.send(TaskFinding(task.number, dump_trace(now.found), now.is_raw))
+        pipe.send(TaskFinding(task.number, encode_trace(now.found), now.is_raw))
     if pipe.poll():  # a busy worker is sent nothing, so the other end has closed
         raise EOFError
 

@@ -37,6 +37,7 @@ from wavetank.core.traces.machines import placeholder_invariant, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.replay import ReplayResult
+from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
     MachineRecord,
@@ -225,7 +226,13 @@ def _present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section
     bare = evolve(trace, explanation=())
     cause = _with_cause_of(failure, bare, repeat_failure_with_reads(failure)).explanation
     saved = tuple(each for each in trace.explanation if each.title == CAUSE_TITLE)
-    return trace.explanation if (cause, failure.run.config) == (saved, trace.config) else cause
+    now = _as_saved(evolve(trace, explanation=cause), failure.run.config)
+    return trace.explanation if (now.explanation, now.config) == (saved, trace.config) else cause
+
+
+def _as_saved(trace: Trace, config: Any) -> Trace:
+    """Return the trace with the present configuration, in the form that its file would have."""
+    return without_secret_copies(evolve(trace, config=config, digests=()))
 
 
 def repeat_failure_with_reads(failure: MachineFailure) -> tuple[Run[Any], Reads] | None:
@@ -401,7 +408,8 @@ def _verdict_for_passing_replay(
         return ReplayResult("not_enabled", record.start + 1, untested)
     saved_code = trace.made_by.get("extension_contents", "")
     same_code = not saved_code or Extension.of(record.file).content in saved_code.split(", ")
-    if skipped and run.config == trace.config and same_code and isinstance(skipped[0], Action):
+    is_unchanged = skipped and same_code and _as_saved(trace, run.config).config == trace.config
+    if is_unchanged and isinstance(skipped[0], Action):
         step = trace.actions.index(skipped[0]) + 1
         return ReplayResult("not_enabled", step, f"{skipped[0].sentence()}: no longer possible")
     why, is_partial = f"{trace.invariant} holds now", len(taken) < len(saved)

@@ -1,0 +1,220 @@
+"""A run has the real values. Its trace has placeholders, and replays all the same."""
+
+import json
+import re
+import zlib
+from base64 import b64decode
+from pathlib import Path
+from textwrap import dedent
+
+import pytest
+
+from tests.apart import run_pytest_in_fork
+from wavetank.cli import main
+from wavetank.core.runs.run import state_digests
+from wavetank.core.support.input_warnings import listen_for_warnings
+from wavetank.core.traces.replay import replay, run_enabled_steps
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
+from wavetank.model.api.meta import key_of
+
+pytestmark = pytest.mark.slow
+
+APP = """
+apiVersion: v1
+kind: Service
+metadata: {name: web}
+spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}
+---
+apiVersion: apps/v1
+kind: KIND
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: shop:v1
+        ports: [{containerPort: 8080}]
+        env: [{name: A, value: "PASSWORD"}]
+        lifecycle: {preStop: {exec: {command: [sh, -c, "sleep 12; flush -pPASSWORD"]}}}
+"""
+OTHERS = """---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: settings}
+data: {DB: "PASSWORD", name: "PASSWORD"}
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: share}
+provisioner: smb.csi.k8s.io
+mountOptions: ["password=PASSWORD"]
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: web}
+spec:
+  rules:
+  - http:
+      paths:
+      - path: /hooks/PASSWORD
+        pathType: Prefix
+        backend: {service: {name: web, port: {number: 80}}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: db}
+stringData: {a: "PASSWORD", b: "SETTING"}
+"""
+FLUX = """
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: GitRepository
+metadata: {name: flux-system, namespace: flux-system}
+spec: {interval: 1m, url: "https://git.example/shop", ref: {branch: main}}
+---
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: apps, namespace: flux-system}
+spec:
+  interval: 1m
+  path: ./app
+  prune: true
+  targetNamespace: default
+  sourceRef: {kind: GitRepository, name: flux-system}
+  postBuild: {substituteFrom: [{kind: Secret, name: variables}]}
+"""
+ENCRYPTED = """---
+apiVersion: v1
+kind: Secret
+metadata: {name: variables, namespace: flux-system}
+stringData: {TOKEN: "ENC[AES256_GCM,data:YQ==,type:str]", PIN: "ENC[AES256_GCM,data:YQ==,type:str]"}
+sops: {version: 3.9.0}
+"""
+
+
+@pytest.fixture(autouse=True)
+def _in_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def manifests(kind="Deployment", password="MARKER-1", setting="unused"):
+    text = (APP + OTHERS).replace("KIND", kind)
+    return text.replace("PASSWORD", password).replace("SETTING", setting)
+
+
+def trace_of(cluster):
+    assert cluster.state.objects("Service")
+    run = cluster._wavetank.run
+    digests = state_digests(run.model, run.config, run.actions)
+    invariant = "kubelet_writes_status_only_of_its_own_pods"
+    return Trace(run.model.name, run.config, tuple(run.actions), invariant, (), digests=digests)
+
+
+def pods_after(trace):
+    run = run_enabled_steps(trace, trace.config, ())
+    assert len(run.actions) == len(trace.actions)
+    return [(key_of(e), e.metadata.labels, e.status) for e in run.state.objects("Pod")]
+
+
+@pytest.mark.parametrize(
+    ("kind", "password"),
+    [
+        *(("Deployment", f"MARKER-{number}") for number in range(3)),  # there are two hashes
+        ("StatefulSet", "MARKER-1"),
+        ("DaemonSet", "MARKER-1"),
+    ],
+)
+def test_a_saved_trace_has_no_copy_and_the_same_pods(tank_simulation, kind, password):
+    Path("app.yaml").write_text(manifests(kind, password))
+    cluster = tank_simulation("app.yaml", check_model=False)
+    assert cluster.state.get("ConfigMap", "settings").data["DB"] == password
+    cluster.kubectl.apply(APP.replace("KIND", kind).replace("PASSWORD", f"{password} again"))
+    cluster.run_for(20)
+    trace = trace_of(cluster)
+    text = dump_trace(trace)
+    assert "MARKER" not in text
+    saved = load_trace(text, "trace")
+    assert pods_after(saved) == pods_after(trace)
+    assert replay(saved).drifted is None
+    assert dump_trace(saved) == text
+
+
+@pytest.mark.parametrize("setting", ["sleep 12", "Deployment", "Prefix"])
+def test_a_setting_of_the_model_keeps_no_password_in_the_trace(tank_simulation, setting):
+    Path("app.yaml").write_text(manifests(setting=setting))
+    cluster = tank_simulation("app.yaml", check_model=False)
+    cluster.kubectl.scale("web", 0)
+    cluster.run_for(20)
+    trace = trace_of(cluster)
+    warnings = []
+    with listen_for_warnings(warnings.append):
+        text = dump_trace(trace)
+    assert any("'command'" in each for each in warnings) == (setting == "sleep 12")
+    assert "sleep 12; flush -predacted_" in text
+    assert "MARKER" not in text
+    assert pods_after(load_trace(text, "trace")) == pods_after(trace)
+
+
+def test_a_test_saves_a_trace_that_fails_again_on_its_machine(tmp_path):
+    Path("app.yaml").write_text(manifests())
+    source = """
+        from wavetank.stateful import KubeMachine, requests_succeed
+
+        class Web(KubeMachine):
+            manifests = "app.yaml"
+            start_converged = True
+            faults = {"crash_node": 1}
+            user_operations = []
+            fix_seconds = 0
+            serves = requests_succeed("web")
+
+        TestWeb = Web.TestCase
+        """
+    Path("test_web.py").write_text(dedent(source))
+    first = run_pytest_in_fork(tmp_path, "--tank-save", "traces")
+    first.assert_outcomes(failed=1)
+    (path,) = Path("traces").glob("*.json")
+    assert read_trace(path, to_view=True).config.template_hashes
+    again = run_pytest_in_fork(tmp_path, str(path))
+    again.assert_outcomes(failed=1)
+    assert "Cause:" in str(again.stdout)
+    assert "MARKER" not in f"{first.stdout} {again.stdout} {path.read_text()}"
+
+
+@pytest.mark.parametrize("source", [ENCRYPTED, ""], ids=["encrypted", "absent"])
+def test_no_output_has_a_variable_from_a_secret(source, capsys, monkeypatch):
+    for folder in ("app", "clusters/a"):
+        Path(folder).mkdir(parents=True)
+    Path("app/web.yaml").write_text(
+        APP.replace("KIND", "Deployment").replace("PASSWORD", "${TOKEN}")
+    )
+    Path("clusters/a/apps.yaml").write_text(FLUX + source)
+    variables = ["--variable=TOKEN=MARKER-1", "--variable=PIN=1234"]
+    outputs = ["--write-test=web", "--save=out", "--save-all", "--html=page.html"]
+    main(
+        [
+            "check",
+            ".",
+            "--steps=1",
+            "--no-timelines",
+            "--no-patch",
+            "--jobs=1",
+            *variables,
+            *outputs,
+        ]
+    )
+    page, test = Path("page.html").read_text(), Path("test_web.py").read_text()
+    packed = json.loads(re.search(r'"traces":(\[.*?\])', page)[1])
+    drawn = "".join(zlib.decompress(b64decode(each)).decode() for each in packed)
+    traces = "".join(each.read_text() for each in Path("out").iterdir())
+    assert "redacted_1" in drawn and "redacted_1" in traces
+    assert "MARKER" not in "".join([*capsys.readouterr(), page, drawn, traces, test])
+    assert "1234" not in test
+    monkeypatch.setenv("TOKEN", "from the environment")
+    written = {"__name__": __name__}
+    exec(test, written)
+    expected = {"TOKEN": "from the environment", "PIN": "redacted"}
+    assert written["Application"].read_options.variables == expected

@@ -1,0 +1,91 @@
+"""The values of Secrets that other objects repeat, and their removal from what is written.
+
+Objects are read and simulated with their real values, so hiding a value changes no verdict. The
+reader of manifests registers the values here, for the whole process: any output may quote any
+input. The pytest plugin imports this in every run, so it must not import the simulator.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any
+
+from wavetank.core.support.secret_annotations import MIN_SEARCHED_LENGTH, REDACTED
+
+BASE64 = re.compile(r"[A-Za-z0-9+/]{8,}={0,2}")
+_LINE_START = re.compile(r"\n\s+")
+_TRUNCATED_WORD = re.compile(r"(?<!\S)\S+(?=\.\.\.|…)")
+
+HIDDEN_IN_TRACES: dict[str, str] = {}
+"""The value that each spelling stands for."""
+
+HIDDEN_IN_MESSAGES: dict[str, str] = {}
+"""The same without ordinary words, such as ``cluster``, which messages use in their own sense."""
+
+
+def replace_values(
+    text: str, spellings: Mapping[str, str], placeholder: Callable[[str], str | None]
+) -> str:
+    """Replace each spelling, also inside base64. A value without a placeholder stays."""
+
+    def replace_plain(plain: str) -> str:
+        found = sorted(filter(unindented(plain).__contains__, spellings), key=len, reverse=True)
+        placeholders = {each: new for each in found if (new := placeholder(spellings[each]))}
+        if not placeholders:
+            return plain
+        pattern = "|".join(r"\n\s*".join(map(re.escape, e.split("\n"))) for e in placeholders)
+        return re.sub(pattern, lambda each: placeholders[unindented(each[0])], plain)
+
+    def replace_encoded(found: re.Match[str]) -> str:
+        decoded = decode_base64(found[0])
+        hidden = decoded and replace_plain(decoded)
+        return found[0] if hidden == decoded else b64encode(hidden.encode()).decode()
+
+    if not spellings or len(text) < MIN_SEARCHED_LENGTH:
+        return text
+    return replace_plain(BASE64.sub(replace_encoded, text))
+
+
+def hide_in_message(text: str) -> str:
+    """Return a text without the values, even if it quotes only the start of one."""
+    if not HIDDEN_IN_MESSAGES:
+        return text
+    hidden = replace_values(text, HIDDEN_IN_MESSAGES, lambda value: REDACTED)
+    return _TRUNCATED_WORD.sub(_hide_truncated, hidden)
+
+
+def _hide_truncated(found: re.Match[str]) -> str:
+    word = found[0]
+    for start in range(len(word) - MIN_SEARCHED_LENGTH + 1):
+        if any(each.startswith(word[start:]) for each in HIDDEN_IN_MESSAGES):
+            return word[:start] + REDACTED
+    return word
+
+
+def format_json(data: Any, **options: Any) -> str:
+    """Like ``json.dumps``, but without the values in the strings of a report."""
+    return json.dumps(_hide_in_strings(data) if HIDDEN_IN_MESSAGES else data, **options)
+
+
+def _hide_in_strings(data: Any) -> Any:
+    if isinstance(data, dict):
+        return {key: _hide_in_strings(each) for key, each in data.items()}
+    if isinstance(data, list | tuple):
+        return list(map(_hide_in_strings, data))
+    return hide_in_message(data) if isinstance(data, str) else data
+
+
+def unindented(text: str) -> str:
+    """Return a text without the indentation that a block scalar may add."""
+    return _LINE_START.sub("\n", text)
+
+
+def decode_base64(text: str) -> str:
+    """Return the text that base64 encodes, or "" if there is none."""
+    with suppress(ValueError):
+        return b64decode(text + "=" * (-len(text) % 4), validate=True).decode()
+    return ""

@@ -1,0 +1,164 @@
+"""Replaces the copies of Secrets' values in a trace that is about to be saved or drawn.
+
+The run had the real values. The trace gets numbered placeholders, and is played again to confirm
+that it takes the same course. A copy on which the course depends, such as ``sleep 30`` in a preStop
+hook, is a setting of the model, and stays.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import define, evolve, field
+
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.extensions import invariants_named
+from wavetank.core.models import model_named
+from wavetank.core.runs.run import Run, state_digests
+from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.support.secret_annotations import REDACTED
+from wavetank.core.support.secret_texts import HIDDEN_IN_TRACES, hide_in_message, replace_values
+from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.traces.trace import TRACE_VERSION, Section, Trace
+from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.invariants.statements import copy_facts
+from wavetank.model.api.codec import decode, encode
+from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.controllers.new_replica_set import template_digest, template_hash
+from wavetank.model.controllers.revisions import hash_controller_revision, template_to_patch
+from wavetank.model.frozen_map import FrozenMap
+
+_Copy = tuple[str, str]
+"""A value, and the name of a field that has it."""
+
+
+def without_secret_copies(trace: Trace) -> Trace:
+    """Return the trace without the values of the Secrets that this process has read."""
+    cluster = cluster_config(trace.config)
+    if cluster is None or not HIDDEN_IN_TRACES:
+        return trace
+    trace = evolve(
+        trace,
+        evidence=tuple(copy_facts(hide_in_message(each), each) for each in trace.evidence),
+        explanation=tuple(
+            Section(each.title, tuple(map(hide_in_message, each.lines)))
+            for each in trace.explanation
+        ),
+    )
+    everything = _Redaction()
+    for each in (trace.config, *trace.actions):
+        everything.in_data(to_json_data(each, terse=True))
+    if not everything.found or cluster.template_hashes:  # only a saved trace has those
+        return trace
+    model = model_named(trace.model)
+    checked = (
+        () if trace.is_own_check else invariants_named(model, trace.invariant, trace.defect or "")
+    )
+    with put_back(defect_named(trace.defect) if trace.defect else None):
+        hidden = _hide_most(trace, checked, list(everything.found))
+        if not trace.digests:
+            return hidden
+        digests = state_digests(model, hidden.config, hidden.actions)
+    return evolve(hidden, digests=digests, version=TRACE_VERSION)
+
+
+def _hide_most(trace: Trace, checked: tuple[Invariant, ...], copies: list[_Copy]) -> Trace:
+    """Hide all copies at once; failing that, each value; and failing that, in each field."""
+    workloads: dict[Any, None] = {}
+    course = list(_play(trace, checked, workloads))
+    of_values = ([each for each in copies if each[0] == value] for value in dict(copies))
+    accepted: set[_Copy] = set()
+    hidden = trace
+    for group in (copies, *of_values, *([each] for each in copies)):
+        if accepted.issuperset(group):
+            continue
+        try:
+            candidate = _Redaction(accepted.union(group)).in_trace(trace, workloads)
+            is_same = list(_play(candidate, checked, {})) == course
+        except Exception:  # the field, or the model, does not accept a placeholder
+            is_same = False
+        if is_same:
+            accepted.update(group)
+            hidden = candidate
+    for name in sorted({name for _, name in set(copies) - accepted}):
+        report_warning(
+            f"a trace keeps a Secret's value in a field {name!r}, because its steps depend on it"
+        )
+    return hidden
+
+
+def _play(
+    trace: Trace, checked: tuple[Invariant, ...], workloads: dict[Any, None]
+) -> Iterator[object]:
+    """Yield the effect of each step and the violations. Add each template to ``workloads``."""
+    model = model_named(trace.model)
+    run = Run(model, trace.config, Checker.of(model, checked))
+    for action in (None, *trace.actions):
+        is_taken = action is not None and run.try_step(action)
+        plane = control_plane_of(run.state)
+        yield is_taken, plane.clock, plane.store.revision, plane.pods, len(run.findings)
+        for kind in ("Deployment", "StatefulSet", "DaemonSet"):
+            for each in plane.objects(kind):
+                workloads[kind, each.spec.template, each.status.collision_count] = None
+    if not run.findings and any(each.kind is Kind.EVENTUALLY for each in checked):
+        yield len(run.settle(trace.loop))
+
+
+@define
+class _Redaction:
+    """Replaces the ``chosen`` copies, or all, and notes those that it has ``found``.
+
+    Placeholders are serial numbers, so they reveal nothing, and equal values stay equal.
+    """
+
+    chosen: set[_Copy] | None = None
+    found: dict[_Copy, None] = field(factory=dict)
+    _numbers: dict[str, int] = field(factory=dict)
+
+    def in_trace(self, trace: Trace, workloads: dict[Any, None]) -> Trace:
+        """Steps name pods, whose names have the hash of the real template. So that is kept."""
+        config = self.in_value(trace.config)
+        hashes = {}
+        for kind, real, collisions in workloads:
+            template = decode(type(real), self.in_data(encode(real)))
+            if template == real:
+                continue
+            if kind == "Deployment":
+                hashes[template_digest(template)] = template_hash(real, 0)
+            else:
+                key = hash_controller_revision(template_to_patch(template), collisions)
+                hashes[key] = hash_controller_revision(template_to_patch(real), collisions)
+        config = with_cluster_config(config, template_hashes=FrozenMap(hashes))
+        return evolve(trace, config=config, actions=tuple(map(self.in_value, trace.actions)))
+
+    def in_value(self, value: Any) -> Any:
+        data = to_json_data(value, terse=True)
+        hidden = self.in_data(data)
+        return value if hidden == data else from_json_data(type(value), hidden, "a trace", "$")
+
+    def in_data(self, data: Any, name: str = "") -> Any:
+        """Replace the copies in JSON data that is the content of the field ``name``."""
+
+        def placeholder(value: str) -> str | None:
+            if self.chosen is not None and (value, name) not in self.chosen:
+                return None
+            self.found[value, name] = None
+            return f"{REDACTED}_{self._numbers.setdefault(value, len(self._numbers) + 1)}"
+
+        if isinstance(data, dict):
+            return {key: self.in_data(each, key) for key, each in data.items()}
+        if isinstance(data, list):
+            return [self.in_data(each, name) for each in data]
+        if isinstance(data, int) and str(data) in HIDDEN_IN_TRACES and placeholder(str(data)):
+            return 0
+        if not isinstance(data, str):
+            return data
+        if data not in HIDDEN_IN_TRACES and (embedded := parse_json_object(data)):
+            hidden = self.in_data(embedded)  # such as the manifest that `kubectl apply` sends
+            data = data if hidden == embedded else json.dumps(hidden, separators=(",", ":"))
+        return replace_values(data, HIDDEN_IN_TRACES, placeholder)
