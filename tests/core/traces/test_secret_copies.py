@@ -8,6 +8,7 @@ from pathlib import Path
 from textwrap import dedent
 
 import pytest
+import yaml
 
 from tests.apart import run_pytest_in_fork
 from wavetank.cli import main
@@ -158,9 +159,61 @@ def test_a_setting_of_the_model_keeps_no_password_in_the_trace(tank_simulation, 
     assert pods_after(load_trace(text, "trace")) == pods_after(trace)
 
 
+DATABASE = """---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: dbs.a.example}
+spec:
+  group: a.example
+  scope: Namespaced
+  names: {plural: dbs, kind: Db}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+---
+apiVersion: a.example/v1
+kind: Db
+metadata: {name: main}
+spec: {login: MARKER-1, pin: 98712345, size: 5}
+"""
+
+
+def test_a_copy_in_a_custom_resource_is_replaced(tank_simulation):
+    Path("app.yaml").write_text(manifests(setting="98712345") + DATABASE)
+    text = dump_trace(trace_of(tank_simulation("app.yaml", check_model=False)))
+    assert '{"login": "redacted_1", "pin": 0, "size": 5}' in text
+
+
+def test_an_adopted_pod_keeps_its_revision(tank_simulation):
+    items = list(yaml.safe_load_all(manifests("StatefulSet")))
+    owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "uid": "1"}
+    metadata = {"name": "web-0", "labels": {"app": "web"}}
+    metadata["ownerReferences"] = [owner | {"controller": True}]
+    spec = items[1]["spec"]["template"]["spec"] | {"nodeName": "a"}
+    status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+    items.append({"kind": "Pod", "metadata": metadata, "spec": spec, "status": status})
+    status = {"allocatable": {"cpu": "4", "memory": "8Gi", "pods": "110"}}
+    items.append({"kind": "Node", "metadata": {"name": "a"}, "status": status})
+    for number, each in enumerate(items):
+        each.setdefault("apiVersion", "v1")
+        each["metadata"]["uid"] = str(number)
+    Path("dump.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    cluster = tank_simulation("dump.json", check_model=False)
+    cluster.kubectl.scale("web", 2)
+    cluster.run_for(5)
+    trace = trace_of(cluster)
+    assert trace.config.running
+    text = dump_trace(trace)
+    assert "MARKER" not in text
+    assert pods_after(load_trace(text, "trace")) == pods_after(trace)
+
+
 def test_a_test_saves_a_trace_that_fails_again_on_its_machine(tmp_path):
     Path("app.yaml").write_text(manifests())
     source = """
+        from hypothesis.stateful import invariant
         from wavetank.stateful import KubeMachine, requests_succeed
 
         class Web(KubeMachine):
@@ -170,6 +223,10 @@ def test_a_test_saves_a_trace_that_fails_again_on_its_machine(tmp_path):
             user_operations = []
             fix_seconds = 0
             serves = requests_succeed("web")
+
+            @invariant()
+            def has_the_real_setting(self):
+                assert self.state.get("ConfigMap", "settings").data["DB"].endswith("-1")
 
         TestWeb = Web.TestCase
         """
@@ -181,6 +238,7 @@ def test_a_test_saves_a_trace_that_fails_again_on_its_machine(tmp_path):
     again = run_pytest_in_fork(tmp_path, str(path))
     again.assert_outcomes(failed=1)
     assert "Cause:" in str(again.stdout)
+    assert "has_the_real_setting" not in str(again.stdout)
     assert "MARKER" not in f"{first.stdout} {again.stdout} {path.read_text()}"
 
 
