@@ -18,7 +18,6 @@ from attrs import evolve
 
 from wavetank.model.assembled.etcd_clock import ETCD_CLOCK_RULES, RunEtcd
 from wavetank.model.assembled.etcd_clock import ConnectApiServer as ConnectApiServer
-from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.full_form import full_canonical_form
 from wavetank.model.assembled.full_state import (
     FullConfig,
@@ -31,6 +30,7 @@ from wavetank.model.assembled.full_state import (
 )
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, build_controller_registry
 from wavetank.model.assembled.raft import raft_recovery_round
+from wavetank.model.assembled.warm_start import WarmStart
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.canonical_form import behave_identically
 from wavetank.model.cluster.clock import PassTime
@@ -40,7 +40,7 @@ from wavetank.model.cluster.etcd_calls import RESUME_ETCD_CALL_RULE, member_to_w
 from wavetank.model.cluster.etcd_endpoints import working_endpoints
 from wavetank.model.cluster.etcdctl import ETCDCTL_RULES
 from wavetank.model.cluster.host_outages import end_pauses_of_stopped, outage_repairs
-from wavetank.model.cluster.hosts import is_timed, why_host_not_running
+from wavetank.model.cluster.hosts import is_timed, topology_of, why_host_not_running
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.programs import (
     OfProgram,
@@ -409,7 +409,7 @@ def _timed_recovery_round(state: FullState) -> tuple[Action, ...]:
         raft.Heal(),
         *(raft.Restart(member) for member in group.ids if member not in group.gone()),
         *(raft.ReportSnapshot(*link, lost=True) for link in links),
-        ElectFirst(MemberId(1)),
+        ElectFirst(MemberId(topology_of(state.plane).first_leader)),
         run_etcd,
         *background_actions(state.etcd),
     ]
@@ -436,16 +436,10 @@ def full_model(
     rules = (*control_plane_rules(registry), *more)
     catch_up = next(rule for rule in rules if rule.action is CatchUp)
 
-    def start(config: FullConfig) -> FullState:
-        state = initial_full_state(registry, config, begins)
-        for _ in range(config.kube.warm_up):
-            state = run_fair_round(model, state)
-        return state
-
-    model = Model(
+    model: Model[FullState] = Model(
         name="full",
         config=FullConfig,
-        start=start,
+        start=WarmStart(lambda config: initial_full_state(registry, config, begins), lambda: model),
         rules=(
             *full_model_rules(catch_up),
             *map(lift_control_plane_rule, rules),

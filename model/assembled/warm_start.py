@@ -3,31 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from typing import Any, Generic
 
 from wavetank.model.assembled.fair_round import run_fair_round
-from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.interface import Model
+from wavetank.model.interface import Model, W
 from wavetank.model.values import frozen
 
 
 @frozen(eq=False)
-class WarmStart:
+class WarmStart(Generic[W]):
     """A ``Model.start`` that takes the fair rounds of ``model()`` from the ``cold`` state."""
 
-    cold: Callable[[KubeConfig], ControlPlane]
-    model: Callable[[], Model[ControlPlane]]
+    cold: Callable[[Any], W]
+    model: Callable[[], Model[W]]
 
-    def __call__(self, config: KubeConfig) -> ControlPlane:
-        plane, model = self.cold(config), self.model()
-        for _ in range(config.warm_up):
-            plane = run_fair_round(model, plane)
-        return plane
+    def __call__(self, config: Any) -> W:
+        state = self.cold(config)
+        model = self.model()
+        for _ in range(getattr(config, "kube", config).warm_up):
+            state = run_fair_round(model, state)
+        return state
 
 
-def warms_up_by_own_rounds(
-    model: Model[ControlPlane], states: Iterable[ControlPlane] | None = None
-) -> bool:
+def warms_up_by_own_rounds(model: Model[W], states: Iterable[W] | None = None) -> bool:
     """Return whether a model's warm-up is exactly its fair rounds, from any or these ``states``.
 
     A model that is derived from another keeps that one's ``start``, but may have other rounds.

@@ -66,6 +66,15 @@ def _to_etcd_hosts(given: Hosts) -> tuple[Host, ...]:
     return _to_hosts(given, "etcd_hosts", "etcd")
 
 
+def _position(hosts: tuple[Host, ...], name: str, option: str) -> int:
+    """Return the position of a host, or 0 for "". Raises ``ValueError`` if there is none."""
+    names = [each.name for each in hosts]
+    if name != "" and name not in names:
+        expected = f"one of {', '.join(names)}" if names else "nothing, as there is no such host"
+        raise ValueError(f"{option}: expected {expected}; found {name!r:.60}")
+    return names.index(name) if name else 0
+
+
 def _to_bytes(given: int | str) -> int:
     try:
         size = parse_quantity(str(given))
@@ -101,6 +110,9 @@ class ControlPlaneConfig:
     - ``request_timeout``: the API server's ``--request-timeout``. A write gets at most 34 seconds.
     - ``lease_duration``, ``renew_deadline``, ``retry_period``: the ``--leader-elect`` flags.
     - ``quota``: etcd's ``--quota-backend-bytes``, as bytes or a quantity; 0 for no limit.
+    - ``etcd_leader``, ``lease_holder``: the host whose member wins etcd's first election, and the
+      one whose controllers acquire the Leases first. Without them, a machine's search tries each
+      distinct host, and a plain test starts with the first.
     """
 
     hosts: tuple[Host, ...] = field(default=(), converter=_to_control_plane_hosts)
@@ -112,6 +124,8 @@ class ControlPlaneConfig:
     renew_deadline: int = field(default=RENEW_DEADLINE, validator=_validate_seconds)
     retry_period: int = field(default=RETRY_PERIOD, validator=_validate_seconds)
     quota: int = field(default=0, converter=_to_bytes)
+    etcd_leader: str = ""
+    lease_holder: str = ""
 
     def __attrs_post_init__(self) -> None:
         names = [each.name for each in self.all_hosts]
@@ -139,6 +153,16 @@ class ControlPlaneConfig:
     def member_hosts(self) -> tuple[Host, ...]:
         """The hosts of etcd's initial members, in the order of their IDs."""
         return self.hosts if self.is_stacked else self.etcd_hosts
+
+    @property
+    def first_leader(self) -> int:
+        """The ID of the member that wins etcd's first election."""
+        return 1 + _position(self.member_hosts, self.etcd_leader, "etcd_leader")
+
+    @property
+    def first_holder(self) -> int:
+        """The position of the host that acquires the Leases first, from 0."""
+        return _position(self.hosts, self.lease_holder, "lease_holder")
 
     @property
     def etcd_request_timeout(self) -> int:

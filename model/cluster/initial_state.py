@@ -144,12 +144,19 @@ def initial_control_plane(
     )
     kinds = {obj.kind for obj in (*config.assumed_objects, *config.objects, *config.edits)}
     extra_names = (*SCHEDULER_PROCESS_NAMES[1 : len(config.schedulers)], *config.extra_controllers)
-    for name in cast.playing(config.controllers, config.controller_replicas, kinds, extra_names):
+    processes = cast.playing(config.controllers, config.controller_replicas, kinds, extra_names)
+    for name in _with_holder_first(config, processes):
         if component_name_of(name) not in config.disabled_controllers:
             plane = _add_process(plane, cast, name, kinds)
     for node in config.nodes:
         plane = add_node(plane, cast, node)
     return plane
+
+
+def _with_holder_first(config: KubeConfig, names: Iterable[ProcessName]) -> Iterable[ProcessName]:
+    """Order the processes so that the ``lease_holder``'s work first, and get the Leases."""
+    holder = config.control_plane and config.control_plane.first_holder
+    return sorted(names, key=lambda each: replica_index_of(each) != holder) if holder else names
 
 
 def _initial_infrastructure(config: KubeConfig) -> Infrastructure | None:
@@ -253,7 +260,7 @@ def start_optional_controller(
     config = plane.config
     if controller in plane.processes or controller in config.disabled_controllers:
         return plane
-    for name in cast.playing((controller,), config.controller_replicas):
+    for name in _with_holder_first(config, cast.playing((controller,), config.controller_replicas)):
         if name != KUBECTL:
             plane = _add_process(plane, cast, name)
     return plane

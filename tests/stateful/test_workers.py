@@ -31,8 +31,8 @@ from wavetank.core.traces.trace_file import dump_trace
 from wavetank.engine.cpu_limit import CpuLimit, cpu_limit
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import KubeMachine
+from wavetank.stateful.support.side_effects import SharedState
 from wavetank.stateful.workers.forks import why_not_fork
-from wavetank.stateful.workers.side_effects import SharedState
 
 
 @pytest.fixture

@@ -1,9 +1,10 @@
 """The order in which a client's timelines are played under its assumptions: likely failures first.
 
 1. The first single disturbances under each of the main assumptions, and then the others.
-2. The single disturbances in the further corners of the durations, and between them.
-3. The sequences that hit the retries of a Job, under each of the main assumptions.
-4. Other timings and pairs, under each of the main assumptions.
+2. The single disturbances under each other placement of a control plane's leaders.
+3. The single disturbances in the further corners of the durations, and between them.
+4. The sequences that hit the retries of a Job, under each of the main assumptions.
+5. Other timings and pairs, under each of the main assumptions.
 """
 
 from __future__ import annotations
@@ -15,11 +16,16 @@ from typing import Any
 
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client
-from wavetank.engine.timelines import new_timeline_search
+from wavetank.engine.timelines import LEADERS_SCALE, MAX_SHARING_LEADERS, new_timeline_search
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.corners import further_corners, inner_points
-from wavetank.search.timelines.search import SearchStage, TimelineCoverage, TimelineSearch
+from wavetank.search.timelines.search import (
+    STAGE_SHARES,
+    SearchStage,
+    TimelineCoverage,
+    TimelineSearch,
+)
 
 FIRST_TURN_STEPS = 2_500
 """The steps of single disturbances after which the next assumptions get their first turn."""
@@ -86,6 +92,7 @@ class SearchOrder:
                 yield search.continue_until(SearchStage.SINGLES, steps)
         for search in self._searches.values():
             yield search.continue_until(SearchStage.SINGLES)
+        yield from self._other_leaders()
         yield from self.further_corners()
 
     def coverage(self) -> dict[Assumptions, TimelineCoverage]:
@@ -97,7 +104,20 @@ class SearchOrder:
         yield LUCKIEST
         if self.space is not None:
             yield from self.space.timings()
-            yield from self.space.alternatives()[len(self.space.timings()) :]
+            placements = self.space.alternatives()[len(self.space.timings()) :]
+            yield from (each for each in placements if not each.leaders)
+
+    def _other_leaders(self) -> Iterator[TimelineSearch]:
+        """Yield the single disturbances under each other placement of the leaders."""
+        alternatives = self.space.alternatives() if self.space else []
+        left = LEADERS_SCALE * STAGE_SHARES[SearchStage.SINGLES] * self._client.budget.steps
+        for number, assumptions in enumerate(each for each in alternatives if each.leaders):
+            if left <= 0 and number >= MAX_SHARING_LEADERS:
+                return
+            if (search := self._new_search(assumptions)) is not None:
+                self._searches[assumptions] = search
+                yield search.continue_until(SearchStage.SINGLES)
+                left -= search.spent + self.warm_up_steps
 
     def further_corners(
         self, change: Callable[[Assumptions], Assumptions] = lambda each: each

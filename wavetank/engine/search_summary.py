@@ -19,6 +19,7 @@ from wavetank.search.assumptions.assumptions import (
     AssumptionSpace,
 )
 from wavetank.search.assumptions.corners import corner_of, has_few_corners, names_in_corners
+from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.search.assumptions.placement_history import MAX_OPERATIONS
 from wavetank.search.timelines.search import SearchStage, TimelineCoverage
 
@@ -33,12 +34,14 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     _add_singles(scope, space, order, played)
     _add_later_stages(scope, space, played)
     scope.largest_set = 2 if any(each.played[SearchStage.PAIRS] for each in played.values()) else 1
-    is_drawn = {"durations": space.varying(), "placements": space.worst.moves or space.placements}
+    has_placements = space.worst.moves or space.placements or space.leaders.others
+    is_drawn = {"durations": space.varying(), "placements": has_placements}
     scope.drawn = " and ".join(name for name, is_varied in is_drawn.items() if is_varied)
     if any(each.least < each.most for _, _, each in space.variables()):
         scope.assumed.append(space.describe_ranges())
     else:
         scope.assumed.append(space.describe_durations(LUCKIEST) or "durations as declared")
+    scope.assumed += space.leaders.describe_assumed()
     add_job_runs(
         scope,
         [each for key, each in played.items() if key in order.main],
@@ -47,7 +50,9 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     if DURATIONS not in space.vary:
         scope.not_tried.append("other durations")
     if PLACEMENT not in space.vary:
-        scope.not_tried.append("other placements")
+        scope.not_tried.append(
+            "other placements of pods" if space.leaders.varied else "other placements"
+        )
     elif space.worst.gaps:
         scope.not_tried.append(f"some placements, because {' and '.join(space.worst.gaps)}")
     if reason := space.worst.fixed_because:
@@ -64,9 +69,11 @@ def _add_singles(
     if first.left[SearchStage.SINGLES] or not first.played[SearchStage.SINGLES]:
         scope.sampled.append(first.describe_singles())
         scope.is_cut_short = True
+        _add_leaders(scope, space, played, is_usual_done=False)
         return
     between = sum(each in played for each in order.between)
-    played = {key: each for key, each in played.items() if key not in order.between}
+    with_leaders = played
+    played = {k: each for k, each in played.items() if k not in order.between and not k.leaders}
     done = [key for key, each in played.items() if not each.left[SearchStage.SINGLES]]
     corners = [each for each in (*order.main, *order.corners) if not each.placement]
     # Several of these may have the containers at the same ends, and differ in routing or probes.
@@ -96,6 +103,30 @@ def _add_singles(
     scope.is_cut_short = any(
         e not in done and e not in order.not_converged for e in (*corners, *played)
     )
+    _add_leaders(scope, space, with_leaders, is_usual_done=True)
+
+
+def _add_leaders(
+    scope: SearchScope, space: AssumptionSpace, played: _Coverages, *, is_usual_done: bool
+) -> None:
+    """Say from which placements of a control plane's leaders the single disturbances ran."""
+    if not space.leaders.others:
+        return
+    total = 1 + len(space.leaders.others)
+    others = [each for key, each in played.items() if key.leaders]
+    done = is_usual_done + sum(not each.left[SearchStage.SINGLES] for each in others)
+    placements = f"distinct placements of {space.leaders.title}"
+    if done:
+        count = f"all {total:,}" if done == total else f"{done:,} of {total:,}"
+        durations = ", the others with slow start-up only" if space.varying() else ""
+        scope.complete.append(
+            f"the single disturbances in an idle cluster from {count} {placements}{durations}"
+        )
+    if begun := 1 + len(others) - done:
+        scope.sampled.append(f"single disturbances from {begun:,} of {total:,} {placements}")
+    if left := total - 1 - len(others):
+        scope.not_tried.append(f"{left:,} of {total:,} {placements}")
+    scope.is_cut_short |= done < total
 
 
 def _describe_corners(space: AssumptionSpace, done: int, total: int) -> str:
@@ -131,6 +162,9 @@ def _add_later_stages(scope: SearchScope, space: AssumptionSpace, played: _Cover
     if space.placements:
         lucky.append("the usual placement")
         unlucky.append("unlucky placements")
+    if space.leaders.others:
+        lucky.append("the usual leaders")
+        unlucky.append("other leaders")
     where = f" with {' and '.join(lucky)}" if lucky else ""
     complete, sampled = [], []
     for stage, title in _LATER_STAGES.items():
@@ -152,10 +186,12 @@ def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:
     """Yield the lines of ``-v``: what was played under each of the other assumptions."""
     for assumptions, coverage in order.coverage().items():
         if assumptions != LUCKIEST:
-            is_corner = assumptions not in order.main
+            is_corner = assumptions not in order.main and not assumptions.leaders
             played = coverage.describe_singles() if is_corner else coverage.describe()
             yield f"{_title(space, assumptions)}: {played}"
 
 
 def _title(space: AssumptionSpace, assumptions: Assumptions) -> str:
+    if assumptions.leaders:
+        return f"if {describe_leaders(space.leaders.usual.update(assumptions.leaders))}"
     return assumptions.placement or f"with {space.describe_durations(assumptions)}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from math import inf
 from typing import Any
 
 from wavetank.engine.client import Client, F, Play, TimelineOutcome
@@ -17,6 +18,15 @@ LATER_STAGE_SHARE = 0.03
 
 PLACEMENT_SHARE = 0.15
 """That share under a packed placement, which often arises only in the first of two disturbances."""
+
+LEADERS_SCALE = 0.5
+"""The share of the usual limits that the other placements of the leaders get, all together."""
+
+LEADERS_PAIR_SHARE = 0.5
+"""The share of that which their pairs get. They have no other timings."""
+
+MAX_SHARING_LEADERS = 8
+"""Most placements of the leaders among which those limits are divided: all, with three hosts."""
 
 CLIMB_SHARE = 0.5
 """The most steps of the climb, in the unit of ``STAGE_SHARES``. The pairs give them up."""
@@ -33,10 +43,16 @@ def new_timeline_search(
     steps, size = scale * client.budget.steps, client.budget.max_disturbances
     later_share = 1.0 if assumptions == LUCKIEST else LATER_STAGE_SHARE
     later_share = max(later_share, PLACEMENT_SHARE if assumptions.placement else 0)
+    if assumptions.leaders:
+        others = len(client.setups.space.leaders.others)
+        steps *= LEADERS_SCALE / min(max(others, 1), MAX_SHARING_LEADERS)
+        later_share = LEADERS_PAIR_SHARE
     later_share = 0 if only_singles else later_share
     search = TimelineSearch(steps, size, assumptions, later_share, is_shareable=True)
     if assumptions == LUCKIEST and client.budget.varies and client.budget.measures:
         search.lower_limit(SearchStage.PAIRS, CLIMB_SHARE * steps)
+    if assumptions.leaders:
+        search.lower_limit(SearchStage.VARIATIONS, inf)
     return search
 
 

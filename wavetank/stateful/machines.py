@@ -115,7 +115,8 @@ class ClusterMachine(ModelMachine[W]):
 
     vary: ClassVar[Sequence[str]] = ("durations", "placement")
     """What timelines and random runs vary besides the disturbances. With ``()``, whatever has no
-    declared duration takes no time, and the scheduler's first choice is the only placement.
+    declared duration takes no time, and the scheduler's first choice is the only placement. The
+    placement includes who leads etcd and holds the Leases, and ``"leaders"`` varies only that.
     """
 
     reduce: ClassVar[bool] = True

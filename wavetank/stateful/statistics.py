@@ -26,6 +26,7 @@ from wavetank.manifests.inventory.assumed_storage import describe_assumed_storag
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
+from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.stateful.execution.execution import KubectlCallStats
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.accepted_findings import describe_accepted
@@ -461,7 +462,9 @@ def _unvaried_assumptions(setup: MachineSetup) -> tuple[str, ...]:
     if setup.assumptions is None:
         return ()
     durations = setup.assumptions.describe_durations(LUCKIEST) or "as declared"
-    return (f"neither durations nor placement were varied: {durations}",)
+    usual = setup.assumptions.leaders.usual
+    leaders = f"; {describe_leaders(usual)}" if usual else ""
+    return (f"neither durations nor placement were varied: {durations}{leaders}",)
 
 
 def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:

@@ -7,11 +7,13 @@ from attrs import evolve
 
 from wavetank.core.runs.run import Run, clear_initial_state_cache
 from wavetank.core.variants import warm_ups
-from wavetank.core.variants.restrictions import Restrictions
+from wavetank.core.variants.control_plane import with_control_plane
+from wavetank.core.variants.restrictions import Restrictions, cluster_config
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled import warm_start
 from wavetank.model.assembled.fair_round import run_fair_round
+from wavetank.model.assembled.full import FULL
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.assembled.network import NETWORK
 from wavetank.model.assembled.operations import OPERATIONS_MODEL
@@ -44,15 +46,18 @@ def first_state(model, config):
     ("assumptions", "repeated"),
     [(LUCKIEST, 0), (Assumptions(("startup", "shutdown", "endpoints")), 1)],
 )
-def test_rounds_are_taken_once(rounds, assumptions, repeated):
-    shared = WarmUps(KUBE)
-    restrict = partial(CONVERGED.apply, KUBE, warm_ups=shared)
-    space = AssumptionSpace(KUBE, KubeConfig(), restrict, {}, VARIABLE, shared)
+@pytest.mark.parametrize("model", [KUBE, FULL], ids=["kube", "full"])
+def test_rounds_are_taken_once(rounds, model, assumptions, repeated):
+    shared = WarmUps(model)
+    restrict = partial(CONVERGED.apply, model, warm_ups=shared)
+    given = with_control_plane(model.config())
+    space = AssumptionSpace(model, given, restrict, {}, VARIABLE, shared)
     config = space.config_under(assumptions)
-    state, digest = first_state(KUBE, config), make_caching_digest()
-    assert len(rounds) == config.warm_up + repeated
-    assert state == KUBE.start(config)
-    assert digest(state) == digest(KUBE.start(config))
+    state, digest = first_state(model, config), make_caching_digest()
+    assert len(rounds) == cluster_config(config).warm_up + repeated
+    expected = model.start(config)
+    assert state == expected
+    assert digest(state) == digest(expected)
 
 
 @pytest.mark.slow

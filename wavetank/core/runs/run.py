@@ -57,7 +57,8 @@ def check_initial_state(checker: Checker[W], state: W) -> tuple[CheckerState, tu
     Raises :class:`InvariantRaised` if an invariant raises or hangs.
     """
     config = getattr(state, "config", None)
-    if getattr(getattr(config, "kube", None), "warm_up", 0):
+    is_warm = getattr(getattr(config, "kube", None), "warm_up", 0)
+    if is_warm and not all(map(_starts_after_warm_up, checker.invariants)):
         return _check_warm_up(checker, config)
     try:
         with running_step(_InitialCheck()):

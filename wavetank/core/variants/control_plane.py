@@ -64,6 +64,7 @@ def with_control_plane(config: Any, given: object = None, *, for_format_9: bool 
         topology = _with_hosts_of_nodes(topology, cluster, members)
     with errors_at("control_plane", ValueError):
         topology = _with_all_hosts(topology, cluster, has_raft)
+        _ = topology.first_leader, topology.first_holder  # each rejects an unknown host
     hosts = len(topology.member_hosts)
     if has_raft and hosts and not _agrees(config.raft.members, hosts):
         conflict = (

@@ -46,11 +46,12 @@ class WarmUps:
         if (state := self._from_known_rounds(config)) is not None:
             remember_initial_state(self.model, config, state)
 
-    def _from_known_rounds(self, config: Any) -> ControlPlane | None:
+    def _from_known_rounds(self, config: Any) -> Any:
         if not self._states or not warms_up_by_own_rounds(self.model, ()):
             return None
-        rounds, cold = config.warm_up, evolve(config, warm_up=0)
-        if evolve(cold, durations=self._cold.durations) != self._cold:
+        rounds = _cluster(config).warm_up
+        cold = _with_cluster(config, warm_up=0)
+        if _with_cluster(cold, durations=_cluster(self._cold).durations) != self._cold:
             return None
         # A slice takes as many rounds as the whole cluster, which may be more than it needs.
         while rounds >= len(self._states):
@@ -58,15 +59,30 @@ class WarmUps:
         if not warms_up_by_own_rounds(self.model, self._states[:rounds]):
             return None
         if cold == self._cold:
-            plane: ControlPlane = evolve(self._states[rounds], config=config)
-            return plane
-        if not rounds or not _differ_only_after(self._states[rounds - 1], cold):
+            return _with_config(self._states[rounds], config)
+        state = self._states[rounds - 1]
+        plane = getattr(state, "plane", state)
+        if not rounds or not _differ_only_after(plane, _cluster(cold)):
             return None
-        plane = self._states[rounds - 1]
-        machines = {k: evolve(v, durations=config.durations) for k, v in plane.machines.items()}
-        plane = evolve(plane, config=config, machines=FrozenMap(machines))
-        warm: ControlPlane = run_fair_round(self.model, plane)
-        return warm
+        durations = _cluster(config).durations
+        machines = FrozenMap({k: evolve(v, durations=durations) for k, v in plane.machines.items()})
+        return run_fair_round(self.model, _with_config(state, config, machines=machines))
+
+
+def _cluster(config: Any) -> Any:
+    return getattr(config, "kube", config)
+
+
+def _with_cluster(config: Any, **changes: Any) -> Any:
+    cluster = evolve(_cluster(config), **changes)
+    return evolve(config, kube=cluster) if hasattr(config, "kube") else cluster
+
+
+def _with_config(state: Any, config: Any, **changes: Any) -> Any:
+    """Return a state of ``kube`` or ``full`` with another configuration."""
+    if isinstance(state, ControlPlane):
+        return evolve(state, config=config, **changes)
+    return evolve(state, config=config, plane=_with_config(state.plane, config.kube, **changes))
 
 
 def _differ_only_after(plane: ControlPlane, other: Any) -> bool:

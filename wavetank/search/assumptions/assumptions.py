@@ -31,11 +31,13 @@ from wavetank.search.assumptions.durations import (
     duration_ranges,
     has_faulty_script,
 )
+from wavetank.search.assumptions.leaders import ROLE_TITLES, Leaders, LeaderSpace
 from wavetank.search.assumptions.placement import Placement, WorstPlacements, worst_placements
 
 DURATIONS, PLACEMENT = "durations", "placement"
-VARIABLE = (DURATIONS, PLACEMENT)
-"""What a machine's ``vary`` option can list."""
+LEADERS = "leaders"
+VARIABLE = (DURATIONS, PLACEMENT, LEADERS)
+"""What a machine's ``vary`` option can list. The placement includes that of the leaders."""
 
 _ENDS = {0: "shortest", MAX_SECONDS: "longest"}
 
@@ -52,6 +54,7 @@ class Assumptions:
       container. A value outside its range stands for the nearer end.
     - ``load_percent``: the CPU loads, as a percentage of the declared ones.
     - ``slice``: the text of the slice that the run is on, or "" for the whole cluster.
+    - ``leaders``: the hosts that lead etcd and hold the Leases, where they are not the usual ones.
     """
 
     longest: tuple[str, ...] = ()
@@ -61,6 +64,7 @@ class Assumptions:
     chosen: FrozenMap[str, int] = FrozenMap()
     load_percent: int = 100
     slice: str = ""
+    leaders: Leaders = FrozenMap()
 
     def words(self) -> tuple[str, ...]:
         """Return the assumptions as stored text, such as ``startup=longest``."""
@@ -69,6 +73,7 @@ class Assumptions:
             *(f"{name}={seconds}" for name, seconds in self.seconds.items()),
             *(f"{name}={_ENDS.get(n, f'{n}s')}" for name, n in self.chosen.items()),
             *([f"{PLACEMENT}={self.placement}"] if self.placement else ()),
+            *(f"{role}={host}" for role, host in self.leaders.items()),
             *([f"{ACCEPTS_AFTER_SIGTERM}=false"] if self.closes_ports else ()),
             *([f"load={self.load_percent}%"] if self.load_percent != 100 else ()),
             *([f"slice={self.slice}"] if self.slice else ()),
@@ -81,6 +86,7 @@ class Assumptions:
         placement, closes = values.pop(PLACEMENT, ""), bool(values.pop(ACCEPTS_AFTER_SIGTERM, ""))
         load = int(values.pop("load", "100").removesuffix("%"))
         part = values.pop("slice", "")
+        leaders = FrozenMap({role: values.pop(role) for role in ROLE_TITLES if role in values})
         seconds = {name: int(value) for name, value in values.items() if value.isdecimal()}
         ends = {word: n for n, word in _ENDS.items()}
         chosen = {
@@ -89,7 +95,9 @@ class Assumptions:
             if " " in name and (value in ends or re.fullmatch(r"\d+s", value))
         }
         longest = tuple(name for name in values if name not in seconds and name not in chosen)
-        return cls(longest, placement, FrozenMap(seconds), closes, FrozenMap(chosen), load, part)
+        return cls(
+            longest, placement, FrozenMap(seconds), closes, FrozenMap(chosen), load, part, leaders
+        )
 
     def without_slice(self) -> Assumptions:
         """Return the same durations and placement, for a run that names no slice."""
@@ -97,11 +105,15 @@ class Assumptions:
 
     def simpler(self) -> Iterator[Assumptions]:
         """Yield the assumptions with one of them left out, or all durations besides a placement."""
+        if len(self.leaders) > 1:
+            yield evolve(self, leaders=FrozenMap())
+        yield from (evolve(self, leaders=self.leaders.discard(role)) for role in self.leaders)
         if self.placement:
             yield evolve(self, placement="")
             yield from (evolve(self, placement=each) for each in with_fewer_moves(self.placement))
-            if len(self.longest) > 1:  # leaving them out one by one takes a warm-up for each
-                yield evolve(self, longest=())
+        # Leaving them out one by one takes a warm-up for each.
+        if len(self.longest) > 1 and (self.placement or self.leaders):
+            yield evolve(self, longest=())
         for name in dict.fromkeys(each.partition(" ")[0] for each in self.chosen):
             others = {k: n for k, n in self.chosen.items() if not k.startswith(f"{name} ")}
             yield evolve(self, chosen=FrozenMap(others))
@@ -125,6 +137,7 @@ class AssumptionSpace:
     - ``warm_ups``: where ``restrict`` keeps its fair rounds, so that they are taken only once.
     - ``is_plain``: the cluster is that of a plain test.
     - ``startups``: the longest start-ups in a dump, for a cluster that does not start from it.
+    - ``leaders``: who can lead etcd and hold the Leases. By default, only the first host does.
     """
 
     def __init__(
@@ -138,10 +151,14 @@ class AssumptionSpace:
         *,
         is_plain: bool = False,
         startups: Mapping[str, int] = FrozenMap(),
+        leaders: LeaderSpace | None = None,
     ) -> None:
         self._warm_ups = warm_ups or WarmUps(model)
         self._model, self.config, self._restrict = model, config, restrict
         self.vary, self._unplaced = _parse_vary(vary), config
+        self.leaders = leaders or LeaderSpace()
+        if PLACEMENT not in self.vary and LEADERS not in self.vary:
+            self.leaders = evolve(self.leaders, roles=())
         cluster = cluster_config(config)
         assert cluster is not None
         self._cluster = cluster
@@ -177,6 +194,7 @@ class AssumptionSpace:
         scripted = tuple(each for each in self.ranges.scripted if each in keys)
         space.ranges = evolve(self.ranges, by_workload=own, scripted=scripted)
         space._unplaced = unplaced
+        space.leaders = self.leaders
         return space
 
     @cached_property
@@ -184,7 +202,8 @@ class AssumptionSpace:
         """The unlucky placements, and what their search has left out."""
         if PLACEMENT not in self.vary:
             return WorstPlacements()
-        return worst_placements(self._model, self._restrict(self._unplaced), self._warm_ups)
+        config = self._restrict(self.leaders.apply(self._unplaced, LUCKIEST.leaders))
+        return worst_placements(self._model, config, self._warm_ups)
 
     @cached_property
     def placements(self) -> dict[str, Placement]:
@@ -198,7 +217,15 @@ class AssumptionSpace:
     def alternatives(self) -> list[Assumptions]:
         """Return the main assumptions after the luckiest: the timings, and then the placements."""
         slow = tuple(name for name in self.varying() if name != SHUTDOWN)
-        return [*self.timings(), *(Assumptions(slow, each) for each in self.placements)]
+        led = (Assumptions(slow, leaders=each) for each in self.leaders.others)
+        return [*self.timings(), *(Assumptions(slow, each) for each in self.placements), *led]
+
+    def leader_starts(self) -> list[Assumptions]:
+        """Return the luckiest assumptions under each distinct placement of the leaders.
+
+        The first is ``LUCKIEST``, which is the only one if the leaders are not varied.
+        """
+        return [LUCKIEST, *(Assumptions(leaders=each) for each in self.leaders.others)]
 
     def varying(self) -> tuple[str, ...]:
         """Return the names of the durations that are varied."""
@@ -268,7 +295,10 @@ class AssumptionSpace:
         """
         placement = self.placement_under(assumptions)
         config = self.config if placement is None else placement.config
-        is_varied = DURATIONS in self.vary and assumptions != LUCKIEST
+        config = self.leaders.apply(config, assumptions.leaders)
+        is_varied = DURATIONS in self.vary and assumptions != Assumptions(
+            leaders=assumptions.leaders
+        )
         pick = partial(self.seconds, assumptions)
         accepts = False if assumptions.closes_ports else None
         fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
@@ -335,9 +365,13 @@ def may_close(behaviour: Behaviour) -> bool:
 def _parse_vary(vary: Any) -> tuple[str, ...]:
     names = (vary,) if isinstance(vary, str) else vary
     if not isinstance(names, tuple | list | set | frozenset):
-        raise BadInput(f"vary: expected some of {VARIABLE}, or () for neither, found {vary!r:.60}")
+        raise BadInput(
+            f"vary: expected some of {VARIABLE[:2]}, or () for neither, found {vary!r:.60}"
+        )
     for name in names:
         if name not in VARIABLE:
             hint = did_you_mean(str(name), VARIABLE)
-            raise BadInput(f"vary: unknown name {name!r}{hint}; expected durations or placement")
+            raise BadInput(
+                f"vary: unknown name {name!r}{hint}; expected durations, placement or leaders"
+            )
     return tuple(names)

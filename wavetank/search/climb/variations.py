@@ -53,8 +53,8 @@ def variations(
 
     def changed() -> Iterator[Change]:
         postponed = []
-        streams = _other_placements(assumptions, space), _other_durations(assumptions, space)
-        for name, each in interleave(streams):
+        streams = _other_placements, _other_durations, _other_leaders
+        for name, each in interleave(stream(assumptions, space) for stream in streams):
             if name in ineffective:
                 postponed.append((name, (each, parent.moves)))
             else:
@@ -84,6 +84,14 @@ def _other_placements(
     for label in dict.fromkeys(labels):
         if label != assumptions.placement:
             yield f"placement {label}", evolve(assumptions, placement=label)
+
+
+def _other_leaders(
+    assumptions: Assumptions, space: AssumptionSpace
+) -> Iterator[tuple[str, Assumptions]]:
+    for start in space.leader_starts():
+        if start.leaders != assumptions.leaders:
+            yield f"leaders {start.words()}", evolve(assumptions, leaders=start.leaders)
 
 
 def _other_durations(

@@ -13,7 +13,7 @@ from attrs import evolve, fields_dict, frozen
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
-from wavetank.core.extensions import load_extensions, user_invariants_for
+from wavetank.core.extensions import load_extensions
 from wavetank.core.extensions.validation import check_invariants
 from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariants
@@ -58,7 +58,8 @@ from wavetank.model.fault_impact import may_stop
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Row
 from wavetank.report.configuration import describe_cluster
-from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
+from wavetank.search.assumptions.assumptions import LEADERS, LUCKIEST, Assumptions, AssumptionSpace
+from wavetank.search.assumptions.leaders import LeaderSpace
 from wavetank.search.reduction.reads import ReadWatcher
 from wavetank.search.timelines.target import user_invariant_checker
 from wavetank.stateful.options.accepted_findings import load_accepted_outages
@@ -77,6 +78,7 @@ from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.reading import load_manifests_of
+from wavetank.stateful.options.relevance import Relevance
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
@@ -174,7 +176,7 @@ def load_machine_setup(
     and the default delay of load balancers. ``is_untimed`` leaves out the default control plane,
     and ``has_old_containers`` the rules for containers and the further nodes of a zone, which
     format 9 added. ``for_format_9`` leaves out what format 10 added: ``config`` outranks the
-    manifests, and a sole host has no standby.
+    manifests, a sole host has no standby, and the order of the hosts does not choose the leaders.
     """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
@@ -267,7 +269,7 @@ def _build_machine_setup(
         getattr(machine, "user_operations", None),
         getattr(machine, "max_user_operations", None),
     )
-    space = _assumption_space(machine, model, config, restrictions)
+    space = _assumption_space(machine, model, config, restrictions, for_format_9)
     if space and for_old_trace:
         space.use_old_timing()
     try:
@@ -351,7 +353,11 @@ def _with_cascades(machine: Any, config: Any, has_generated_nodes: bool) -> Any:
 
 
 def _assumption_space(
-    machine: Any, model: Model[Any], config: Any, restrictions: Restrictions
+    machine: Any,
+    model: Model[Any],
+    config: Any,
+    restrictions: Restrictions,
+    for_format_9: bool = False,
 ) -> AssumptionSpace | None:
     cluster, durations = cluster_config(config), read_option(machine, "durations", {})
     if cluster is None or cluster.real_components or generates_clusters(machine):
@@ -359,22 +365,25 @@ def _assumption_space(
             raise BadInput("durations: needs manifests or config, since it names their workloads")
         return None
     warm_ups, vary = WarmUps(model), read_option(machine, "vary", ())
-    if _are_pods_irrelevant(machine, model, cluster):
-        vary = ()
-    restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
     is_plain = is_plain_test(machine)
-    return AssumptionSpace(model, config, restrict, durations, vary, warm_ups, is_plain=is_plain)
+    leaders = None
+    if cluster.control_plane and for_format_9:
+        leaders = LeaderSpace(cluster.control_plane)
+    elif not is_plain and (cluster.control_plane or definitions_of(machine).control_plane_claims):
+        relevance = Relevance(machine, model, cluster)
+        leaders = relevance.leader_space(loses_zones=_may_lose_zone(machine, model, config))
+        if not relevance.has_pods and not _asks_to_vary(machine):
+            vary = (LEADERS,)
+    restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
+    return AssumptionSpace(
+        model, config, restrict, durations, vary, warm_ups, is_plain=is_plain, leaders=leaders
+    )
 
 
-def _are_pods_irrelevant(machine: Any, model: Model[Any], cluster: KubeConfig) -> bool:
-    """Return whether no claim depends on durations or placement, and no option asks for them."""
-    if not definitions_of(machine).claims_only_control_plane or user_invariants_for(model):
-        return False
+def _asks_to_vary(machine: Any) -> bool:
+    """Return whether a class sets an option about durations or placement itself."""
     own_classes = (each for each in machine.__mro__ if not is_library_class(each))
-    if any(vars(each).keys() & {"vary", "durations"} for each in own_classes):
-        return False
-    objects = (*cluster.objects, *cluster.edits, *(cluster.running or ()))
-    return not any(each.kind.endswith("WebhookConfiguration") for each in objects)
+    return any(vars(each).keys() & {"vary", "durations"} for each in own_classes)
 
 
 def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:

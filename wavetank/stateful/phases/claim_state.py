@@ -18,7 +18,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.services.outcome import FailingRequest
 from wavetank.search.timelines.state_view import HISTORY_FIELDS
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.workers.side_effects import SharedState
+from wavetank.stateful.support.side_effects import SharedState
 
 _HISTORY_NAMES = frozenset(
     (

@@ -17,19 +17,23 @@ from wavetank.stateful.support.stored_draws import DrawFunction
 def draw_assumptions(
     space: AssumptionSpace, draw: DrawFunction, *, is_preferred: bool
 ) -> Assumptions:
-    """Draw each duration of each container from its whole range, and the placement.
+    """Draw each duration of each container from its whole range, and the placements.
 
     Only a run that draws nothing can check the built-in invariants or stall components. About one
     in two does that, or one in four if a run with drawn assumptions ``is_preferred``.
     """
-    if draw(st.integers(0, 3)) < (1 if is_preferred else 2):
+    starts = space.leader_starts()
+    # One draw has both, so that a case which was stored without leaders keeps its meaning.
+    start, kind = divmod(draw(st.integers(0, 4 * len(starts) - 1)), 4)
+    if kind < (1 if is_preferred else 2):
         return LUCKIEST
     seconds = {
         f"{name} {key}": (draw(st.integers(each.least, each.most)), each.least)
         for key, name, each in space.variables()
     }
     chosen = {name: drawn for name, (drawn, least) in seconds.items() if drawn != least}
-    return Assumptions(placement=_draw_placement(space, draw), chosen=FrozenMap(chosen))
+    placement = _draw_placement(space, draw)
+    return Assumptions(placement=placement, chosen=FrozenMap(chosen), leaders=starts[start].leaders)
 
 
 def _draw_placement(space: AssumptionSpace, draw: DrawFunction) -> str:

@@ -23,6 +23,7 @@ from wavetank.report.explanation.causes import CauseKind
 from wavetank.report.explanation.failures import Explanation, explain_failure_in
 from wavetank.report.explanation.history import History
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.search.timelines.search import TimelineCoverage
 from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
 from wavetank.stateful.options.assumptions import has_claims_to_vary
@@ -122,6 +123,8 @@ class _Survey:
     def _describe_assumptions(self, assumptions: Assumptions) -> str:
         if assumptions.placement:
             return f" (with pods {assumptions.placement})"
+        if assumptions.leaders:
+            return f" (if {describe_leaders(assumptions.leaders)})"
         space = self._test.setup().assumptions
         if space is None or assumptions == LUCKIEST:
             return ""

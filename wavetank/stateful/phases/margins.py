@@ -22,8 +22,10 @@ from wavetank.engine.thresholds import (
     with_seconds,
 )
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import ENDPOINTS
+from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.execution.scripts import MachineFailure
@@ -69,6 +71,13 @@ def _assumed(
 ) -> Iterator[str]:
     if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(failure.run):
         yield f"{space.describe_durations(assumptions)}; the durations option changes these"
+    usual = space.leaders.usual
+    topology = control_plane_of(failure.run.state).config.control_plane
+    # The usual leaders are worth a line only if they are not the first host.
+    leaders = {k: v for k, v in usual.items() if getattr(topology, k)} | dict(assumptions.leaders)
+    if leaders:
+        options = ", ".join(f'{role}="{host}"' for role, host in leaders.items())
+        yield f"{describe_leaders(FrozenMap(leaders))}; ControlPlaneConfig({options}) starts so"
     if placement := space.placement_under(assumptions):
         model, actions = failure.run.model, failure.run.actions
         last = max((n for n, each in enumerate(actions) if is_disturbance(model, each)), default=0)

@@ -20,9 +20,9 @@ from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.timeline_instances import shared_state_of, start_worker
 from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.side_effects import SharedState
 from wavetank.stateful.workers.lookahead import Lookahead
 from wavetank.stateful.workers.reports import Workers
-from wavetank.stateful.workers.side_effects import SharedState
 
 SECONDS_BEFORE_WORKERS = 2.0
 """The time for which a search must have run, and be expected to go on, before it starts workers."""

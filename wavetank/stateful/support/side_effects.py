@@ -96,7 +96,9 @@ class SharedState:
         self._own_packages = {_package(each.__module__) for each in machine.__mro__}
         self._watched: list[object] = []
         self._seen: dict[tuple[int, bool], object] = {}
-        self.obstacle, self.names, self.picks_items = "", set[str](), False
+        self.obstacle = ""
+        self.names: set[str] = set()
+        self.picks_items = False
         pending = [(each, True) for each in (machine, *roots)]
         try:
             while pending:
@@ -108,7 +110,8 @@ class SharedState:
                     self._seen[id(value), is_shared] = value
                     pending += self._visit(value, is_shared)
         except _Unwatchable as error:
-            self.obstacle, self._watched = str(error), []
+            self.obstacle = str(error)
+            self._watched = []
         self._seen.clear()
         self._contents = self._read()
 

@@ -1,0 +1,66 @@
+"""Decides what a machine's verdict can depend on: the pods, the Leases, or particular hosts.
+
+It reads the names that the user's code uses. In doubt, everything matters.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from wavetank.core.extensions import user_invariants_for
+from wavetank.core.traces.objects_read import CONTROLLERS_RECONCILE
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
+from wavetank.model.interface import Model
+from wavetank.search.assumptions.leaders import ETCD_LEADER, LEASE_HOLDER, LeaderSpace
+from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.support.side_effects import SharedState
+
+_POD_NAMES = "pod|endpoints|object|requests|machine|store$|kubectl|converge|claim|take$"
+"""Parts of the names by which code can read pods, or wait for them."""
+
+_HOST_NAMES = "host|etcd|member|leader|lease|server|process|plane|api_client|inject|take$"
+"""Parts of the names by which code can single out a host, or something that runs on one."""
+
+_LEASE_NAMES = "controller|lease|process|inject"
+"""Parts of the names by which code can depend on who holds the Leases."""
+
+
+class Relevance:
+    """What matters to the claims and the rules of a ``machine`` class, in a ``cluster``."""
+
+    def __init__(self, machine: Any, model: Model[Any], cluster: KubeConfig) -> None:
+        self._definitions = definitions_of(machine)
+        self._cluster = cluster
+        self._declared = user_invariants_for(model)
+        self._code = SharedState(machine, self._declared)
+
+    def _uses(self, pattern: str) -> bool:
+        matches = re.compile(f"{pattern}|getattr", re.IGNORECASE).search
+        return bool(self._code.obstacle) or any(map(matches, self._code.names))
+
+    @property
+    def has_pods(self) -> bool:
+        """Whether the durations of containers or the nodes of pods can change the verdict."""
+        own = self._definitions
+        if self._declared or not 0 < len(own.control_plane_claims) == len(own.invariants):
+            return True
+        cluster = self._cluster
+        objects = (*cluster.objects, *cluster.edits, *(cluster.running or ()))
+        if any(each.kind.endswith("WebhookConfiguration") for each in objects):
+            return True
+        # A state has ``get``, but so have etcdctl and a dict.
+        may_get_objects = self._uses("^get$") and self._uses("^state$|^run_until$")
+        return own.has_assertions and (may_get_objects or self._uses(_POD_NAMES))
+
+    def leader_space(self, *, loses_zones: bool) -> LeaderSpace:
+        """Return the leaders that are worth trying."""
+        topology = self._cluster.control_plane or ControlPlaneConfig()
+        claims = {each.function for each in self._definitions.control_plane_claims}
+        has_leases = self.has_pods or CONTROLLERS_RECONCILE in claims or self._uses(_LEASE_NAMES)
+        named = {each.name for each in topology.all_hosts}
+        if not self._uses(_HOST_NAMES):
+            named &= {each.metadata.name for each in self._cluster.nodes if self.has_pods}
+        roles = (ETCD_LEADER, LEASE_HOLDER) if has_leases else (ETCD_LEADER,)
+        return LeaderSpace(topology, roles, frozenset(named), loses_zones, self.has_pods)
