@@ -59,6 +59,8 @@ class SearchBudget:
     - ``only_singles_under``: if given, it plays only single disturbances in the idle cluster, and
       only under the assumptions that this function yields.
     - ``measures``: what shows that a timeline is near a failure. Without any, it does not climb.
+    - ``inside_steps``: the step limit for faults inside rules under the luckiest assumptions. The
+      other assumptions share as many.
     """
 
     steps: int
@@ -68,6 +70,7 @@ class SearchBudget:
     wants_margins: bool = False
     only_singles_under: Callable[[AssumptionSpace], Iterable[Assumptions]] | None = None
     measures: tuple[Measure, ...] = tuple(Measure)
+    inside_steps: float = 0
 
 
 class Client(Protocol[F_co]):

@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import define, field
 
+from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.engine.slices import Reduction
 from wavetank.invariants.plurals import format_count
 from wavetank.search.timelines.search import TimelineCoverage
@@ -64,6 +65,7 @@ class Coverage:
     - ``reducible_pods``: the number of pods, if the cluster was large enough for a slice.
     - ``passed_slice``: the slice on which the search ended, if no other workload can affect it.
     - ``failed_only_on_slice``: describes a failure there that the whole cluster did not repeat.
+    - ``inside``: what was injected inside the user's rules.
     - ``fails_if_closed``: the state in which a claim fails if servers close their ports at SIGTERM,
       with the workloads and the images for which that is not declared.
     """
@@ -79,3 +81,4 @@ class Coverage:
     climbed: int = 0
     passed_slice: Reduction | None = None
     failed_only_on_slice: str = ""
+    inside: InsideCoverage = field(factory=InsideCoverage)

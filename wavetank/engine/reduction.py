@@ -253,6 +253,7 @@ def _repeat_on_whole(
             return with_fewest_assumptions(client, TimelineOutcome(moved.to_json(model), failure))
     # Another node or pod may have the part that these have in the slice.
     kinds = frozenset(type(each) for _, each in timeline.disturbances)
+    kinds |= frozenset(map(type, timeline.injected()))
     with client.setups.reduced(evolve(sliced, scope=Scope.WHOLE, only=kinds)):
         for assumptions in candidates:
             found = play_search(client, new_timeline_search(client, assumptions))

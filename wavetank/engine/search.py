@@ -10,6 +10,7 @@ from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.climb import climb
 from wavetank.engine.coverage import Coverage
+from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.engine.lineage import search_deeper
 from wavetank.engine.reduction import search_reduced
 from wavetank.engine.search_order import SearchOrder
@@ -46,9 +47,11 @@ def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[
         if (outcome := play_search(client, each)).failing_timeline is not None:
             return with_fewest_assumptions(client, outcome)
     coverage.timelines = order.coverage()[LUCKIEST]
+    coverage.inside = InsideCoverage.of_timelines(order.coverage())
     if order.space is None:
         return TimelineOutcome()
     coverage.scope = scope_of(order.space, order)
+    coverage.scope.largest_set = max(coverage.scope.largest_set, coverage.inside.largest_set)
     coverage.assumptions = tuple(describe_each(order.space, order))
     _try_closing_ports(client, order.space, coverage)
     outcome = search_deeper(client, coverage)

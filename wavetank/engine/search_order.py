@@ -77,10 +77,10 @@ class SearchOrder:
     def __iter__(self) -> Iterator[TimelineSearch]:
         yield from self.singles()
         for search in self._searches.values():
-            if search.stage is SearchStage.RETRIES:
-                yield search.continue_until(SearchStage.RETRIES)
+            if search.stage in (SearchStage.RETRIES, SearchStage.INSIDE):
+                yield search.continue_until(SearchStage.INSIDE)
         for search in self._searches.values():
-            yield search.continue_until(SearchStage.PAIRS)
+            yield search.continue_until(SearchStage.INSIDE_PAIRS)
 
     def singles(self) -> Iterator[TimelineSearch]:
         """Yield the turns in which only single disturbances are played."""

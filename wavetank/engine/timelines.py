@@ -28,6 +28,9 @@ LEADERS_PAIR_SHARE = 0.5
 MAX_SHARING_LEADERS = 8
 """Most placements of the leaders among which those limits are divided: all, with three hosts."""
 
+INSIDE_PAIRS_SHARE = 0.25
+"""The steps for a second disturbance beside one inside a rule, as a share of ``inside_steps``."""
+
 CLIMB_SHARE = 0.5
 """The most steps of the climb, in the unit of ``STAGE_SHARES``. The pairs give them up."""
 
@@ -53,7 +56,17 @@ def new_timeline_search(
         search.lower_limit(SearchStage.PAIRS, CLIMB_SHARE * steps)
     if assumptions.leaders:
         search.lower_limit(SearchStage.VARIATIONS, inf)
+    if not only_singles:
+        _set_limits_inside_rules(client, search, scale)
     return search
+
+
+def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale: float) -> None:
+    steps = scale * client.budget.inside_steps
+    if search.timeline.assumptions != LUCKIEST:
+        steps /= max(len(client.setups.space.alternatives()), 1)
+    search.set_limit(SearchStage.INSIDE, steps)
+    search.set_limit(SearchStage.INSIDE_PAIRS, INSIDE_PAIRS_SHARE * steps)
 
 
 def play_search(

@@ -83,6 +83,7 @@ def hunt_coverage_to_json(result: HuntResult) -> dict[str, Any]:
                 "left_is_estimate": stage in covered.is_estimate,
             }
             for stage in SearchStage
+            if stage not in (SearchStage.INSIDE, SearchStage.INSIDE_PAIRS)  # a hunt has no rules
         }
     scenarios = None
     if (scenario_coverage := result.scenarios) is not None:

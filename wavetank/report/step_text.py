@@ -13,9 +13,13 @@ MAX_LINE_LENGTH = 160
 
 
 def format_rule_calls(trace: Trace, position: int) -> list[str]:
-    """Return a line for each call of a user's rule that begins after ``position`` actions."""
+    """Return a line for each call of a rule, and each injection, after ``position`` actions."""
     calls = trace.machine.calls if trace.machine else ()
-    lines = [f"  rule {call.text}" for call in calls if call.start == position]
+    lines: list[str] = []
+    for call in calls:
+        if call.start == position:
+            lines.append(f"  rule {call.text}")
+        lines += (f"  in {call.rule}: {e.text}" for e in call.inside if e.step == position)
     is_last = position == len(trace.actions)
     if is_last and trace.machine and trace.machine.ends and trace.machine.is_own_check:
         lines.append("  then the faults stop, the recovery phase ends, and teardown runs")

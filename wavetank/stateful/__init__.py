@@ -15,6 +15,7 @@ lists the phases of a test. Each line imports only from those below it:
 
 - ``any_model.py``, ``hunt_driver.py``: ``machine_for``, and ``wavetank hunt --driver machine``.
 - ``machines.py``, ``base.py``, ``kubectl.py``: what users subclass, with its options and helpers.
+- ``procedures.py``: ``@procedure`` and ``@atomic``.
 - ``etcdctl.py``, ``api_client.py``: operations on etcd, and requests to one API server.
 - ``kubectl_apply.py``, ``node_operations.py``: the longer calls of ``kubectl``.
 - ``unittest_case.py``: ``Machine.TestCase``, which starts the runner.
@@ -23,6 +24,7 @@ lists the phases of a test. Each line imports only from those below it:
 - ``phases/``: one file for each of those, and their variants without the runner or with real
   components.
 - ``traces/``, ``statistics.py``: the trace of a failure, and the summary of a pass.
+- ``inside_summary.py``: the lines of that summary about faults inside rules.
 - ``weak_passes.py``: what a test has declared, and what had no effect in its runs.
 - ``execution/``: one run of one instance. Every step goes through ``execution.py``.
 - ``options/``: what a class declares, and the initial states that follow from it.
@@ -57,6 +59,7 @@ from wavetank.stateful.options.operation_claims import operations_finish
 from wavetank.stateful.options.own_invariants import within_seconds
 from wavetank.stateful.options.request_claims import requests_succeed
 from wavetank.stateful.options.subjects import for_each
+from wavetank.stateful.procedures import atomic, procedure
 from wavetank.stateful.support.pass_warnings import WeakPassWarning
 
 if TYPE_CHECKING:
@@ -87,10 +90,12 @@ __all__ = [
     "RejectedRequestWarning",
     "UnusedBehaviourWarning",
     "WeakPassWarning",
+    "atomic",
     "controllers_reconcile",
     "for_each",
     "no_acknowledged_write_is_lost",
     "operations_finish",
+    "procedure",
     "requests_succeed",
     "within_seconds",
     "writes_succeed",

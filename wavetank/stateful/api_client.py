@@ -16,8 +16,11 @@ from wavetank.model.cluster.client_requests import (
     SendClientRequest,
     next_request_number,
 )
+from wavetank.model.cluster.failures import LoseAnswer
 from wavetank.model.cluster.hosts import topology_of
+from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.support.rule_calls import rule_call, rule_calls
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -37,12 +40,15 @@ class ApiCall:
         self._execution = execution
         self._request = request
         self._number = next_request_number(plane, request.server)
+        self._is_lost = False
 
     @property
     def _received(self) -> ReceivedResponse | None:
         self._execution.note_read()
         client = control_plane_of(self._execution.run.state).processes[api_client_name(self.server)]
         received: ReceivedResponse | None = client.memory.get(self._number)
+        if received is not None and self._is_lost:
+            received = evolve(received, response=LoseAnswer.affects.response)
         self._report(received)
         return received
 
@@ -77,6 +83,7 @@ class ApiCall:
         items = self._received.response.obj if self._received else None
         return tuple(each.value.metadata.name for each in items) if type(items) is tuple else ()
 
+    @rule_call
     def wait(self) -> ApiCall:
         """Let time pass until the request has its response or times out. Return this call."""
         timeout = topology_of(control_plane_of(self._execution.run.state)).request_timeout
@@ -93,6 +100,12 @@ class ApiCall:
         return f"<{self.code} from {self.server} after {self.seconds} s{error}>"
 
 
+def _lost_reply(_: ApiClient, call: ApiCall) -> ApiCall:
+    call._is_lost = True
+    return call
+
+
+@rule_calls("api_client", _lost_reply)
 class ApiClient:
     """Observes the control plane from outside, with requests about ConfigMaps in ``default``.
 

@@ -50,7 +50,8 @@ from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.support.example_database import read_former_database_keys
 from wavetank.stateful.support.pass_warnings import note_call
-from wavetank.stateful.support.user_source import is_result_used
+from wavetank.stateful.support.rule_calls import rule_call
+from wavetank.stateful.support.user_source import is_result_used, users_frame
 from wavetank.stateful.traces.machine_traces import replay_on_machine, shrink_on_machine
 from wavetank.stateful.unittest_case import adapt_test_case
 
@@ -211,6 +212,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         """
         return self._wavetank.paused_checks()
 
+    @rule_call
     def take(self, action: Action) -> bool:
         """Take one action of the model if it is enabled. Return whether it was.
 
@@ -219,6 +221,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         self._wavetank.needs_whole_cluster("calls self.take")
         return take_action(self._wavetank, action)
 
+    @rule_call
     def inject(self, fault: str, *target: Any) -> bool:
         """Inject a fault, as in ``inject("crash_node", "n1")``. Return whether it was possible.
 
@@ -227,6 +230,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         """
         return inject_extra_fault(self._wavetank, fault, target)
 
+    @rule_call
     def run_for(self, seconds: int) -> None:
         """Let simulated time pass, while every healthy component does its work.
 
@@ -236,6 +240,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         execution = self._wavetank
         execution.take_fair_steps(execution.timing.run_for(_validate_seconds("run_for", seconds)))
 
+    @rule_call
     def run_until(self, condition: Callable[..., object], within: int) -> bool:
         """Run like :meth:`run_for` until ``condition(state)`` is true. Return whether it became so.
 
@@ -258,6 +263,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         note_call(execution.gaps, "")
         return True
 
+    @rule_call
     def heal(self, fault: str | None = None, *target: Any) -> bool:
         """End a fault, as in ``heal("crash_node", "n1")``. Return whether it was in place.
 
@@ -266,6 +272,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         """
         return heal_faults(self._wavetank, fault, target)
 
+    @rule_call
     def converge(self, max_rounds: int = 30) -> bool:
         """Heal all faults and run every component until the system has converged.
 
@@ -274,7 +281,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         on, the time that containers need to start and stop is added. All invariants are checked on
         the way, except your own inside ``with self.unchecked():``.
         """
-        if self._wavetank.setup.watcher is not None and is_result_used(sys._getframe(1)):
+        if self._wavetank.setup.watcher is not None and is_result_used(users_frame()):
             self._wavetank.needs_whole_cluster("asks whether all workloads converge")
         if not (is_converged := converge(self._wavetank, max_rounds)):
             report_failed_call(FAILED_WAIT, self._wavetank.run.state, "converge")

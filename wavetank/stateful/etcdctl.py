@@ -39,6 +39,7 @@ from wavetank.stateful.execution.budgets import allow_extra_operation
 from wavetank.stateful.execution.faults import heal_faults, inject_extra_fault
 from wavetank.stateful.node_operations import checked_count
 from wavetank.stateful.support.pass_warnings import note_call
+from wavetank.stateful.support.rule_calls import rule_calls
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -77,6 +78,13 @@ class EtcdAnswer:
         return not self.error
 
 
+def _lost_reply(etcdctl: Etcdctl, _: object) -> EtcdAnswer:
+    execution = etcdctl._execution
+    execution.take_fair_steps(execution.schedule.run_for(COMMAND_TIMEOUT_SECONDS))
+    return EtcdAnswer(DEADLINE_EXCEEDED)
+
+
+@rule_calls("etcdctl", _lost_reply)
 class Etcdctl:
     """Operates the etcd of a ``FullMachine``.
 

@@ -45,6 +45,7 @@ from wavetank.stateful.options.setup import (
 )
 from wavetank.stateful.phases.context import CaseSource, MachineTest, case_conditions
 from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
+from wavetank.stateful.phases.injections import inject_inside_rules
 from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
 from wavetank.stateful.phases.stored_timelines import (
     draw_case_key,
@@ -262,6 +263,8 @@ def end_test_case(machine: ModelMachine[Any], outer_error: BaseException | None)
             run_guarded(machine, partial(end_run, execution))
             if execution.setup.defers_built_ins and machine._wavetank_test.is_stored_case():
                 _repeat_with_built_in_invariants(machine)
+            if execution.called_rules and currently_in_test_context():
+                _repeat_with_injections(machine)
     finally:
         execution.clean_up()
 
@@ -273,6 +276,13 @@ def _repeat_with_built_in_invariants(machine: ModelMachine[Any]) -> None:
     script = MachineScript(entries, True, execution.start, execution.fair_time, checks_model=True)
     with exclude_from_deadline():
         found = rerun_script(machine, script)
+    if found is not None:
+        _raise_failure(machine, found)
+
+
+def _repeat_with_injections(machine: ModelMachine[Any]) -> None:
+    with exclude_from_deadline():
+        found = inject_inside_rules(machine)
     if found is not None:
         _raise_failure(machine, found)
 

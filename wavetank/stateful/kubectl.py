@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -90,7 +89,8 @@ from wavetank.stateful.node_operations import (
 from wavetank.stateful.options.operation_claims import may_fail_to_evict
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
-from wavetank.stateful.support.user_source import is_result_used
+from wavetank.stateful.support.rule_calls import rule_calls
+from wavetank.stateful.support.user_source import is_result_used, users_frame
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -106,6 +106,13 @@ class RejectedRequestWarning(UserWarning):
     """The API server rejected a ``kubectl`` call. The text has its message."""
 
 
+def _lost_reply(_: Kubectl, result: object) -> object:
+    if isinstance(result, NodeOperationResult):
+        return NodeOperationResult("the request timed out")
+    return "" if isinstance(result, str) else False
+
+
+@rule_calls("kubectl", _lost_reply)
 class Kubectl:
     """Performs user operations in a machine's cluster.
 
@@ -449,7 +456,7 @@ class Kubectl:
         else:
             requests.rejected[message] += 1
             report_failed_call(REJECTED_CALL, execution.run.state, action, response)
-            warnings.warn(RejectedRequestWarning(f"rejected: {message}"), stacklevel=4)
+            warnings.warn(RejectedRequestWarning(f"rejected: {message}"), stacklevel=5)
         return None
 
     def _is_outage(self, response: Response) -> bool:
@@ -531,7 +538,7 @@ class Kubectl:
         self._execution.note_read()
         if pods := tuple(self._plane.stored_object("Pod", key) for key in result.blocked_pods):
             report_failed_call(BLOCKED_DRAIN, self._execution.run.state, objects=pods)
-            self._execution.has_seen_blocked_drain |= is_result_used(sys._getframe(2))
+            self._execution.has_seen_blocked_drain |= is_result_used(users_frame())
         return result
 
     def _object(self, call: str, obj: str | KubeObject, namespace: str | None) -> tuple[str, str]:

@@ -18,6 +18,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config
 from wavetank.engine.coverage import Coverage
+from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.z3_checks import Z3Check, collect_questions
 from wavetank.invariants.invariant import Kind, is_user_declared
@@ -29,6 +30,7 @@ from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.stateful.execution.execution import KubectlCallStats
 from wavetank.stateful.execution.scripts import RuleInvocation
+from wavetank.stateful.inside_summary import describe_inside_rules
 from wavetank.stateful.options.accepted_findings import describe_accepted
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
 from wavetank.stateful.options.claims import describe_unchecked_claim, unchecked_claims
@@ -45,6 +47,7 @@ from wavetank.stateful.options.placement_questions import (
     describe_questions,
 )
 from wavetank.stateful.options.request_claims import is_request_claim, services_of_claims
+from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.options.setup import NO_MANIFESTS, MachineSetup, describe_cluster_source
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.options.subjects import NO_PODS, Selection, format_names
@@ -122,6 +125,8 @@ class MachineTotals(Coverage):
     - ``accepted``: each acceptance that could apply with "", and with what it has matched.
     - ``placement_questions``: z3's part in each distinct question about placement.
     - ``confirms_with_z3``: whether the class has asked z3 to confirm the answers.
+    - ``rule_options``: those of the user's rules.
+    - ``has_faults``, ``has_operations``: whether its limits allow any faults, and user operations.
     """
 
     machine: str
@@ -162,6 +167,9 @@ class MachineTotals(Coverage):
     accepted: set[tuple[str, str]] = field(factory=set)
     placement_questions: dict[str, Z3Check] = field(factory=dict)
     confirms_with_z3: bool = False
+    rule_options: dict[str, RuleOptions] = field(factory=dict)
+    has_faults: bool = False
+    has_operations: bool = False
 
     def end_timelines(self, coverage: TimelineCoverage) -> None:
         """Record what the timelines have covered under the luckiest assumptions."""
@@ -178,6 +186,7 @@ class MachineTotals(Coverage):
             scope=None,
             fails_if_closed=None,
             passed_slice=None,
+            inside=InsideCoverage(),
             calls=dict.fromkeys(self.calls, 0),
             requests=KubectlCallStats(),
             unevaluated=set(self.own_invariants),
@@ -227,6 +236,10 @@ class MachineTotals(Coverage):
             yield from self.scope.describe(self.runs, self.drawn_runs, has_built_ins=has_built_ins)
         if has_all:
             yield from self._describe_search()
+        called = {name: each for name, each in self.rule_options.items() if self.calls[name]}
+        yield from describe_inside_rules(
+            self.inside, called, has_faults=self.has_faults, has_operations=self.has_operations
+        )
         yield from (text for key, text in self.gaps.items() if text and key.startswith(PREVENTED))
         yield from describe_questions(self.placement_questions)
         yield from self.reduction
@@ -436,6 +449,9 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             assumptions=_unvaried_assumptions(setup),
             cluster=describe_cluster_source(machine, setup),
             confirms_with_z3=confirms_with_z3(machine),
+            rule_options=own.rule_options,
+            has_faults=bool(setup.faults),
+            has_operations=bool(setup.user_operations),
             defers_built_ins=setup.defers_built_ins,
             warnings=causes_of(machine),
             inherited_invariants=names.difference(vars(machine)),

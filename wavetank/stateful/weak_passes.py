@@ -226,7 +226,8 @@ def _start_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
     if is_plain_test(machine):
         for name in (each for each in _SEARCH_OPTIONS if vars(machine).get(each)):
             yield name, f"{name} is an option of the search, and a plain test makes only one run"
-        if own.rules.keys() - own.initializers and not _is_disturbed(execution):
+        rules = own.rules.keys() - own.initializers
+        if rules and rules.isdisjoint(execution.called_rules) and not _is_disturbed(execution):
             yield "rules", "a plain test does not call the machine's rules; call them yourself"
         return
     if (

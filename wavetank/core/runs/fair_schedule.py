@@ -122,6 +122,9 @@ class FairSchedule:
     A real start-up outlasts that work. Otherwise a whole rollout fits into one endpoint update.
     """
 
+    before_time_passes: Callable[[int], Action | int] | None = None
+    """Is given the seconds that a wait is about to pass. Returns fewer, or a step to take first."""
+
     pass_start: Any = None
     """The state in which the last pass began."""
 
@@ -318,7 +321,12 @@ class FairSchedule:
         end = self._plane.clock + seconds
         while (remaining := end - self._plane.clock) > 0:
             yield from self.work()
-            yield self._tick(min((remaining, *self._timer_delays()[:1])))
+            tick = self._tick(min((remaining, *self._timer_delays()[:1])))
+            if self.before_time_passes is None:
+                yield tick
+            else:
+                step = self.before_time_passes(tick.seconds)
+                yield step if isinstance(step, Action) else PassTime(step)
 
     def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
         """Yield steps until the effects of what has happened so far have played out.

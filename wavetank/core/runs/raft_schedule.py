@@ -29,8 +29,11 @@ class RaftSchedule:
     """The schedule of one run, whose present state ``current`` returns.
 
     ``held`` has each repair that is withheld, with its fault. For that, every step must be passed
-    to :meth:`note`.
+    to :meth:`note`. ``clock`` counts the seconds of :meth:`run_for`.
     """
+
+    before_time_passes: Callable[[int], Action | int] | None = None
+    """As in ``FairSchedule``."""
 
     def __init__(self, model: Model[Any], current: Callable[[], Any]) -> None:
         self._model = model
@@ -39,6 +42,7 @@ class RaftSchedule:
             each.of for each in model.components if each.name == "raft"
         )
         self.held: list[tuple[Action, Action]] = []
+        self.clock = 0
 
     @property
     def ticks_per_second(self) -> int:
@@ -66,18 +70,31 @@ class RaftSchedule:
     def run_for(self, seconds: int) -> Iterator[Action]:
         """Yield the steps of that many seconds, and the work that is due at their end."""
         yield from self._work()
-        for _ in range(seconds):
-            before = self._current()
-            for _ in range(self.ticks_per_second):
-                fair_round = self._model.recovery(self._current())
-                yield from self._enabled(e for e in fair_round if isinstance(e, _TICK_ACTIONS))
+        end = self.clock + seconds
+        is_idle = False
+        while self.clock < end:
+            jump = end - self.clock if is_idle else 1
+            step = jump if self.before_time_passes is None else self.before_time_passes(jump)
+            if isinstance(step, Action):
+                yield step
                 yield from self._work()
-            yield from self._enabled((PassSecond(),))
-            yield from self._work()
-            if self._idle_view(self._current()) == self._idle_view(before):
-                return  # every later second would repeat this one
+                is_idle = False
+                continue
+            self.clock += step
+            if not is_idle:  # after an idle second, every later one would repeat it
+                before = self._current()
+                yield from self._one_second()
+                is_idle = self.idle_view(self._current()) == self.idle_view(before)
 
-    def _idle_view(self, state: Any) -> Hashable:
+    def _one_second(self) -> Iterator[Action]:
+        for _ in range(self.ticks_per_second):
+            fair_round = self._model.recovery(self._current())
+            yield from self._enabled(e for e in fair_round if isinstance(e, _TICK_ACTIONS))
+            yield from self._work()
+        yield from self._enabled((PassSecond(),))
+        yield from self._work()
+
+    def idle_view(self, state: Any) -> Hashable:
         """Return what stays the same in an idle second. The disks have the absolute terms."""
         members = self._group_of(state).members.values()
         return self._model.shape(state), tuple(each.disk for each in members)

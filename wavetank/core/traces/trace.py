@@ -11,14 +11,17 @@ from typing import Any
 
 from attrs import evolve, field
 
+from wavetank.core.traces.places import InjectionRecord
 from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
-TRACE_VERSION = 9
+TRACE_VERSION = 10
 """The format of new traces.
 
-Format 8 lacks the hosts and the timing of a control plane, and the operations on etcd.
+Format 9 lacks the faults and interruptions inside a rule, hosts that join, boot and leave, and the
+placement of leaders.
+Format 8 also lacks the hosts and the timing of a control plane, and the operations on etcd.
 Format 6 also lacks durations, the lag of endpoints, node pool operations, plain tests, and a
 failure's assumptions and explanation.
 Format 5 also lacks users' HTTP requests in the ``kube`` model.
@@ -37,6 +40,7 @@ class RuleCall:
     - ``rule``: the method's name, and ``text``, the call as it is displayed.
     - ``arguments``: the arguments as a Python literal, or None if they cannot be written as one.
     - ``start``, ``stop``: the range of the trace's actions that the call took; may be empty.
+    - ``inside``: the faults and interruptions that the search injected while it ran.
     """
 
     rule: str
@@ -44,6 +48,7 @@ class RuleCall:
     arguments: str | None
     start: int
     stop: int
+    inside: tuple[InjectionRecord, ...] = ()
 
 
 @frozen

@@ -286,6 +286,13 @@ def _parse_machine(parts: dict[str, Any], where: str) -> MachineRecord | None:
     positions = [0, record.start, *ranges, record.stop, len(parts["actions"])]
     if positions != sorted(positions):
         raise BadInput(f"{where}: $.machine: its ranges of actions are out of order or too long")
+    for number, call in enumerate(record.calls):
+        for each in call.inside:
+            path = f"$.machine.calls[{number}].inside"
+            check_printable_text("".join((each.text, *each.source)), where, path)
+            last = call.stop if each.interruption else call.stop - 1
+            if not call.start <= each.step <= last:
+                raise BadInput(f"{where}: {path}: step {each.step} is outside of its call")
     if record.is_own_check and not parts["invariant"].isidentifier():
         raise BadInput(f"{where}: $.invariant: expected the name of a method of {record.name}")
     return record
@@ -355,12 +362,14 @@ def trace_name(trace: Trace) -> str:
     Its parts are the model, the defect, the invariant and a digest of the configuration and
     actions.
     """
+    calls = trace.machine.calls if trace.machine else ()
     identity = json.dumps(
         [
             trace.model,
             to_json_data(trace.config, terse=True),
             [[type(a).kind(), to_json_data(a)] for a in trace.actions],
-            *([trace.machine.name, [c.text for c in trace.machine.calls]] if trace.machine else []),
+            *([trace.machine.name, [c.text for c in calls]] if trace.machine else []),
+            *(to_json_data(each.place) for call in calls for each in call.inside),
         ]
     )
     short_hash = blake2b(identity.encode(), digest_size=4).hexdigest()

@@ -97,7 +97,7 @@ class InjectionPoints:
         self._timer: SchedulePoint | None = None  # the last step of time, until it has an effect
         self._last_idle: SchedulePoint | None = None
         self._is_recovering = self._has_waited = False
-        self._idle_roles = _control_plane_roles(control_plane_of(run.state))
+        self._idle_roles = control_plane_roles(control_plane_of(run.state))
 
     def take(self, action: Action) -> None:
         """Take the next step of the fair schedule, and record the places around it."""
@@ -147,7 +147,7 @@ class InjectionPoints:
 
     def _note_roles(self, plane: ControlPlane, here: SchedulePoint) -> None:
         """Count a failover or a change of etcd as a change of the cluster, once it is idle."""
-        roles = _control_plane_roles(plane)
+        roles = control_plane_roles(plane)
         if roles != self._idle_roles and self._last_change is None:
             self._last_change = here
             self.ranks[here] = InjectionPriority.BUSY
@@ -188,7 +188,7 @@ class InjectionPoints:
             state = after
 
 
-def _control_plane_roles(plane: ControlPlane) -> object:
+def control_plane_roles(plane: ControlPlane) -> object:
     """Return what matters to a further disturbance of a timed control plane, and is in no object.
 
     That includes whether a restore of the last snapshot would lose anything.

@@ -11,7 +11,7 @@ their results in its own order, so it is the same with any number of processes.
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from heapq import heappop, heappush
 from math import inf
 from random import Random
@@ -23,6 +23,7 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.timelines.explored import ExploredStates
+from wavetank.search.timelines.inside_rules import CallPlaces, InjectionCounts
 from wavetank.search.timelines.playback import InjectionPriority
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
@@ -42,10 +43,24 @@ REPLAYED_STEP_COST = 0.25
 STAGE_SHARES = {
     SearchStage.SINGLES: 6.0,
     SearchStage.RETRIES: 0.2,
+    SearchStage.INSIDE: 0.0,
     SearchStage.VARIATIONS: 1.5,
     SearchStage.PAIRS: 2.0,
+    SearchStage.INSIDE_PAIRS: 0.0,
 }
-"""Each stage's step limit, as a multiple of the search's ``steps``."""
+"""Each stage's step limit, as a multiple of the search's ``steps``.
+
+The stages inside rules have a budget of their own (:meth:`TimelineSearch.set_limit`).
+"""
+
+_STAGE_TITLES = {
+    SearchStage.SINGLES: "singles",
+    SearchStage.RETRIES: "Job retries",
+    SearchStage.INSIDE: "inside rules",
+    SearchStage.VARIATIONS: "other timings",
+    SearchStage.PAIRS: "pairs",
+    SearchStage.INSIDE_PAIRS: "pairs inside rules",
+}
 
 
 @define(eq=False)
@@ -92,6 +107,8 @@ class TimelineCoverage:
     - ``jobs``: the keys of the Jobs and CronJobs that were disturbed at an end of their run.
     - ``most_attempts``: the most attempts of one Job that a timeline has disturbed.
     - ``has_repeated``, ``has_left_job_running``: whether that is so of any :class:`VisitResult`.
+    - ``injections``: those of the stage ``INSIDE``.
+    - ``opened_rules``: the rules that got an injection in any stage.
     """
 
     played: Counter[SearchStage] = field(factory=Counter)
@@ -102,6 +119,8 @@ class TimelineCoverage:
     most_attempts: int = 0
     has_repeated: bool = False
     has_left_job_running: bool = False
+    injections: InjectionCounts = field(factory=InjectionCounts)
+    opened_rules: set[str] = field(factory=set)
 
     @property
     def is_complete(self) -> bool:
@@ -137,7 +156,7 @@ class TimelineCoverage:
 
     def describe_progress(self) -> str:
         """Return a phrase such as ``singles 12 of 12, pairs 40 of about 900``, in timelines."""
-        titles = zip(SearchStage, ("singles", "Job retries", "other timings", "pairs"), strict=True)
+        titles = _STAGE_TITLES.items()
         begun = (
             (stage, title) for stage, title in titles if self.played[stage] or self.left[stage]
         )
@@ -198,8 +217,11 @@ class TimelineSearch:
         self._slot_sizes: dict[tuple[object, ...], list[int]] = {}
         self._costs: dict[SearchStage, tuple[float, int]] = {}
         self._serial = self._openings = self._rejected_openings = self._cached_actions = 0
+        self._opened_calls: set[Hashable] = set()
         self._spare_openings: deque[tuple[int, ...]] = deque()
-        self.spent, self._pause_at, self._last_stage = 0.0, inf, SearchStage.PAIRS
+        self.spent = 0.0
+        self._pause_at = inf
+        self._last_stage = max(SearchStage)
         self._add_openings([()])
 
     def continue_until(self, last_stage: SearchStage, steps: float = inf) -> Self:
@@ -260,6 +282,10 @@ class TimelineSearch:
     def lift_limit(self, stage: SearchStage) -> None:
         """Let a stage run to its end, for a caller that stops the search itself."""
         self._limits[stage] = inf
+
+    def set_limit(self, stage: SearchStage, steps: float) -> None:
+        """Give a stage this many steps, in place of its share."""
+        self._limits[stage] = steps
 
     def lower_limit(self, stage: SearchStage, steps: float) -> None:
         """Take steps from a stage, for a caller that spends them itself."""
@@ -334,7 +360,12 @@ class TimelineSearch:
         coverage.played[task.stage] += 1
         coverage.has_repeated |= result.has_repeated
         coverage.has_left_job_running |= result.has_left_job_running
-        if task.slot is not None and len(disturbances) == 1:
+        last = disturbances[-1][1] if disturbances else None
+        if isinstance(last, RuleChoice) and last.inside:
+            coverage.opened_rules.add(last.rule)
+            if task.stage is SearchStage.INSIDE:
+                coverage.injections.add(last.rule, last.inside[-1])
+        elif task.slot is not None and len(disturbances) == 1:
             coverage.singles.add(disturbances[0][1])
         if task.slot is not None and task.slot.job is not None:
             coverage.jobs.add(task.slot.job.workload)
@@ -374,9 +405,36 @@ class TimelineSearch:
             is_last = stage is SearchStage.PAIRS or self._has_only_singles
             task = _Task(self._serial, stage, timeline, evolve(slot, is_last=is_last), cached_steps)
             self._enqueue(self._priority(task, 0), task)
+        if result.places is not None:
+            self._open_call(parent, timeline, result.places)
         for number, each in enumerate(result.variations):
             task = _Task(self._serial, SearchStage.VARIATIONS, each, None, cached_steps)
             self._enqueue((task.stage, InjectionPriority.TIMER, number), task)
+
+    def _open_call(self, parent: _Task, timeline: Timeline, places: CallPlaces) -> None:
+        """Queue a task for each place inside the last call of a timeline.
+
+        After another disturbance, a call is opened only at the first moment that has its path.
+        """
+        *before, (point, call) = timeline.disturbances
+        size = len(timeline.disturbances) + len(timeline.injected()) - places.is_procedure
+        key = timeline.opening, tuple(each for _, each in before), call, places.path
+        is_alone = parent.stage is SearchStage.SINGLES
+        if size >= self._max_disturbances or (key in self._opened_calls and not is_alone):
+            return
+        self._opened_calls.add(key)
+        stage = SearchStage.INSIDE if is_alone else SearchStage.INSIDE_PAIRS
+        assert isinstance(call, RuleChoice)
+        # A rule that needs an earlier disturbance has had no injection yet, so it is first.
+        is_new = is_alone or call.rule not in self._coverage.opened_rules
+        slot = Slot(point, InjectionPriority.MAIN if is_new else InjectionPriority.TIMER)
+        prefix = evolve(timeline, disturbances=tuple(before))
+        for choices in places.choices:
+            # Each place begins with another event, so that a sample has them all.
+            left = deque[Disturbance](choices)
+            left.rotate(-self._serial)
+            task = _Task(self._serial, stage, prefix, slot, left=left)
+            self._enqueue(self._priority(task, 0), task)
 
     def _add_openings(self, picks: Iterable[tuple[int, ...]]) -> None:
         """Queue openings up to the limit, and keep the rest to replace those that are rejected.
@@ -396,7 +454,7 @@ class TimelineSearch:
         """Within a stage and rank, the least visited slots and those before a timer come first."""
         assert task.slot is not None
         draw = 0.0
-        if task.stage is not SearchStage.SINGLES:
+        if task.stage not in (SearchStage.SINGLES, SearchStage.INSIDE):
             draw = (self._random or Random(task.number << 32 | visits)).random()
         return task.stage, task.slot.rank, visits + draw - bool(task.slot.due)
 

@@ -15,6 +15,7 @@ from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.search.timelines.disturbances import disturbance_rules
+from wavetank.search.timelines.inside_rules import CallPlaces
 from wavetank.search.timelines.timeline import RuleChoice
 
 ArgumentIndexes = tuple[int, ...]
@@ -116,6 +117,13 @@ class TimelineTarget:
 
     def call(self, choice: RuleChoice) -> Sequence[RuleChoice] | None:
         """Call an own rule. Return further calls to try, or None if this one is not possible."""
+        return None
+
+    def watch_next_call(self, on_last_injection: Callable[[], None]) -> None:
+        """Have the next call list its places, and announce the last injection that it plans."""
+
+    def places_of_last_call(self) -> CallPlaces | None:
+        """Return the places of a call that was watched, or None if it is atomic."""
         return None
 
     def select(self, actions: list[Action]) -> list[Action]:

@@ -8,6 +8,9 @@ from typing import Any, TypeAlias
 from attrs import asdict, evolve, frozen
 
 from wavetank.core.runs.fair_schedule import StepOrder
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.traces.places import Injection, Interruption, Place
 from wavetank.model.interface import Action, Model
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.walks.corpus import decode_actions, encode_actions
@@ -18,10 +21,17 @@ class RuleChoice:
     """A call of a machine's own ``rule``.
 
     ``picks`` has an index into the examples of each argument and draw; missing ones are 0.
+    ``inside`` has the faults and interruptions to inject while it runs.
     """
 
     rule: str
     picks: tuple[int, ...] = ()
+    inside: tuple[Injection, ...] = ()
+
+    def sentence(self) -> str:
+        """Return a sentence such as ``the rule reboot is called``."""
+        inside = (f", and {e.describe_event()} at its {e.place.call}" for e in self.inside)
+        return f"the rule {self.rule} is called{''.join(inside)}"
 
 
 @frozen
@@ -66,17 +76,21 @@ class Timeline:
 
     def describe(self) -> str:
         """Return its faults, user operations and calls as sentences."""
-        return "; ".join(
-            f"the rule {each.rule} is called" if isinstance(each, RuleChoice) else each.sentence()
-            for _, each in self.disturbances
-            if not isinstance(each, HealFaults)
-        )
+        described = (each for _, each in self.disturbances if not isinstance(each, HealFaults))
+        return "; ".join(each.sentence() for each in described)
+
+    def injected(self) -> list[Action | Interruption]:
+        """Return what happens inside its calls."""
+        calls = (each for _, each in self.disturbances if isinstance(each, RuleChoice))
+        return [injection.event for call in calls for injection in call.inside]
 
     def to_json(self, model: Model[Any]) -> str:
         """Return the timeline as text."""
 
         def encode(each: Disturbance) -> dict[str, Any]:
-            return encode_actions(model, (each,))[0] if isinstance(each, Action) else asdict(each)
+            if isinstance(each, RuleChoice):
+                return _encode_call(model, each)
+            return encode_actions(model, (each,))[0] if isinstance(each, Action) else {}
 
         disturbances = [(asdict(point), encode(each)) for point, each in self.disturbances]
         return json.dumps(
@@ -90,11 +104,31 @@ class Timeline:
         def decode(data: dict[str, Any]) -> Disturbance:
             if "do" in data:
                 return decode_actions(model, [data])[0]
-            return RuleChoice(data["rule"], tuple(data["picks"])) if data else HealFaults()
+            return _decode_call(model, data) if data else HealFaults()
 
         try:
             opening, disturbances, order, *words = json.loads(text)
             decoded = tuple((SchedulePoint(**point), decode(each)) for point, each in disturbances)
             return cls(tuple(opening), decoded, StepOrder(**order), Assumptions.from_words(words))
-        except (ValueError, LookupError, TypeError, AttributeError):
+        except (BadInput, ValueError, LookupError, TypeError, AttributeError):
             return None
+
+
+def _encode_call(model: Model[Any], call: RuleChoice) -> dict[str, Any]:
+    def encode(event: Action | Interruption) -> Any:
+        return encode_actions(model, (event,))[0] if isinstance(event, Action) else event.value
+
+    data = {"rule": call.rule, "picks": call.picks}
+    inside = [(to_json_data(each.place), encode(each.event)) for each in call.inside]
+    return {**data, "inside": inside} if inside else data
+
+
+def _decode_call(model: Model[Any], data: dict[str, Any]) -> RuleChoice:
+    def decode(event: Any) -> Action | Interruption:
+        return Interruption(event) if isinstance(event, str) else decode_actions(model, [event])[0]
+
+    inside = tuple(
+        Injection(from_json_data(Place, place, "timeline", "$"), decode(event))
+        for place, event in data.get("inside", ())
+    )
+    return RuleChoice(data["rule"], tuple(data["picks"]), inside)

@@ -27,6 +27,7 @@ from wavetank.search.timelines.disturbances import (
     request_faults,
 )
 from wavetank.search.timelines.explored import ExploredStates
+from wavetank.search.timelines.inside_rules import CallPlaces
 from wavetank.search.timelines.job_runs import JobRunPoints, RunningJob
 from wavetank.search.timelines.node_order import MAX_UNRANKED_NODES, node_rank
 from wavetank.search.timelines.playback import (
@@ -36,10 +37,17 @@ from wavetank.search.timelines.playback import (
     apply_disturbance,
     play_disturbances,
     settle_and_recover,
+    settle_and_recover_briefly,
 )
 from wavetank.search.timelines.symmetry import without_symmetric_targets
 from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget
-from wavetank.search.timelines.timeline import Disturbance, HealFaults, SchedulePoint, Timeline
+from wavetank.search.timelines.timeline import (
+    Disturbance,
+    HealFaults,
+    RuleChoice,
+    SchedulePoint,
+    Timeline,
+)
 
 MAX_CACHED_STEPS = 12_000
 """Most steps that are cached for the timelines that continue them."""
@@ -48,13 +56,16 @@ MAX_CACHED_STEPS = 12_000
 class SearchStage(IntEnum):
     """The parts of the search, in order. Each has its own step limit.
 
-    ``RETRIES`` has the sequences that hit one attempt of a Job after another.
+    ``RETRIES`` has the sequences that hit one attempt of a Job after another. ``INSIDE`` has one
+    fault or interruption inside a call of a rule, and ``INSIDE_PAIRS`` adds another disturbance.
     """
 
     SINGLES = 0
     RETRIES = 1
-    VARIATIONS = 2
-    PAIRS = 3
+    INSIDE = 2
+    VARIATIONS = 3
+    PAIRS = 4
+    INSIDE_PAIRS = 5
 
 
 @frozen
@@ -97,7 +108,7 @@ class VisitResult:
     - ``candidates``: the slot's disturbances, if the visit has listed them.
     - ``is_tried``, ``revealed``: whether it began to apply one, and the calls that this revealed.
     - ``is_played``: whether the timeline counts for the coverage.
-    - ``slots``, ``variations``: the ways to extend it.
+    - ``slots``, ``variations``, ``places``: the ways to extend it.
     - ``steps``, ``actions``: its small steps, whether cached or not, and its actions.
     - ``prefix_steps``, ``prefix_actions``: those that it has in common with the one it extends.
     - ``has_repeated``, ``has_left_job_running``: whether it ended because CronJobs repeated
@@ -119,6 +130,7 @@ class VisitResult:
     prefix_actions: int = 0
     has_repeated: bool = False
     has_left_job_running: bool = False
+    places: CallPlaces | None = None
 
 
 class VisitPlayer:
@@ -192,8 +204,17 @@ class VisitPlayer:
                 return
             disturbance = result.candidates[0]
         result.timeline, result.is_tried = visit.timeline.then(slot.point, disturbance), True
+        if isinstance(disturbance, RuleChoice) and disturbance.inside:
+            self._play_inside(subject, disturbance)
+            return
+        has_places = isinstance(disturbance, RuleChoice) and slot.rank is InjectionPriority.MAIN
+        has_places &= visit.stage is SearchStage.PAIRS or not slot.is_last
+        if has_places:
+            subject.watch_next_call(lambda: None)
         revealed = apply_disturbance(subject, disturbance)
         result.revealed = revealed or ()
+        if has_places and revealed is not None:
+            result.places = subject.places_of_last_call()
         if revealed is None or subject.is_abandoned:
             return
         result.is_played = True
@@ -208,6 +229,23 @@ class VisitPlayer:
             self._play_retries(subject, slot.job)
         else:
             self._play_and_extend(subject, slot.rank)
+
+    def _play_inside(self, subject: TimelineTarget, call: RuleChoice) -> None:
+        """Play a call with its injections. Until the last of them, it repeats an earlier visit."""
+
+        def end_prefix() -> None:
+            self._end_prefix(subject)
+            subject.check_only_claims()
+            self.result.is_played = True
+
+        self._cache_if(True)
+        subject.watch_next_call(end_prefix)
+        if apply_disturbance(subject, call) is None or subject.is_abandoned:
+            return
+        if self._visit.stage is SearchStage.INSIDE:
+            self.result.places = subject.places_of_last_call()
+        settle_and_recover_briefly(subject)
+        subject.finish(False)
 
     def _candidates(
         self, subject: TimelineTarget, slot: Slot, request: Action | None

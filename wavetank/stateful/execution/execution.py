@@ -30,6 +30,7 @@ from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter, ControlPlaneMeter
+from wavetank.stateful.execution.rule_run import RuleRun
 from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
     MachineFailure,
@@ -55,6 +56,9 @@ if TYPE_CHECKING:
 
 W = TypeVar("W")
 T = TypeVar("T")
+
+RAFT_PLAY_OUT_SECONDS = 3
+"""The time in which a fault has its effects in ``raft`` or ``etcd``: more than an election."""
 
 
 class RunMode(Enum):
@@ -171,6 +175,10 @@ class Execution(Generic[W]):
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``raft_schedule``: that of a machine of ``raft`` or ``etcd``.
     - ``refusal``: the last call of ``take`` or ``inject`` that returned False.
+    - ``rule_run``: the user's rule that is running, unless it is atomic.
+    - ``called_rules``: the names of the user's rules that have been called.
+    - ``lists_places``: whether the log of each call lists the places inside it.
+    - ``on_last_injection``: is called just before the last injection that a call has planned.
     - ``unrecovered``: what had not converged at the end, if the built-in invariants are deferred.
     - ``built_in_attributes``: the machine's attributes that are not the user's.
     - ``steps_before_claim``: the length of the run at the last ``claim``, or end of ``unchecked``.
@@ -208,6 +216,10 @@ class Execution(Generic[W]):
         self._schedule = self._new_schedule()
         self.raft_schedule = self._new_raft_schedule()
         self.refusal: Refusal | None = None
+        self.rule_run: RuleRun | None = None
+        self.called_rules: set[str] = set()
+        self.lists_places = False
+        self.on_last_injection: Callable[[], None] = lambda: None
         self.built_in_attributes: set[str] = set()
         self.expected_rejections: list[str] | None = None
         self.secret_redactor = SecretRedactor()
@@ -267,7 +279,14 @@ class Execution(Generic[W]):
         """Return each repair that the schedule withholds, with its fault."""
         if self.raft_schedule is not None:
             return self.raft_schedule.held
-        return self.schedule.outages.held.items()
+        return () if self._schedule is None else self._schedule.outages.held.items()
+
+    @property
+    def clock(self) -> int:
+        """The simulated seconds, or 0 in a model without time."""
+        if self._schedule is not None:
+            return self._model_time()
+        return 0 if self.raft_schedule is None else self.raft_schedule.clock
 
     def _model_time(self) -> int:
         if self._schedule is None:
@@ -338,6 +357,13 @@ class Execution(Generic[W]):
             self.advance(action, as_is=True)
         return True
 
+    def play_out(self) -> None:
+        """Take fair steps until the faults have had their effects, and deadlines are decided."""
+        if self._schedule is not None:
+            self.take_fair_steps(self._schedule.play_out(self.own_invariants.last_deadline))
+        elif self.raft_schedule is not None:
+            self.take_fair_steps(self.raft_schedule.run_for(RAFT_PLAY_OUT_SECONDS))
+
     def take_opening(self) -> bool:
         """Take the opening's actions, once. Return whether the built-in rules may add others."""
         opening, self.opening = self.opening, ()
@@ -401,14 +427,46 @@ class Execution(Generic[W]):
         """Run one of the user's rules as a single entry of the script."""
         start, self.running, self.phase = len(self.run.actions), call.rule, RunPhase.IN_RULE
         self._mark_stale()
+        self.called_rules.add(call.rule)
+        options = self.definitions.rule_options.get(call.rule)
+        log = None
         try:
-            return function(self.machine, **arguments)
+            if options is None or options.is_atomic:
+                return function(self.machine, **arguments)
+            rule_run = RuleRun(self, function, options, call.inside)
+            log = rule_run.log
+            return rule_run.run(partial(function, self.machine), arguments)
         finally:
             self.phase = RunPhase.BETWEEN_RULES
             if call.rule in self._uninitialized:
                 self._uninitialized.remove(call.rule)
                 self._add_instance_claims()
-            self.spans.append(EntryActionSpan(call, start, len(self.run.actions)))
+            self.spans.append(EntryActionSpan(call, start, len(self.run.actions), log))
+
+    @contextmanager
+    def running_rule(self, rule_run: RuleRun) -> Iterator[None]:
+        """Report the block's calls and waits to a rule's run."""
+        schedule = self._schedule or self.raft_schedule
+        self.rule_run = rule_run
+        if schedule is not None:
+            schedule.before_time_passes = rule_run.before_time_passes
+        try:
+            yield
+        finally:
+            self.rule_run = None
+            if schedule is not None:
+                schedule.before_time_passes = None
+
+    def take_injected_fault(self, fault: Action) -> None:
+        """Take a fault between two calls of a rule, whose records may not be up to date yet."""
+        if self._checks is CheckStatus.DUE:
+            self._checks = CheckStatus.STALE
+        self.advance(fault, as_is=True)
+
+    def users_attributes(self) -> dict[str, Any]:
+        """Return what the user's code has stored on the machine."""
+        attributes = vars(self.machine).items()
+        return {name: value for name, value in attributes if name not in self.built_in_attributes}
 
     def tear_down(self) -> None:
         """Run ``teardown`` at the end of a whole run."""

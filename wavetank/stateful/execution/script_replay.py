@@ -10,11 +10,13 @@ from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from attrs import evolve
 from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import errors_at
+from wavetank.core.traces.places import Injection
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.execution import Execution, call_without_hypothesis
@@ -70,6 +72,8 @@ def rerun_script(
     script: MachineScript,
     session: ShrinkSession | None = None,
     on_start: Callable[[ModelMachine[Any]], None] = lambda machine: None,
+    *,
+    plays_out: bool = False,
 ) -> MachineFailure | None:
     """Return the failure of a script on another instance; None if it passes or is invalid."""
     machine = new_replay_machine(machine, script)
@@ -77,17 +81,37 @@ def rerun_script(
     if session is not None:
         session.attach(machine)
     try:
-        return run_script_on_new_machine(machine, script)[0]
+        return run_script_on_new_machine(machine, script, plays_out=plays_out)[0]
     except (InvalidScript, OutsideSlice):
         return None
     finally:
         reset_hypothesis_targets()
 
 
+def list_injections(machine: ModelMachine[Any], script: MachineScript) -> list[list[Injection]]:
+    """Return, place by place, what could be added inside the call with which a script ends."""
+    executions: list[Execution[Any]] = []
+
+    def watch(instance: ModelMachine[Any]) -> None:
+        instance._wavetank.lists_places = True
+        executions.append(instance._wavetank)
+
+    rerun_script(machine, evolve(script, ends=False), on_start=watch)
+    spans = (each for each in executions[0].spans if each.entry is script.entries[-1])
+    return next((each.log.places for each in spans if each.log is not None), [])
+
+
 def run_script_on_new_machine(
-    machine: ModelMachine[Any], script: MachineScript, *, is_regression_test: bool = False
+    machine: ModelMachine[Any],
+    script: MachineScript,
+    *,
+    is_regression_test: bool = False,
+    plays_out: bool = False,
 ) -> tuple[MachineFailure | None, list[Action | RuleInvocation]]:
-    """Run a script on a new instance. Return its failure, and the entries that were skipped."""
+    """Run a script on a new instance. Return its failure, and the entries that were skipped.
+
+    With ``plays_out``, time then passes until the faults have had their effects.
+    """
     execution = machine._wavetank
     skipped: list[Action | RuleInvocation] = []
     bundles: dict[str, list[Any]] = {}
@@ -101,6 +125,8 @@ def run_script_on_new_machine(
                 is_done = execution.advance_if_enabled(entry)
             if not is_done:
                 skipped.append(entry)
+        if plays_out:
+            execution.play_out()
         if script.ends:
             end_run(execution)
         elif is_regression_test:

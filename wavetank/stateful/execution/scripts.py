@@ -14,13 +14,14 @@ from types import TracebackType
 from typing import Any
 from unittest import SkipTest
 
-from attrs import Factory, field, frozen
+from attrs import Factory, define, evolve, field, frozen
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.chunks import without_chunks
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.places import Injection, InjectionRecord
 from wavetank.engine.acceptance.outages import RunOutages
 from wavetank.model.interface import Action
 from wavetank.stateful.options.own_invariants import is_failed_assertion, is_invalid_invariant
@@ -94,10 +95,14 @@ def copy_containers(value: Any) -> Any:
 
 @frozen(eq=False)
 class RuleInvocation:
-    """A call of one of the user's rules, with its ``arguments`` by name."""
+    """A call of one of the user's rules, with its ``arguments`` by name.
+
+    ``inside`` has the faults and interruptions to inject while it runs.
+    """
 
     rule: str
     arguments: Mapping[str, Any]
+    inside: tuple[Injection, ...] = ()
 
     @classmethod
     def record(
@@ -136,14 +141,44 @@ class MachineScript:
     fair_time: bool = False
     checks_model: bool = False
 
+    def with_injections(self, index: int, inside: Sequence[Injection]) -> MachineScript:
+        """Return the script with these injections in the call at ``index``."""
+        call = self.entries[index]
+        assert isinstance(call, RuleInvocation)
+        changed = evolve(call, inside=tuple(inside))
+        return evolve(self, entries=(*self.entries[:index], changed, *self.entries[index + 1 :]))
+
+
+@define
+class RuleLog:
+    """What has happened inside one call of a rule.
+
+    - ``calls``: the names of the calls that it made, in order.
+    - ``injected``: the injections that took place.
+    - ``failed_call``: the last call of a procedure that returned an error, as a sentence.
+    - ``faults_left``: the faults that were in place when a procedure failed, as sentences.
+    - ``places``: for each place after the last injection, the further ones that are possible there.
+      They are listed only on request (``Execution.lists_places``).
+    """
+
+    calls: list[str] = field(factory=list)
+    injected: list[InjectionRecord] = field(factory=list)
+    failed_call: str = ""
+    faults_left: tuple[str, ...] = ()
+    places: list[list[Injection]] = field(factory=list)
+
 
 @frozen
 class EntryActionSpan:
-    """An ``entry`` of a script, and the range of the run's actions that it produced."""
+    """An ``entry`` of a script, and the range of the run's actions that it produced.
+
+    ``log`` is that of a call of a rule, unless the rule is atomic.
+    """
 
     entry: Action | RuleInvocation
     start: int
     stop: int
+    log: RuleLog | None = field(default=None, eq=False, repr=False)
 
 
 @frozen(eq=False)

@@ -6,13 +6,14 @@ from collections.abc import Callable
 from enum import Enum, auto
 from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 from hypothesis.stateful import RuleBasedStateMachine
 
 from wavetank.core.runs.run import Run
 from wavetank.stateful.options.control_plane_claims import ControlPlaneClaim, control_plane_claim_of
 from wavetank.stateful.options.own_invariants import invariant_deadlines
 from wavetank.stateful.options.request_claims import is_request_claim
+from wavetank.stateful.options.rule_options import RuleOptions, read_rule_options
 from wavetank.stateful.options.subjects import subjects_of
 
 
@@ -48,19 +49,28 @@ class MachineDefinitions:
     initializers: frozenset[str]
     invariants: tuple[Any, ...]
     deadlines: dict[str, int]
+    rule_options: dict[str, RuleOptions] = field(factory=dict)
 
     @classmethod
     def read(cls, machine: Any, table: Any) -> MachineDefinitions:
         """Read them from Hypothesis's table of a class. Raises ``InvalidDefinition``."""
         rules = (*table.rules, *table.initializers)
+        own = {e.function.__name__: e for e in rules if not is_built_in_rule(e.function)}
+        initializers = frozenset(each.function.__name__ for each in table.initializers)
         return cls(
             machine,
             machine._wavetank_kind,
-            {each.function.__name__: each for each in rules if not is_built_in_rule(each.function)},
-            frozenset(each.function.__name__ for each in table.initializers),
+            own,
+            initializers,
             tuple(table.invariants),
             invariant_deadlines(machine, table.invariants),
+            read_rule_options(machine, own, initializers),
         )
+
+    @property
+    def has_procedure(self) -> bool:
+        """Whether a rule is a ``@procedure``."""
+        return any(each.is_procedure for each in self.rule_options.values())
 
     @property
     def has_teardown(self) -> bool:
@@ -106,7 +116,7 @@ class MachineDefinitions:
             return bool(machine.fair_time)
         has_own_code = bool(self.invariants or self.rules) or self.has_teardown
         has_durations = bool(self.deadlines or machine.fault_seconds) or self.has_request_claim
-        return has_durations or (machine.faults is not None and has_own_code)
+        return has_durations or self.has_procedure or (machine.faults is not None and has_own_code)
 
 
 def definitions_of(machine: Any) -> MachineDefinitions:

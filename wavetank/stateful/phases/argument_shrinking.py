@@ -68,7 +68,7 @@ def _shrink_one_argument(
             draws = call.arguments[name]
             value = DrawnValues((*draws[:index], value, *draws[index + 1 :]))
             value.strategies = list(draws.strategies)
-        simpler = RuleInvocation(call.rule, {**call.arguments, name: value})
+        simpler = RuleInvocation(call.rule, {**call.arguments, name: value}, call.inside)
         return (*entries[:position], simpler, *entries[position + 1 :])
 
     def fails(value: Any) -> bool:

@@ -14,6 +14,7 @@ from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.traces.places import Injection
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.progress import show_progress
 from wavetank.invariants.checker import Checker, CheckerState
@@ -29,10 +30,11 @@ from wavetank.stateful.execution.scripts import (
     MachineFailure,
     MachineScript,
     RuleInvocation,
+    ShrinkAttempt,
     shrink_entries,
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
-from wavetank.stateful.phases.argument_shrinking import shrink_arguments
+from wavetank.stateful.phases.argument_shrinking import ScriptEntries, shrink_arguments
 from wavetank.stateful.phases.drawn_assumptions import plainest
 
 if TYPE_CHECKING:
@@ -97,6 +99,7 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
     entries = attempt(_merge_consecutive_waits(found)) if found.fair_time else None
     if (entries := entries or attempt(found.script.entries)) is not None:
         entries = shrink_entries(entries, attempt, steps_left())
+        entries = _with_simplest_injections(entries, attempt)
         rules = machine._wavetank.definitions.rules
         simpler = shrink_arguments(entries, rules, attempt, steps_left())
         if repr(simpler) != repr(entries):
@@ -106,6 +109,26 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
     else:
         found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
     return best
+
+
+def _with_simplest_injections(entries: ScriptEntries, attempt: ShrinkAttempt) -> ScriptEntries:
+    """Simplify what is injected inside the calls, for as long as the failure remains."""
+    for index, call in enumerate(entries):
+        for inside in _simpler_injections(call.inside) if isinstance(call, RuleInvocation) else ():
+            simpler = MachineScript(entries).with_injections(index, inside)
+            if (found := attempt(simpler.entries)) is not None:
+                return _with_simplest_injections(found, attempt)
+    return entries
+
+
+def _simpler_injections(inside: tuple[Injection, ...]) -> Iterator[tuple[Injection, ...]]:
+    """Yield them without one, or with one at the start of its wait."""
+    for position, each in enumerate(inside):
+        earlier = inside[:position]
+        later = inside[position + 1 :]
+        yield (*earlier, *later)
+        if each.place.second:
+            yield (*earlier, evolve(each, place=evolve(each.place, second=0)), *later)
 
 
 def _with_plainest_draws(

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from math import prod
-from types import NoneType
 from typing import TYPE_CHECKING, Any
 
+from attrs import evolve
 from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
@@ -15,12 +15,14 @@ from hypothesis.stateful import Bundle
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.round_robin import interleave
+from wavetank.core.traces.places import Injection
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.search.timelines.disturbances import disturbance_rules
+from wavetank.search.timelines.inside_rules import CallPlaces
 from wavetank.search.timelines.search import (
     MAX_CALLS_PER_RULE,
     MAX_INITIALIZER_COMBINATIONS,
@@ -37,6 +39,7 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.options.request_claims import services_of_claims
 from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.snapshots import is_same_snapshot
 from wavetank.stateful.support.strategy_values import MAX_EXAMPLES, choose_example
 
 if TYPE_CHECKING:
@@ -86,6 +89,7 @@ class MachineTimelineTarget(TimelineTarget):
         self._machine, self._execution = machine, machine._wavetank
         self._definitions, setup = self._execution.definitions, self._execution.setup
         self._bundles: dict[str, list[Any]] = {}
+        self._last_choice: RuleChoice | None = None
         self._claims, self.rules = setup.claims, disturbance_rules(setup.start)
         self.schedule, self._execution.step_cache = self._execution.schedule, known
 
@@ -121,12 +125,32 @@ class MachineTimelineTarget(TimelineTarget):
         if RuleChoice(choice.rule) not in self.rule_choices():
             return None
         picker, before = _ArgumentPicker(choice.picks), self._snapshot()
+        self._last_choice = choice
         try:
-            self._call(choice.rule, picker)
-            self.is_abandoned = _is_same_snapshot(before, self._snapshot())
+            self._call(choice.rule, picker, choice.inside)
+            self.is_abandoned = is_same_snapshot(before, self._snapshot())
         except (UnsatisfiedAssumption, InvalidScript):
             self.is_abandoned = True
-        return [RuleChoice(choice.rule, picks) for picks in picker.others()]
+        finally:
+            self._execution.lists_places = False
+        others = () if choice.inside else picker.others()
+        return [RuleChoice(choice.rule, picks) for picks in others]
+
+    def watch_next_call(self, on_last_injection: Callable[[], None]) -> None:
+        self._execution.lists_places = True
+        self._execution.on_last_injection = on_last_injection
+
+    def places_of_last_call(self) -> CallPlaces | None:
+        choice = self._last_choice
+        log = self._execution.spans[-1].log
+        if choice is None or log is None:
+            return None
+        choices = [
+            [RuleChoice(choice.rule, choice.picks, (*choice.inside, each)) for each in place]
+            for place in log.places
+        ]
+        is_procedure = self._definitions.rule_options[choice.rule].is_procedure
+        return CallPlaces(tuple(log.calls), choices, is_procedure)
 
     def select(self, actions: list[Action]) -> list[Action]:
         select = self._execution.setup.select
@@ -175,11 +199,10 @@ class MachineTimelineTarget(TimelineTarget):
 
     def _snapshot(self) -> list[Any]:
         """Return what a rule can change: the run, the bundles and the user's attributes."""
-        built_in = self._execution.built_in_attributes
-        own = {k: v for k, v in vars(self._machine).items() if k not in built_in}
+        own = self._execution.users_attributes()
         return [len(self.run.actions), copy_containers(self._bundles), copy_containers(own)]
 
-    def _call(self, name: str, picker: _ArgumentPicker) -> None:
+    def _call(self, name: str, picker: _ArgumentPicker, inside: tuple[Injection, ...] = ()) -> None:
         arguments = {}
         for argument, strategy in self._definitions.rules[name].arguments.items():
             if _is_bundle(strategy):
@@ -188,21 +211,11 @@ class MachineTimelineTarget(TimelineTarget):
                 is_data = type(strategy) is type(st.data())
                 arguments[argument] = picker if is_data else picker.draw(strategy)
         machine = self._machine
-        call_without_hypothesis(machine, *RuleInvocation.record(name, arguments), self._bundles)
+        call, passed = RuleInvocation.record(name, arguments)
+        call_without_hypothesis(machine, evolve(call, inside=inside), passed, self._bundles)
         is_initializer = name in self._definitions.initializers
         if picker.is_sample(MAX_INITIALIZER_COMBINATIONS if is_initializer else MAX_CALLS_PER_RULE):
             totals_of(type(machine), self._execution.setup).sampled.add(name)
-
-
-def _is_same_snapshot(before: Any, after: Any) -> bool:
-    """Return whether two snapshots are certainly equal. Other objects may have changed in place."""
-    if type(before) is not type(after):
-        return False
-    if type(before) is dict:
-        before, after = list(before.items()), list(after.items())
-    if type(before) in (list, tuple):
-        return len(before) == len(after) and all(map(_is_same_snapshot, before, after))
-    return type(before) in (int, str, bool, float, set, frozenset, NoneType) and before == after
 
 
 def _is_bundle(strategy: object) -> bool:

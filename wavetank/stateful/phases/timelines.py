@@ -37,6 +37,12 @@ STEPS_PER_RULE = 70
 SHARE_WITHOUT_USER_CODE = 0.125
 """The share of that limit for a machine that checks only the built-in invariants of the model."""
 
+INSIDE_RULE_SHARE = 2.0
+"""The steps for faults inside rules, as a multiple of that limit."""
+
+INSIDE_PROCEDURE_SHARE = 6.0
+"""That multiple for a machine with a procedure, whose places are what it tests."""
+
 
 def may_have_timelines(machine: type[ModelMachine[Any]]) -> bool:
     """Return whether the options of a class ask for timelines. Only an instance knows for sure."""
@@ -79,13 +85,16 @@ class MachineClient:
         has_changes = machine.defect is not None or bool(registered_controllers())
         has_own_code = has_changes or execution.setup.claims or execution.definitions.rules
         share = 1.0 if has_own_code else SHARE_WITHOUT_USER_CODE
+        steps = int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
+        has_procedure = execution.definitions.has_procedure
         self.budget = SearchBudget(
-            int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count),
+            steps,
             _max_disturbances(machine),
             varies=has_claims_to_vary(cls, execution.setup),
             reduces=bool(read_option(cls, "reduce")),
             wants_margins=self.test.wants_margins,
             measures=_measures_of(cls, execution.setup),
+            inside_steps=steps * (INSIDE_PROCEDURE_SHARE if has_procedure else INSIDE_RULE_SHARE),
         )
 
     @property

@@ -5,14 +5,18 @@ Causes are collected while the test runs, also in workers, and are shown only if
 
 from __future__ import annotations
 
-import sys
 import warnings
 from inspect import unwrap
 from pathlib import Path
 from typing import Any, TypeAlias
 from weakref import WeakKeyDictionary
 
-from wavetank.stateful.support.user_source import class_definition, file_of_module, is_result_used
+from wavetank.stateful.support.user_source import (
+    class_definition,
+    file_of_module,
+    is_result_used,
+    users_frame,
+)
 
 PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
 """On the class that ``tank_simulation`` makes: the name of the test, and its function."""
@@ -60,9 +64,7 @@ def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> bool:
     If the result ``is_returned`` and that code uses it, the test knows of the problem. Return
     whether there is a problem that it does not know of.
     """
-    frame = sys._getframe(1)
-    while frame.f_globals.get("__name__", "").startswith("wavetank.") and frame.f_back:
-        frame = frame.f_back
+    frame = users_frame()
     place = f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}"
     is_known = not problem or (is_returned and is_result_used(frame))
     note_gap(gaps, f"{place} {is_returned}", "" if is_known else f"{problem} ({place})")

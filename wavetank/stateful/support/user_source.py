@@ -226,6 +226,14 @@ def last_name(node: ast.AST) -> str:
     return node.id if isinstance(node, ast.Name) else ""
 
 
+def users_frame() -> FrameType:
+    """Return the innermost frame that is not wavetank's."""
+    frame = sys._getframe(1)
+    while frame.f_globals.get("__name__", "").startswith("wavetank.") and frame.f_back:
+        frame = frame.f_back
+    return frame
+
+
 def is_result_used(caller: FrameType) -> bool:
     """Return whether a frame does anything with the result of the call that it is making."""
     return _next_operation(caller.f_code, caller.f_lasti) != "POP_TOP"

@@ -69,6 +69,12 @@ from wavetank.stateful.options.own_invariants import deadline_key, failed_subjec
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.user_source import assert_statement_at, file_of_module
+from wavetank.stateful.traces.injections import (
+    INSIDE_TITLE,
+    injections_of,
+    replay_at_each_place,
+    with_injections,
+)
 from wavetank.stateful.traces.rule_arguments import (
     UnusableArguments,
     describe_argument,
@@ -201,7 +207,7 @@ def _build_trace(
         machine=record,
         objects_read=observed[1].names() if observed else (),
     )
-    trace = _with_cause_of(failure, trace, observed)
+    trace = with_injections(_with_cause_of(failure, trace, observed), failure)
     trace = with_section(trace, RECOVERY_TITLE, describe_recovery(run))
     claim = deadline_key(failure.name, failed_subject(failure.error) or "")
     entries = failure.outages.entries_for(claim) if failure.outages else ()
@@ -224,8 +230,9 @@ def _present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section
     The saved margins and fixes remain only if the configuration and the cause are as they were.
     """
     bare = evolve(trace, explanation=())
-    cause = _with_cause_of(failure, bare, repeat_failure_with_reads(failure)).explanation
-    saved = tuple(each for each in trace.explanation if each.title == CAUSE_TITLE)
+    explained = _with_cause_of(failure, bare, repeat_failure_with_reads(failure))
+    cause = with_injections(explained, failure).explanation
+    saved = tuple(each for each in trace.explanation if each.title in (CAUSE_TITLE, INSIDE_TITLE))
     now = _as_saved(evolve(trace, explanation=cause), failure.run.config)
     return trace.explanation if (now.explanation, now.config) == (saved, trace.config) else cause
 
@@ -311,7 +318,16 @@ def _record_call(span: EntryActionSpan, home: str) -> RuleCall:
     assert isinstance(call, RuleInvocation)
     shown = ", ".join(f"{name}={describe_argument(each)}" for name, each in call.arguments.items())
     text = _escape_and_truncate(f"{call.rule}({shown})")
-    return RuleCall(call.rule, text, dump_arguments(call.arguments, home), span.start, span.stop)
+    inside = tuple(
+        evolve(
+            each,
+            text=_escape_and_truncate(each.text),
+            source=tuple(map(_escape_and_truncate, each.source)),
+        )
+        for each in (span.log.injected if span.log else ())
+    )
+    arguments = dump_arguments(call.arguments, home)
+    return RuleCall(call.rule, text, arguments, span.start, span.stop, inside)
 
 
 def script_from_trace(trace: Trace, record: MachineRecord, machine: Any) -> MachineScript:
@@ -326,7 +342,8 @@ def script_from_trace(trace: Trace, record: MachineRecord, machine: Any) -> Mach
                 )
             except UnusableArguments as error:
                 raise InvalidScript(f"{call.text} cannot be called: {error}") from None
-            entries += [*trace.actions[position : call.start], RuleInvocation(call.rule, arguments)]
+            entries += trace.actions[position : call.start]
+            entries.append(RuleInvocation(call.rule, arguments, injections_of(call.inside, trace)))
             position = call.stop
     entries += trace.actions[position : record.stop]
     start = Assumptions.from_words(record.assumptions) if record.assumptions else trace.config
@@ -350,6 +367,10 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     try:
         script = script_from_trace(trace, record, machine)
         failure, run, skipped = _on_slice_or_whole(machine.replay_script, script)
+        lost_place = ""
+        if failure is None and any(each.inside for each in record.calls):
+            failure, lost_place = _on_slice_or_whole(partial(replay_at_each_place, machine), script)
+            run = run if failure is None else failure.run
     except InvalidScript as error:
         return ReplayResult("not_enabled", 0, str(error))
     if failure is not None:
@@ -369,6 +390,9 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     if lost := [each for each in record.calls if each.arguments is None or each.rule not in names]:
         why = "its arguments could not be saved" if lost[0].rule in names else "the rule is gone"
         return ReplayResult("not_enabled", lost[0].start, f"{lost[0].text} cannot be called: {why}")
+    if lost_place:
+        first = next(each for each in record.calls if each.inside)
+        return ReplayResult("not_enabled", first.inside[0].step + 1, lost_place)
     return _verdict_for_passing_replay(trace, script, run, skipped)
 
 

@@ -1,0 +1,301 @@
+"""A procedure runs once, its assertions count, and it may be killed or lose a reply."""
+
+import pytest
+from hypothesis import strategies as st
+from hypothesis.database import InMemoryExampleDatabase
+from hypothesis.errors import InvalidDefinition
+from hypothesis.stateful import invariant
+
+from tests.stateful.apps import cause_of, counterexample, deployment, run_test
+from tests.stateful.inside_rules.reports import line_of, section
+from wavetank import ControlPlaneConfig
+from wavetank.stateful import FullMachine, procedure
+
+slow = pytest.mark.slow
+
+
+def replicas(machine):
+    return machine.state.get("Deployment", "web").spec.replicas
+
+
+@slow
+def test_it_runs_once_in_a_run(base):
+    class Shop(base):
+        @procedure
+        def grow(self):
+            self.kubectl.scale("web", replicas(self) + 1)
+            assert replicas(self) == 4
+
+    summary = run_test(Shop, examples=5, stateful_step_count=10)
+    assert "faults in grow, because the machine allows none" in summary
+    assert "killing grow (set restart_after); lost replies in grow (set lost_replies)" in summary
+
+
+@slow
+def test_a_short_fault_in_the_last_second_of_a_wait_is_found(base):
+    class Shop(base):
+        faults = {"crash_node": 1}
+        fault_seconds = {"crash_node": 5}
+
+        @procedure()
+        def soak(self):
+            if self.serving() == 3:
+                self.run_for(100)
+                assert self.serving() == 3
+
+    trace = counterexample(Shop)
+    assert "99 s into run_for(100)" in section(trace)
+    assert cause_of(trace).startswith("the procedure soak fails")
+    assert "not healed yet" in cause_of(trace)
+
+
+@slow
+def test_a_short_fault_after_a_change_in_a_wait_is_found(base, app):
+    class Shop(app(deployment(replicas=2))):
+        faults = {"crash_node": 1}
+        fault_seconds = {"crash_node": 5}
+        durations = {"web": {"startup": 20}}
+        vary = ()
+
+        @invariant()
+        def one_serves(self):
+            assert self.state.serving_pods("web")
+
+        @procedure
+        def replace(self):
+            if len(self.state.serving_pods("web")) == 2:
+                self.kubectl.replace_node("n1", boot_seconds=60, wait=False)
+                self.run_for(150)
+
+    assert "60 s into run_for(150)" in section(counterexample(Shop))
+
+
+@slow
+def test_a_kill_repeats_a_step_that_is_not_idempotent(base):
+    class Shop(base):
+        @procedure(restart_after=15)
+        def grow(self):
+            self.kubectl.scale("web", replicas(self) + 1)
+            assert replicas(self) == 4
+
+    trace = counterexample(Shop)
+    assert "killed after kubectl.scale('web', 4) on line" in section(trace)
+    assert "runs again 15 s later" in section(trace)
+    assert Shop.replay_trace(trace).outcome == "same"
+
+
+@slow
+def test_attributes_survive_a_kill(base):
+    class Shop(base):
+        target = 0
+
+        @procedure(restart_after=15)
+        def grow(self):
+            self.target = self.target or replicas(self) + 1
+            self.kubectl.scale("web", self.target)
+            self.run_for(5)
+            assert replicas(self) == 4
+
+    assert "inside rules: all 4 kills at 4 places of grow" in run_test(Shop)
+
+
+@slow
+def test_a_killed_procedure_cleans_nothing_up(base):
+    class Shop(base):
+        def __init__(self):
+            super().__init__()
+            self.locks = []
+
+        @procedure(restart_after=0)
+        def maintain(self):
+            assert not self.locks, "the lock is held"
+            self.locks.append("n1")
+            try:
+                self.kubectl.cordon("n1")
+            finally:
+                self.locks.clear()
+                self.kubectl.uncordon("n1")
+
+    trace = counterexample(Shop)
+    assert "the lock is held" in cause_of(trace)
+    assert not trace.actions
+
+
+@slow
+def test_a_handler_of_all_exceptions_hides_no_kill(base):
+    class Shop(base):
+        @procedure(restart_after=0)
+        def grow(self):
+            try:  # noqa: SIM105
+                self.kubectl.scale("web", replicas(self) + 1)
+            except BaseException:
+                pass
+            assert replicas(self) == 4
+
+    assert "killed" in section(counterexample(Shop))
+
+
+@slow
+def test_a_retry_loop_hides_no_violation(base):
+    class Shop(base):
+        @invariant()
+        def is_not_scaled_down(self):
+            assert replicas(self)
+
+        @procedure
+        def bounce(self):
+            self.kubectl.scale("web", 0)
+            for _ in range(2):
+                try:
+                    self.kubectl.scale("web", 3)
+                except Exception:
+                    continue
+
+    assert counterexample(Shop).invariant == "is_not_scaled_down"
+
+
+@slow
+def test_a_call_takes_effect_although_its_reply_is_lost(base):
+    class Shop(base):
+        @procedure(lost_replies=True)
+        def grow(self):
+            while not self.kubectl.scale("web", replicas(self) + 1):
+                self.run_for(1)
+            assert replicas(self) == 4
+
+    trace = counterexample(Shop)
+    assert "the reply is lost after kubectl.scale('web', 4)" in section(trace)
+    assert "its last failed call: kubectl.scale('web', 4)" in cause_of(trace)
+
+
+@slow
+def test_a_kill_and_a_fault_are_combined(base):
+    class Shop(base):
+        faults = {"crash_node": 1}
+        has_begun = False
+
+        @procedure(restart_after=1)
+        def resume(self):
+            assert not self.has_begun or self.serving() == 3
+            self.has_begun = self.serving() == 3
+            self.run_for(1)
+
+    trace = counterexample(Shop)
+    assert "killed" in section(trace)
+    assert "loses power" in section(trace)
+
+
+@slow
+def test_an_endless_wait_fails_with_its_cause(base):
+    class Shop(base):
+        faults = {"crash_node": 1}
+
+        @procedure
+        def wait_for_nodes(self):
+            self.run_for(60)
+            while any(node.spec.taints for node in self.state.objects("Node")):
+                self.run_for(600)
+
+    trace = counterexample(Shop)
+    assert "it never finishes: it still repeats this call after an hour" in cause_of(trace)
+    assert "loses power" in cause_of(trace)
+    assert trace.evidence[0].endswith("self.run_for(600)")
+
+
+@slow
+@pytest.mark.parametrize(
+    ("seconds", "message"), [(0, "no time passes"), (10, "takes 40 s or more, and within=30")]
+)
+def test_a_plain_test_ends_an_endless_procedure(base, tank_simulation, seconds, message):
+    class Shop(base):
+        @procedure(within=30)
+        def spin(self):
+            while True:
+                self.run_for(seconds)
+
+    with pytest.raises(AssertionError, match=message):
+        tank_simulation(machine=Shop).spin()
+
+
+@slow
+def test_a_plain_test_calls_a_procedure_with_its_arguments(base, tank_simulation):
+    class Shop(base):
+        @procedure(restart_after=5, count=st.integers(1, 5))
+        def resize(self, count):
+            self.kubectl.scale("web", count)
+
+    cluster = tank_simulation(machine=Shop)
+    cluster.resize(5)
+    assert replicas(cluster) == 5
+
+
+@slow
+def test_the_example_database_repeats_an_injection_without_a_search(base, monkeypatch):
+    class Shop(base):
+        faults = {"crash_node": 1}
+
+        @procedure
+        def soak(self):
+            if self.serving() == 3:
+                self.run_for(1)
+                assert self.serving() == 3
+
+    database = InMemoryExampleDatabase()
+    first = counterexample(Shop, database=database)
+    monkeypatch.setattr("wavetank.stateful.runner.search_timelines_of_class", None)
+    assert counterexample(Shop, database=database).machine.calls == first.machine.calls
+
+
+@slow
+def test_workers_cover_the_same_places(base, monkeypatch):
+    class Shop(base):
+        faults = {"crash_node": 1}
+
+        @procedure(restart_after=1)
+        def grow(self):
+            self.kubectl.scale("web", 4)
+            assert replicas(self) == 4
+
+    alone = run_test(Shop)
+    monkeypatch.setenv("WAVETANK_JOBS", "2")
+    monkeypatch.setattr("wavetank.stateful.phases.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
+    assert "with a second disturbance" in alone
+    assert run_test(Shop) == alone
+
+
+@slow
+def test_an_argument_that_a_lost_reply_has_spoilt_fails_the_procedure(whole_search):
+    class Join(FullMachine):
+        control_plane = ControlPlaneConfig(hosts=1)
+        start_converged = True
+        faults = {}
+        user_operations = []
+        vary = ()
+        check_model = False
+
+        @procedure(lost_replies=True)
+        def join(self):
+            learner = self.etcdctl.member_add(learner=True)
+            self.etcdctl.member_promote(learner.member)
+
+    trace = counterexample(Join)
+    assert "expected a member's ID" in cause_of(trace)
+    assert "member_add() on line" in cause_of(trace)
+    assert "context deadline exceeded" in cause_of(trace)
+    assert line_of(trace) == "learner = self.etcdctl.member_add(learner=True)"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "options", "message"),
+    [
+        ((15,), {}, "name the option: restart_after"),
+        ((), {"restart_after": -1}, "expected whole seconds"),
+        ((), {"restart_after": True}, "expected whole seconds"),
+        ((), {"within": "5m"}, "expected whole seconds"),
+        ((), {"lost_replies": 1}, "expected a bool"),
+        ((), {"restart": 15}, "the options are restart_after, lost_replies and within"),
+    ],
+)
+def test_a_wrong_option_is_rejected(arguments, options, message):
+    with pytest.raises(InvalidDefinition, match=message):
+        procedure(*arguments, **options)

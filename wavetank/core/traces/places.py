@@ -1,0 +1,76 @@
+"""Places inside a call of a user's rule, and what the search injects there.
+
+A place is named by a call that the rule makes, and not by a line. It therefore survives edits
+elsewhere in the rule, and is gone once that call or its arguments change.
+"""
+
+from __future__ import annotations
+
+from enum import Enum
+
+from wavetank.model.interface import Action
+from wavetank.model.values import frozen
+
+RESTART_CALL = "the wait for its restart"
+"""Stands for a call in the places between a procedure's kill and its second run."""
+
+
+class When(Enum):
+    """Where a place is, relative to its call."""
+
+    BEFORE = "before"
+    DURING = "during"
+    AFTER = "after"
+    """The call has taken effect, and the rule has not yet seen its result."""
+
+
+@frozen
+class Place:
+    """A moment of the ``number``-th ``call`` of a rule, such as ``etcdctl.member_remove(3)``.
+
+    ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
+    """
+
+    call: str
+    number: int
+    when: When
+    second: int = 0
+
+
+class Interruption(Enum):
+    """What can happen to a procedure itself, as opposed to the cluster."""
+
+    KILL = "kill"
+    LOST_REPLY = "lost reply"
+
+
+@frozen
+class Injection:
+    """A fault or an interruption at a ``place``."""
+
+    place: Place
+    event: Action | Interruption
+
+    def describe_event(self) -> str:
+        """Return a sentence such as ``host cp2 loses power``."""
+        if isinstance(self.event, Action):
+            return self.event.sentence()
+        is_kill = self.event is Interruption.KILL
+        return "the procedure is killed" if is_kill else "the reply is lost"
+
+
+@frozen
+class InjectionRecord:
+    """An injection that has happened, as a trace stores it.
+
+    - ``step``: the number of the run's actions before it. A fault is the next of them.
+    - ``interruption``: what happened, or None for a fault.
+    - ``text``: a sentence such as ``host cp2 loses power while line 24 waits``.
+    - ``source``: that line, and then the line of the helper that made the call, if one did.
+    """
+
+    place: Place
+    step: int
+    interruption: Interruption | None
+    text: str
+    source: tuple[str, ...] = ()

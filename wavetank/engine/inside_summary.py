@@ -1,0 +1,93 @@
+"""Says what a pass has injected inside the user's rules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from attrs import define, field
+
+from wavetank.invariants.plurals import format_count
+from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.timelines.inside_rules import InjectionCounts
+from wavetank.search.timelines.search import SearchStage, TimelineCoverage
+
+
+@define
+class Progress:
+    """How many runs of one kind were ``played``, and how many were ``left``."""
+
+    played: int = 0
+    left: int = 0
+
+    def __bool__(self) -> bool:
+        return bool(self.played or self.left)
+
+    def __str__(self) -> str:
+        if self.left:
+            return f"{self.played:,} of {self.played + self.left:,}"
+        return f"all {self.played:,}" if self.played > 1 else "1 of 1"
+
+
+@define
+class InsideCoverage:
+    """The runs with a fault or an interruption inside a rule.
+
+    - ``first``, ``counts``: those with one injection and nothing else, and what they injected.
+    - ``other_assumptions``: the same with other durations or placements.
+    - ``pairs``: those with a second injection, or with a disturbance before the rule.
+    - ``random``: those that repeat a random run, with one injection.
+    - ``rules``: the rules that got an injection in a timeline.
+    - ``sampled_rules``: those that got one in a repeated random run.
+    - ``tried_from_start``: those whose places such runs have listed in the initial state.
+    """
+
+    first: Progress = field(factory=Progress)
+    counts: InjectionCounts = field(factory=InjectionCounts)
+    other_assumptions: Progress = field(factory=Progress)
+    pairs: Progress = field(factory=Progress)
+    random: int = 0
+    rules: set[str] = field(factory=set)
+    sampled_rules: set[str] = field(factory=set)
+    tried_from_start: set[str] = field(factory=set)
+
+    @classmethod
+    def of_timelines(cls, played: Mapping[Assumptions, TimelineCoverage]) -> InsideCoverage:
+        """Return the sum of the searches under each of the assumptions."""
+        others = [each for key, each in played.items() if key != LUCKIEST]
+        return cls(
+            _progress([played[LUCKIEST]], SearchStage.INSIDE),
+            played[LUCKIEST].injections,
+            _progress(others, SearchStage.INSIDE),
+            _progress(played.values(), SearchStage.INSIDE_PAIRS),
+            rules={rule for each in played.values() for rule in each.opened_rules},
+        )
+
+    @property
+    def largest_set(self) -> int:
+        """The most disturbances in one of its timelines, with the call of the rule."""
+        if self.pairs.played:
+            return 3
+        return 2 if self.first.played else 0
+
+    def describe(self) -> str:
+        """Return a phrase such as ``all 54 faults at 18 places of reboot``, or ""."""
+        phrases = []
+        if self.first:
+            phrases.append(f"{self.first} {self.counts.describe()}")
+        if self.other_assumptions:
+            phrases.append(f"{self.other_assumptions} with other durations or placements")
+        if self.pairs:
+            phrases.append(f"{self.pairs} with a second disturbance")
+        if self.random:
+            phrases.append(f"{format_count(self.random, 'sample')} in random runs")
+        if self.first.left or self.other_assumptions.left or self.pairs.left:
+            phrases.append("a higher max_examples tries more")
+        return "; ".join(phrases)
+
+
+def _progress(searches: Iterable[TimelineCoverage], stage: SearchStage) -> Progress:
+    total = Progress()
+    for each in searches:
+        total.played += each.played[stage]
+        total.left += each.left[stage]
+    return total

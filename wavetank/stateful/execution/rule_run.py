@@ -1,0 +1,370 @@
+"""One call of a user's rule: injects what is planned inside it, and ends it if it never returns.
+
+The rule is ordinary Python, and no thread suspends it. Each method that it calls reports here
+(``support/rule_calls.py``), and so does the fair schedule whenever time is about to pass.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from inspect import unwrap
+from types import FrameType
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
+
+from wavetank.core.runs.run import why_not_enabled
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.places import (
+    RESTART_CALL,
+    Injection,
+    InjectionRecord,
+    Interruption,
+    Place,
+    When,
+)
+from wavetank.model.interface import Action
+from wavetank.stateful.execution.rule_places import PlaceList
+from wavetank.stateful.execution.scripts import (
+    InvalidScript,
+    RuleLog,
+    copy_containers,
+    is_test_failure,
+)
+from wavetank.stateful.options.own_invariants import invariant_that_raised
+from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.support.call_sites import (
+    CallSite,
+    call_site,
+    describe_error,
+    describe_injection,
+)
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.execution import Execution
+
+T = TypeVar("T")
+
+MAX_LOOP_SECONDS = 3600
+"""The time after which a rule that still repeats a call is taken never to finish."""
+
+MAX_REPEATS_WITHOUT_TIME = 1000
+"""The repetitions of one line within one simulated second that mean the same."""
+
+
+class _Unwind(BaseException):
+    """Ends the rule, whatever it catches. ``error`` is its failure, or None if it is killed."""
+
+    def __init__(self, error: BaseException | None) -> None:
+        super().__init__()
+        self.error = error
+
+
+class _Call(NamedTuple):
+    """A call of the rule, and the time and the number of the run's actions when it began."""
+
+    name: str
+    number: int
+    site: CallSite
+    clock: int
+    steps: int
+
+    def place(self, when: When, second: int = 0) -> Place:
+        return Place(self.name, self.number, when, second)
+
+
+class RuleRun:
+    """Runs a ``rule`` with the injections of a ``plan``, and records what happens in ``log``.
+
+    An injection is left out if the rule does not reach its place, or if it is not possible there.
+    """
+
+    def __init__(
+        self,
+        execution: Execution[Any],
+        rule: Callable[..., Any],
+        options: RuleOptions,
+        plan: Sequence[Injection] = (),
+    ) -> None:
+        self._execution = execution
+        self._name = rule.__name__
+        self._code = getattr(unwrap(rule), "__code__", None)
+        self._options = options
+        self._pending = list(plan)
+        self._running = execution.running
+        self._began = execution.clock
+        self._call: _Call | None = None
+        self._calls_by_name: Counter[str] = Counter()
+        self._sites: set[CallSite] = set()
+        self._repeats: Counter[tuple[CallSite, int]] = Counter()
+        self._unwind: _Unwind | None = None
+        self._attributes_at_kill: dict[str, tuple[Any, Any]] = {}
+        self._list: PlaceList | None = None
+        self.log = RuleLog()
+
+    # The rule.
+
+    def run(self, function: Callable[..., T], arguments: dict[str, Any]) -> T:
+        """Call the rule's function, and again after a kill."""
+        __tracebackhide__ = True
+        execution = self._execution
+        self._begin_listing()
+        try:
+            with execution.running_rule(self):
+                result = self._run_to_end(function, arguments)
+        except BaseException as error:
+            if self.log.injected and self._is_own_error(error):
+                self._handle_own_error(error)
+            raise
+        self.log.places = [] if self._list is None else self._list.injections()
+        return result
+
+    def _run_to_end(self, function: Callable[..., T], arguments: dict[str, Any]) -> T:
+        __tracebackhide__ = True
+        is_killed = any(each.event is Interruption.KILL for each in self._pending)
+        unchanged = copy_containers(arguments) if is_killed else arguments
+        try:
+            result = function(**arguments)
+            if self._unwind is None:  # it may have caught the exception
+                self._check_deadline()
+                return result
+        except (_Unwind, Exception):
+            if self._unwind is None:
+                raise
+        unwind = self._unwind
+        self._unwind = None
+        if (error := unwind.error) is not None:
+            raise error.with_traceback(error.__traceback__ or unwind.__traceback__)
+        self._wait_for_restart()
+        return self._run_to_end(function, unchanged)
+
+    def _wait_for_restart(self) -> None:
+        """Undo what ``finally`` blocks have stored, since a killed process runs none."""
+        execution = self._execution
+        attributes = vars(execution.machine)
+        for name in execution.users_attributes():
+            del attributes[name]
+        for name, (value, copy) in self._attributes_at_kill.items():
+            attributes[name] = value if copy is value or copy == value else copy
+        self._sites.clear()
+        if seconds := self._options.restart_after:
+            with self._in_call(RESTART_CALL, ()):
+                execution.take_fair_steps(execution.timing.run_for(seconds))
+
+    def _stop(self, error: BaseException | None) -> NoReturn:
+        __tracebackhide__ = True
+        self._unwind = _Unwind(error)
+        raise self._unwind
+
+    # Its calls.
+
+    @property
+    def is_in_own_code(self) -> bool:
+        """Whether a call that is made now is the rule's, and not part of a call or an invariant."""
+        return self._call is None and self._execution.running == self._running
+
+    @contextmanager
+    def making_call(self, name: str, caller: FrameType) -> Iterator[None]:
+        """Run the block as one call of the rule, after what is planned before it."""
+        __tracebackhide__ = True
+        if self._unwind is not None:
+            raise self._unwind
+        site = call_site(caller, self._code)
+        self._check_progress(site)
+        try:
+            with self._in_call(name, site) as call:
+                place = call.place(When.BEFORE)
+                while (fault := self._visit(place)) is not None:
+                    self._execution.take_injected_fault(fault)
+                yield
+        except Exception as error:
+            if self._options.is_procedure and self._is_violation(error):
+                self._unwind = _Unwind(error)
+            raise
+
+    @contextmanager
+    def _in_call(self, name: str, site: CallSite) -> Iterator[_Call]:
+        execution = self._execution
+        self._calls_by_name[name] += 1
+        self.log.calls.append(name)
+        number = self._calls_by_name[name]
+        steps = len(execution.run.actions)
+        self._call = call = _Call(name, number, site, execution.clock, steps)
+        try:
+            yield call
+        finally:
+            self._call = None
+            if self._list is not None:
+                self._list.note_end_of_call(execution.clock - call.clock)
+
+    def note_result(self, result: object, *, has_reply: bool) -> bool:
+        """Visit the place after the present call. Return whether its reply is lost."""
+        __tracebackhide__ = True
+        assert self._call is not None
+        if not self._options.is_procedure:
+            return False
+        self.noted(result)
+        if len(self._execution.run.actions) == self._call.steps:
+            return False
+        place = self._call.place(When.AFTER)
+        may_lose_reply = has_reply and self._may_lose_reply and bool(result)
+        if may_lose_reply and (lost := Injection(place, Interruption.LOST_REPLY)) in self._pending:
+            self._record(lost)
+            return True
+        self._visit(place, may_lose_reply=may_lose_reply)
+        return False
+
+    def noted(self, result: T) -> T:
+        """Return the result of the present call, and remember it if it is a failure."""
+        call = self._call
+        assert call is not None
+        has_verdict = isinstance(result, bool) or type(result).__module__.startswith("wavetank.")
+        if has_verdict and not result:
+            reason = getattr(result, "error", "") or repr(result)
+            self.log.failed_call = f"{call.name} on line {call.site[0].number} returned: {reason}"
+        return result
+
+    def before_time_passes(self, seconds: int) -> Action | int:
+        """Return the fault that is planned for now, or else the seconds that may pass."""
+        __tracebackhide__ = True
+        call = self._call
+        if call is None or self._execution.running != self._running:
+            return seconds
+        waited = self._execution.clock - call.clock
+        if (fault := self._visit(call.place(When.DURING, waited))) is not None:
+            return fault
+        places = (each.place for each in self._pending)
+        later = (each.second for each in places if each == call.place(When.DURING, each.second))
+        return min((seconds, *(second - waited for second in later if second > waited)))
+
+    # Injections.
+
+    def _has_happened(self, interruption: Interruption) -> bool:
+        return any(each.interruption is interruption for each in self.log.injected)
+
+    @property
+    def _may_kill(self) -> bool:
+        is_allowed = self._options.restart_after is not None
+        return is_allowed and not self._has_happened(Interruption.KILL)
+
+    @property
+    def _may_lose_reply(self) -> bool:
+        return self._options.lost_replies and not self._has_happened(Interruption.LOST_REPLY)
+
+    def _visit(self, place: Place, *, may_lose_reply: bool = False) -> Action | None:
+        """Return the next fault of a place, or kill the rule, or list what is possible there."""
+        __tracebackhide__ = True
+        run = self._execution.run
+        for each in (each for each in self._pending if each.place == place):
+            if each.event is Interruption.KILL and self._may_kill:
+                self._record(each)
+                attributes = self._execution.users_attributes().items()
+                self._attributes_at_kill = {k: (v, copy_containers(v)) for k, v in attributes}
+                self._stop(None)
+            if isinstance(each.event, Interruption):
+                continue
+            if why_not_enabled(run.model, run.state, each.event) is None:
+                self._record(each)
+                return each.event
+        if self._list is not None:
+            self._list.note(place, may_kill=self._may_kill, may_lose_reply=may_lose_reply)
+        return None
+
+    def _record(self, injection: Injection) -> None:
+        """Record that an injection is about to happen."""
+        execution = self._execution
+        call = self._call
+        assert call is not None
+        is_second_run = self._has_happened(Interruption.KILL)
+        text = describe_injection(injection, call.site, is_second_run=is_second_run)
+        if injection.event is Interruption.KILL:
+            text += f", and runs again {self._options.restart_after} s later"
+        interruption = injection.event if isinstance(injection.event, Interruption) else None
+        steps = len(execution.run.actions)
+        source = tuple(map(str, call.site))
+        self.log.injected.append(
+            InjectionRecord(injection.place, steps, interruption, text, source)
+        )
+        self._pending.remove(injection)
+        if not self._pending:
+            execution.on_last_injection()
+        self._begin_listing()
+
+    def _begin_listing(self) -> None:
+        """Places before the last injection belong to a run with fewer injections."""
+        if self._execution.lists_places and not self._pending:
+            self._list = PlaceList(self._execution)
+
+    # Failures.
+
+    def _check_deadline(self) -> None:
+        __tracebackhide__ = True
+        seconds = self._execution.clock - self._began
+        limit = self._options.within
+        if limit is not None and seconds > limit:
+            self._stop(AssertionError(f"it takes {seconds:,} s or more, and within={limit}"))
+
+    def _check_progress(self, site: CallSite) -> None:
+        """End a procedure that loops forever, or a plain rule that an injection makes do so."""
+        __tracebackhide__ = True
+        if not (self._options.is_procedure or self.log.injected):
+            return
+        self._check_deadline()
+        clock = self._execution.clock
+        self._repeats[site, clock] += 1
+        if self._repeats[site, clock] > MAX_REPEATS_WITHOUT_TIME:
+            self._stop(
+                AssertionError("it never finishes: it repeats this call, and no time passes")
+            )
+        is_late = self._options.within is None and clock - self._began > MAX_LOOP_SECONDS
+        if is_late and site in self._sites:
+            self._stop(
+                AssertionError("it never finishes: it still repeats this call after an hour")
+            )
+        self._sites.add(site)
+
+    def _is_violation(self, error: BaseException) -> bool:
+        """Return whether an error comes from a claim or an invariant."""
+        run = self._execution.run
+        if self._execution.running != self._running or run.findings:
+            return True
+        return invariant_that_raised(error, run.checker.invariants) is not None
+
+    def _is_own_error(self, error: BaseException) -> bool:
+        """After a fault, a call may get an argument that no user has written, as a member 0."""
+        is_failure = is_test_failure(error) or isinstance(error, BadInput)
+        return is_failure and not self._is_violation(error)
+
+    def _handle_own_error(self, error: BaseException) -> None:
+        """Make it a procedure's failure. Only warn of a plain rule's, and drop the run."""
+        __tracebackhide__ = True
+        if self._options.is_procedure:
+            self.log.faults_left = self._injected_faults_in_place()
+            if isinstance(error, BadInput):
+                raise AssertionError(str(error)).with_traceback(error.__traceback__) from None
+            return
+        self._decide_open_deadlines()
+        what = " and ".join(each.text for each in self.log.injected)
+        problem = (
+            f"the rule {self._name} fails ({describe_error(error, self._code)}) if {what}; "
+            "make it a @procedure to fail on this, or @atomic to try no fault inside it"
+        )
+        self._execution.gaps[f"own assertion {self._name}"] = problem
+        raise InvalidScript(problem) from None
+
+    def _injected_faults_in_place(self) -> tuple[str, ...]:
+        actions = self._execution.run.actions
+        faults = (actions[each.step] for each in self.log.injected if each.interruption is None)
+        held = {fault for _, fault in self._execution.held_repairs()}
+        return tuple(each.sentence() for each in faults if each in held)
+
+    def _decide_open_deadlines(self) -> None:
+        """Let time pass while a claim is false, unless the rule has left a fault of its own."""
+        execution = self._execution
+        checker = execution.own_invariants
+        if not checker.false_since or any(e.startswith("inject(") for e in self.log.calls):
+            return
+        open_claims = set(checker.false_since)
+        execution.run_until(
+            lambda: open_claims.isdisjoint(checker.false_since), checker.last_deadline()
+        )

@@ -1,0 +1,126 @@
+"""Injects faults inside the rules that no timeline has opened, by repeating a random run.
+
+That covers the models without timelines, such as ``raft``. Nothing is drawn from Hypothesis: the
+injections follow from the run's script. Stored cases therefore keep their meaning, and a case that
+fails here fails again when Hypothesis repeats it.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from attrs import evolve
+
+from wavetank.core.support.round_robin import interleave
+from wavetank.core.traces.places import Injection
+from wavetank.model.interface import Action
+from wavetank.stateful.execution.script_replay import list_injections, rerun_script
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
+from wavetank.stateful.execution.step_runners import UncachedStepRunner
+from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.statistics import count_timeline, totals_of
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+SAMPLES_PER_RUN = 3
+"""The injections with which one random run is repeated."""
+
+SAMPLES_PER_CLUSTER_RUN = 1
+"""That number for a cluster, whose faults take minutes to play out."""
+
+MAX_FROM_START = 300
+"""Most injections in a rule that is called in the initial state."""
+
+
+def inject_inside_rules(machine: ModelMachine[Any]) -> MachineFailure | None:
+    """Repeat a run that has passed, with an injection in one of its calls. Return a failure."""
+    execution = machine._wavetank
+    if not (calls := _calls_to_open(machine)):
+        return None
+    entries = tuple(span.entry for span in execution.spans)
+    script = MachineScript(entries, True, execution.start, execution.fair_time)
+    samples = SAMPLES_PER_CLUSTER_RUN
+    if execution.definitions.kind is not MachineKind.CLUSTER:
+        samples = SAMPLES_PER_RUN
+        for index in calls:
+            if (failure := _inject_from_start(machine, script, index)) is not None:
+                return failure
+    random = Random(str([getattr(each, "rule", each) for each in entries]))
+    script = _with_room_for_a_fault(machine, script, random.choice(calls))
+    call = script.entries[-1]
+    totals = totals_of(type(machine), execution.setup)
+    assert isinstance(call, RuleInvocation)
+    injections = [each for place in list_injections(machine, script) for each in place]
+    for each in random.sample(injections, min(samples, len(injections))):
+        if (failure := _play(machine, script, each)) is not None:
+            return failure
+        totals.inside.random += 1
+        totals.inside.sampled_rules.add(call.rule)
+    return None
+
+
+def _calls_to_open(machine: ModelMachine[Any]) -> list[int]:
+    """Return the positions in the run's script of the calls that may get an injection."""
+    execution = machine._wavetank
+    if not execution.called_rules or isinstance(execution.start, UncachedStepRunner):
+        return []
+    if not (execution.setup.faults or execution.definitions.has_procedure):
+        return []
+    opened = totals_of(type(machine), execution.setup).inside.rules
+    return [
+        index
+        for index, span in enumerate(execution.spans)
+        if isinstance(span.entry, RuleInvocation) and span.entry.rule not in opened
+        if span.log is not None and span.log.calls
+    ]
+
+
+def _inject_from_start(
+    machine: ModelMachine[Any], script: MachineScript, index: int
+) -> MachineFailure | None:
+    """Once for each rule, try all its places, with nothing before it but the initializers."""
+    execution = machine._wavetank
+    call = script.entries[index]
+    assert isinstance(call, RuleInvocation)
+    inside = totals_of(type(machine), execution.setup).inside
+    if call.rule in inside.tried_from_start:
+        return None
+    initializers = execution.definitions.initializers
+    first = (each for each in script.entries if getattr(each, "rule", "") in initializers)
+    script = evolve(script, entries=(*first, call))
+    injections = list(interleave(map(iter, list_injections(machine, script))))
+    for each in injections[:MAX_FROM_START]:
+        if (failure := _play(machine, script, each)) is not None:
+            return failure
+        inside.first.played += 1
+        inside.counts.add(call.rule, each)
+        inside.sampled_rules.add(call.rule)
+    inside.first.left += len(injections[MAX_FROM_START:])
+    inside.tried_from_start.add(call.rule)
+    return None
+
+
+def _with_room_for_a_fault(
+    machine: ModelMachine[Any], script: MachineScript, index: int
+) -> MachineScript:
+    """Return the script up to a call, without the last fault before it."""
+    model = machine._wavetank.run.model
+    entries = list(script.entries[: index + 1])
+    for position in reversed(range(index)):
+        entry = entries[position]
+        if isinstance(entry, Action) and getattr(model.rule_of(entry), "fault", None):
+            del entries[position]
+            break
+    return evolve(script, entries=tuple(entries))
+
+
+def _play(
+    machine: ModelMachine[Any], script: MachineScript, injection: Injection
+) -> MachineFailure | None:
+    instances: list[ModelMachine[Any]] = []
+    injected = script.with_injections(len(script.entries) - 1, (injection,))
+    failure = rerun_script(machine, injected, on_start=instances.append, plays_out=True)
+    count_timeline(instances[0])
+    return failure

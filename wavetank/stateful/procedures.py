@@ -1,0 +1,121 @@
+"""``@procedure`` and ``@atomic``: what may happen to a user's rule while it runs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial, wraps
+from inspect import isfunction
+from typing import Any, TypeVar, overload
+
+from hypothesis.errors import InvalidDefinition
+from hypothesis.stateful import precondition, rule
+from hypothesis.strategies import SearchStrategy
+
+from wavetank.stateful.execution.rule_run import RuleRun
+from wavetank.stateful.options.rule_options import (
+    ATOMIC_ATTRIBUTE,
+    PROCEDURE_ATTRIBUTE,
+    RuleOptions,
+)
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+_OPTION_NAMES = "restart_after, lost_replies and within"
+
+
+@overload
+def procedure(method: F, /) -> F: ...
+
+
+@overload
+def procedure(
+    *,
+    restart_after: int | None = None,
+    lost_replies: bool = False,
+    within: int | None = None,
+    **arguments: SearchStrategy[Any],
+) -> Callable[[F], F]: ...
+
+
+def procedure(
+    method: Any = None,
+    /,
+    *,
+    restart_after: int | None = None,
+    lost_replies: bool = False,
+    within: int | None = None,
+    **arguments: SearchStrategy[Any],
+) -> Any:
+    """Declare a runbook: a rule that runs once, and whose own assertions count after a fault::
+
+        @procedure(restart_after=15)
+        def remove_host(self):
+            if 3 in self.etcdctl.endpoint_status().members:
+                self.etcdctl.member_remove(3)
+            self.inject("crash_host", "cp3")
+
+    The search injects each of the machine's ``faults`` before each call, and during each wait.
+
+    - ``restart_after``: it is also killed at each place, and run again from the start after this
+      many seconds. Attributes of ``self`` survive the kill, and local variables do not.
+    - ``lost_replies``: one call may also take effect, and yet return a timeout.
+    - ``within``: it fails if it takes more simulated seconds. With None, it fails if it still
+      repeats a call after an hour.
+    - Other keywords are strategies for its arguments, as in ``@rule``.
+    """
+    if method is not None and not isfunction(method):
+        raise InvalidDefinition(f"@procedure({method!r:.40}): name the option: {_OPTION_NAMES}")
+    _check_seconds("restart_after", restart_after)
+    _check_seconds("within", within)
+    if type(lost_replies) is not bool:
+        raise InvalidDefinition(f"@procedure(lost_replies={lost_replies!r:.40}): expected a bool")
+    for name, value in arguments.items():
+        if not isinstance(value, SearchStrategy):
+            raise InvalidDefinition(
+                f"@procedure({name}={value!r:.40}): the options are {_OPTION_NAMES}, and any other "
+                "keyword needs a strategy"
+            )
+    options = RuleOptions(
+        is_procedure=True, restart_after=restart_after, lost_replies=lost_replies, within=within
+    )
+    declare = partial(_declare_procedure, options, arguments)
+    return declare if method is None else declare(method)
+
+
+def _check_seconds(option: str, seconds: object) -> None:
+    if seconds is not None and (type(seconds) is not int or seconds < 0):
+        raise InvalidDefinition(
+            f"@procedure({option}={seconds!r:.40}): expected whole seconds, as in {option}=15"
+        )
+
+
+def _declare_procedure(options: RuleOptions, arguments: dict[str, Any], method: Any) -> Any:
+    name = method.__name__
+
+    @wraps(method)
+    def run(machine: Any, *args: Any, **kwargs: Any) -> Any:
+        __tracebackhide__ = True
+        execution = machine._wavetank
+        if execution.rule_run is not None:
+            return method(machine, *args, **kwargs)
+        # A plain test calls it, and it must end there too.
+        execution.called_rules.add(name)
+        return RuleRun(execution, method, options).run(partial(method, machine, *args), kwargs)
+
+    setattr(run, PROCEDURE_ATTRIBUTE, options)
+    has_not_run = precondition(lambda machine: name not in machine._wavetank.called_rules)
+    as_rule: Callable[[Any], Any] = rule(**arguments)
+    return as_rule(has_not_run(run))
+
+
+def atomic(method: F) -> F:
+    """Keep the search from injecting faults while this ``@rule`` runs. The summary says so::
+
+    @atomic
+    @rule()
+    def swap_labels(self): ...
+    """
+    if not isfunction(method):
+        raise InvalidDefinition("@atomic takes no arguments; write it above @rule()")
+    setattr(method, ATOMIC_ATTRIBUTE, True)
+    return method

@@ -1,0 +1,67 @@
+"""Where in its source a user's rule is, and the words in which a report says so."""
+
+from __future__ import annotations
+
+import linecache
+from pathlib import Path
+from traceback import walk_tb
+from types import CodeType, FrameType
+from typing import NamedTuple, TypeAlias
+
+from wavetank.core.traces.places import RESTART_CALL, Injection, When
+from wavetank.invariants.plurals import format_count
+
+
+class SourceLine(NamedTuple):
+    """A line of the user's code."""
+
+    file: str
+    number: int
+
+    def __str__(self) -> str:
+        text = linecache.getline(self.file, self.number).strip()
+        return f"{Path(self.file).name}:{self.number}: {text}"
+
+
+CallSite: TypeAlias = tuple[SourceLine, ...]
+"""The line of the rule, and then that of the helper which makes the call, if one does."""
+
+
+def call_site(caller: FrameType, rule: CodeType | None) -> CallSite:
+    """Return the site of the call that a frame is making for the rule with this code."""
+    frame: FrameType | None = caller
+    while frame is not None and frame.f_code is not rule:
+        frame = frame.f_back
+    frames = (caller,) if frame is None else (frame, caller)
+    return tuple(dict.fromkeys(SourceLine(e.f_code.co_filename, e.f_lineno) for e in frames))
+
+
+def describe_injection(injection: Injection, site: CallSite, *, is_second_run: bool) -> str:
+    """Return a sentence such as ``host cp2 loses power while line 24 waits``."""
+    place = injection.place
+    event = injection.describe_event()
+    if place.call == RESTART_CALL:
+        return f"{event} while the procedure is down"
+    line = f"line {site[0].number}"
+    if place.when is When.BEFORE:
+        where = f"before {line} calls {place.call}"
+    elif place.when is When.AFTER:
+        where = f"after {place.call} on {line} has taken effect"
+    elif place.second:
+        where = f"while {line} waits, {place.second:,} s into {place.call}"
+    else:
+        where = f"while {line} waits, at the start of {place.call}"
+    details = []
+    if place.number > 1:
+        details.append(f"after {format_count(place.number - 1, 'such call')}")
+    if is_second_run:
+        details.append("in the second run")
+    return ", ".join((f"{event} {where}", *details))
+
+
+def describe_error(error: BaseException, rule: CodeType | None) -> str:
+    """Return the line of a rule on which it has raised an error, or else the error's message."""
+    for frame, number in walk_tb(error.__traceback__):
+        if frame.f_code is rule:
+            return str(SourceLine(frame.f_code.co_filename, number))
+    return str(error)

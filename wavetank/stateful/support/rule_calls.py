@@ -1,0 +1,70 @@
+"""Marks the methods whose calls are places in a user's rule (see ``execution/rule_run.py``).
+
+This module is outside ``execution/``, because the queries that are made below a frame of that
+package do not count as the user's.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Callable
+from functools import wraps
+from inspect import isfunction
+from itertools import takewhile
+from typing import Any, TypeAlias, TypeVar
+
+F = TypeVar("F", bound=Callable[..., Any])
+C = TypeVar("C", bound=type)
+
+LostReply: TypeAlias = Callable[[Any, Any], Any]
+"""Is given the object of a method and its result. Returns the result of a call that timed out."""
+
+_NAME = re.compile(r"[\w./:-]{1,63}")
+
+MAX_NAMED_ARGUMENTS = 2
+"""Most arguments in the name of a call, such as a fault and its target."""
+
+
+def rule_call(method: F, prefix: str = "", lost_reply: LostReply | None = None) -> F:
+    """Let the search inject faults before this method, and while it waits."""
+
+    @wraps(method)
+    def call(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+        __tracebackhide__ = True
+        execution = vars(self).get("_wavetank") or self._execution
+        rule = execution.rule_run
+        if rule is None or not rule.is_in_own_code:
+            return method(self, *args, **kwargs)
+        with rule.making_call(_name_of_call(prefix + method.__name__, args), sys._getframe(1)):
+            result = method(self, *args, **kwargs)
+            is_lost = rule.note_result(result, has_reply=lost_reply is not None)
+            return rule.noted(lost_reply(self, result)) if lost_reply and is_lost else result
+
+    return call  # type: ignore[return-value]
+
+
+def rule_calls(prefix: str, lost_reply: LostReply) -> Callable[[C], C]:
+    """Apply :func:`rule_call` to the public methods of a class that has an ``_execution``.
+
+    Methods with another decorator, such as context managers, are left as they are.
+    """
+
+    def decorate(cls: C) -> C:
+        for name, member in list(vars(cls).items()):
+            is_public = isfunction(member) and not name.startswith("_")
+            if is_public and not hasattr(member, "__wrapped__"):
+                setattr(cls, name, rule_call(member, f"{prefix}.", lost_reply))
+        return cls
+
+    return decorate
+
+
+def _name_of_call(method: str, args: tuple[Any, ...]) -> str:
+    """Return a name such as ``kubectl.scale('web', 3)``. It has no manifest, and so no Secret."""
+    named = takewhile(_is_number_or_name, args[:MAX_NAMED_ARGUMENTS])
+    return f"{method}({', '.join(map(repr, named))})"
+
+
+def _is_number_or_name(value: object) -> bool:
+    return isinstance(value, int) or (isinstance(value, str) and bool(_NAME.fullmatch(value)))

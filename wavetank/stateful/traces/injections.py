@@ -1,0 +1,109 @@
+"""What was injected inside a rule: in the report of a failure, and in the replay of its trace."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.traces.places import Injection, InjectionRecord
+from wavetank.core.traces.trace import CAUSE_TITLE, Trace, with_section
+from wavetank.invariants.plurals import format_count
+from wavetank.stateful.execution.script_replay import (
+    list_injections,
+    rerun_script,
+    run_script_on_new_machine,
+    script_replay_context,
+)
+from wavetank.stateful.execution.scripts import (
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
+    RuleLog,
+)
+from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.options.own_invariants import original_error
+
+INSIDE_TITLE = "Inside the rule"
+
+MAX_MESSAGE_LENGTH = 200
+
+
+def with_injections(trace: Trace, failure: MachineFailure) -> Trace:
+    """Add the places of a failure's injections, and the cause of a procedure's own failure."""
+    logs = [span.log for span in failure.spans if span.log is not None]
+    records = [each for log in logs for each in log.injected]
+    options = definitions_of(failure.machine).rule_options.get(failure.name)
+    if options is not None and options.is_procedure and not failure.is_built_in and logs:
+        known = next((e.lines for e in trace.explanation if e.title == CAUSE_TITLE), ())
+        trace = with_section(trace, CAUSE_TITLE, _explain_procedure(failure, logs[-1], known))
+    lines = (line for each in records for line in (each.text, *(f"  {e}" for e in each.source)))
+    return with_section(trace, INSIDE_TITLE, lines)
+
+
+def _explain_procedure(
+    failure: MachineFailure, log: RuleLog, known: tuple[str, ...]
+) -> Iterator[str]:
+    """Yield its error, its last failed call, and the ``known`` state of the cluster."""
+    error = original_error(failure.error)
+    message = str(error).strip().partition("\n")[0][:MAX_MESSAGE_LENGTH]
+    if not isinstance(error, AssertionError):
+        message = f"{type(error).__name__}: {message}"
+    yield f"the procedure {failure.name} fails{message and f': {message}'}"
+    if log.failed_call:
+        yield f"its last failed call: {log.failed_call}"
+    yield from known
+    if log.faults_left:
+        yield f"not healed yet (fault_seconds ends a fault): {'; '.join(log.faults_left)}"
+
+
+def injections_of(records: tuple[InjectionRecord, ...], trace: Trace) -> tuple[Injection, ...]:
+    """Return the plan that repeats the records of a trace's call."""
+    return tuple(Injection(e.place, e.interruption or trace.actions[e.step]) for e in records)
+
+
+def replay_at_each_place(cls: Any, script: MachineScript) -> tuple[MachineFailure | None, str]:
+    """Look for the failure of a script with injections that passes since its rule was edited.
+
+    An edit can move the weak place, so each injection is tried at every other one too. Return the
+    first failure, or else why the pass does not show that the failure is fixed, or "".
+    """
+    with script_replay_context(script):
+        machine = cls()
+    if (failure := run_script_on_new_machine(machine, script, plays_out=True)[0]) is not None:
+        return failure, ""
+    tried = 0
+    for moved in _with_moved_injections(machine, script):
+        if (failure := rerun_script(machine, moved, plays_out=True)) is not None:
+            return failure, ""
+        tried += 1
+    logs = (span.log for span in machine._wavetank.spans if span.log is not None)
+    reached = Counter(each.place for log in logs for each in log.injected)
+    for call in (each for each in script.entries if isinstance(each, RuleInvocation)):
+        for injection in call.inside:
+            if not reached[injection.place]:
+                return None, _describe_lost_place(call.rule, injection, tried)
+            reached[injection.place] -= 1
+    return None, ""
+
+
+def _describe_lost_place(rule: str, injection: Injection, tried: int) -> str:
+    return (
+        f"{rule} no longer has the place in {injection.place.call} at which "
+        f"{injection.describe_event()}; it passes at {format_count(tried, 'other place')}"
+    )
+
+
+def _with_moved_injections(machine: Any, script: MachineScript) -> Iterator[MachineScript]:
+    """Yield the script with one of its injections at each other place where that is possible."""
+    for index, call in enumerate(script.entries):
+        inside = call.inside if isinstance(call, RuleInvocation) else ()
+        up_to_call = evolve(script, entries=script.entries[: index + 1])
+        for position, saved in enumerate(inside):
+            earlier = inside[:position]
+            later = inside[position + 1 :]
+            for place in list_injections(machine, up_to_call.with_injections(index, earlier)):
+                for each in (e for e in place if e.event == saved.event and e != saved):
+                    yield script.with_injections(index, (*earlier, each, *later))
