@@ -11,7 +11,7 @@ import json
 import os
 import re
 from base64 import b64encode
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from itertools import filterfalse
@@ -213,6 +213,11 @@ def share_secrets(documents: Sequence[Document]) -> None:
     """Make these Secrets known before any environment or version is decoded, if they are shared."""
     if (shared := _shared.get()) is not None:
         shared.add_documents(documents)
+
+
+def hide_variables(variables: Mapping[str, str], keys: Iterable[str]) -> None:
+    """Treat the variables that are named like these keys of a Secret as its values."""
+    SECRET_VARIABLES.update(variables[name] for name in keys if name in variables)
 
 
 def secrets_of(documents: Sequence[Document]) -> SecretValues:

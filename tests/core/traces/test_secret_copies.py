@@ -276,3 +276,12 @@ def test_no_output_has_a_variable_from_a_secret(source, capsys, monkeypatch):
     exec(test, written)
     expected = {"TOKEN": "from the environment", "PIN": "redacted"}
     assert written["Application"].read_options.variables == expected
+
+
+def test_a_variable_is_hidden_without_the_flux_object_that_reads_its_secret():
+    web = APP.replace("KIND", "Deployment").replace("PASSWORD", "${TOKEN}")
+    Path("app.yaml").write_text(web + ENCRYPTED)
+    flags = ["--steps=1", "--no-timelines", "--no-questions", "--no-patch", "--jobs=1"]
+    main(["check", ".", *flags, "--variable=TOKEN=MARKER-1", "--save=out", "--save-all"])
+    traces = "".join(each.read_text() for each in Path("out").iterdir())
+    assert "redacted_1" in traces and "MARKER" not in traces

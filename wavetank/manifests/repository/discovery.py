@@ -46,9 +46,10 @@ from wavetank.manifests.repository.kustomize import KustomizeBuild
 from wavetank.manifests.repository.plain_files import parse_text, read_file
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
 from wavetank.manifests.repository.samples import with_samples_unapplied
+from wavetank.manifests.repository.sources import config_or_secret_data
 from wavetank.manifests.repository.substitution import substitute_known_variables
 from wavetank.manifests.repository.workspace import BaseEvidence, ReleaseDraft, Workspace
-from wavetank.manifests.secret_values import share_secrets
+from wavetank.manifests.secret_values import hide_variables, share_secrets
 from wavetank.manifests.unread import UnreadReason
 
 _PATCH_FILE_PATH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
@@ -111,7 +112,10 @@ def read_repository(
         )
         for e in found
     )
-    share_secrets([document for each in environments for document in each.documents])
+    documents = [document for each in environments for document in each.documents]
+    for secret in (each for each in documents if each.kind == "Secret"):
+        hide_variables(workspace.renderer.options.variables, config_or_secret_data(secret))
+    share_secrets(documents)
     return Repository(environments, tuple(dict.fromkeys(workspace.passed_over)))
 
 

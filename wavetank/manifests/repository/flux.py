@@ -41,7 +41,7 @@ from wavetank.manifests.repository.substitution import (
     substitute_variables,
 )
 from wavetank.manifests.repository.workspace import ReleaseDraft, is_within, merge_values
-from wavetank.manifests.secret_values import SECRET_VARIABLES
+from wavetank.manifests.secret_values import hide_variables
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 _NOT_LOCAL_PATH = re.compile(r"(?i)/|git::|gh:|ssh://|https?://|git@|github\.com[:/]|file:///")
@@ -293,8 +293,7 @@ def _post_build_substitution(
         values |= config_or_secret_data(found) if found else {}
         has_all_sources &= found is not None
         if each.get("kind") == "Secret":  # one that is not in the repository may have any key
-            keys = config_or_secret_data(found) if found else given
-            SECRET_VARIABLES.update(given[name] for name in keys if name in given)
+            hide_variables(given, config_or_secret_data(found) if found else given)
     values |= {
         name: "" if value is None else str(value)
         for name, value in owner.get("spec.postBuild.substitute", {}).items()
