@@ -47,7 +47,6 @@ nav:
       - docs/invariants.md
       - docs/running-clusters.md
       - docs/large-clusters.md
-      - docs/long-tests.md
   - Results:
       - docs/causes.md
       - docs/fixes.md
