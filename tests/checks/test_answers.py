@@ -47,7 +47,7 @@ def check(tmp_path, monkeypatch, capsys):
 
     def check(objects, *flags):
         (tmp_path / "app.yaml").write_text(as_text(objects))
-        code = main(["check", "app.yaml", "--no-timelines", "--steps", "1", *flags])
+        code = main(["check", "app.yaml", "--no-timelines", "--no-patch", "--steps", "1", *flags])
         return code, *capsys.readouterr()
 
     return check

@@ -47,9 +47,8 @@ def run(tmp_path, monkeypatch, capsys):
     git("init", "-b", "main")
 
     def run(*flags, base="main"):
-        code = main(
-            ["check", "k8s", f"--base={base}", "--steps=1", "--no-save", "--jobs=1", *flags]
-        )
+        quick = ("--steps=1", "--no-save", "--jobs=1", "--no-patch")
+        code = main(["check", "k8s", f"--base={base}", *quick, *flags])
         printed = capsys.readouterr()
         return code, printed.out or printed.err
 

@@ -48,7 +48,7 @@ def test_a_start_that_waits_for_itself_is_a_finding(tmp_path, capsys):
     (path := tmp_path / "app.yaml").write_text(
         as_text(server("web", 1, annotations={NEEDS: "web"}))
     )
-    main(["check", str(path), "--no-timelines", "--steps", "1", "--no-save"])
+    main(["check", str(path), "--no-timelines", "--no-patch", "--steps", "1", "--no-save"])
     text = capsys.readouterr().out
     assert "[cascading-failure]" in text and "the start waits for itself" in text
     assert "add your own nodes" not in text

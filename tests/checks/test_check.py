@@ -22,7 +22,14 @@ def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
     assert code == 0
     assert "feasible: 3 pods" in out
     code, out = run(
-        capsys, "check", str(EXAMPLES / "port"), "--budget", "500", "--save", str(tmp_path)
+        capsys,
+        "check",
+        str(EXAMPLES / "port"),
+        "--budget",
+        "500",
+        "--no-patch",
+        "--save",
+        str(tmp_path),
     )
     assert code == 0, out
     assert out.splitlines()[-1].startswith("no errors, 1 note; checked ")
@@ -39,7 +46,7 @@ def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
 )
 def test_broken_manifest_is_reported_with_its_cause(capsys, tmp_path, name, cause, words) -> None:
     arguments = ("check", str(EXAMPLES / "broken" / name), "--budget", "300", "--json", "--no-save")
-    code, out = run(capsys, *arguments)
+    code, out = run(capsys, *arguments, "--no-questions")
     assert code == 1
     causes = {each["name"]: each for each in json.loads(out)["causes"]}
     assert words in " ".join(causes[cause]["story"])
@@ -50,6 +57,6 @@ def test_without_nodes_feasible_rejects_and_check_generates_nodes(capsys) -> Non
     alone = str(EXAMPLES / "port" / "harbour.yaml")
     assert main(["feasible", alone]) == 2
     assert "no Node objects in the input" in capsys.readouterr().err
-    code, out = run(capsys, "check", alone, "--budget", "300", "--no-save")
+    code, out = run(capsys, "check", alone, "--budget", "300", "--no-save", "--no-patch")
     assert code == 0
     assert "3 generated nodes" in out

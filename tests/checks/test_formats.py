@@ -43,9 +43,10 @@ def test_junit_has_a_failed_case_for_each_error(capsys) -> None:
 
 @pytest.mark.slow
 def test_faults_option_selects_the_injected_faults(capsys) -> None:
-    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", "-v")
+    flags = ("-v", "--no-questions", "--no-timelines", "--no-patch")
+    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", *flags)
     assert "faults per run: crash_node=2, cut_node=1\n" in out
-    assert "faults per run: none" in check(capsys, "--faults", "none", "-v")
+    assert "faults per run: none" in check(capsys, "--faults", "none", *flags)
 
 
 @pytest.mark.parametrize(
@@ -64,7 +65,7 @@ def test_invalid_conditions_are_rejected(capsys, options, complaint) -> None:
 
 @pytest.mark.slow
 def test_the_html_report_shows_the_headline(capsys, tmp_path) -> None:
-    check(capsys, "--html", str(tmp_path / "report.html"))
+    check(capsys, "--html", str(tmp_path / "report.html"), "--no-questions", "--no-patch")
     first, *_ = embedded_report(tmp_path / "report.html")["findings"]
     assert first["location"].endswith("harbour.yaml:49")
     assert first["title"] == "PodDisruptionBudget blocks every drain"

@@ -35,7 +35,7 @@ def check(capsys):
     def run(text, *options, path="app.yaml"):
         if path != "-":
             Path(path).write_text(text)
-        code = main(["check", path, "--steps", "1", "--no-questions", *options])
+        code = main(["check", path, "--steps", "1", "--no-questions", "--no-patch", *options])
         return code, *capsys.readouterr()
 
     return run

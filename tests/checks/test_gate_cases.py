@@ -67,6 +67,8 @@ ANSWERS = {
 def test_check_gives_the_expected_result(name, capsys):
     old = CASES / f"{name.removesuffix('.fixed')}.old.yaml"
     options = ["--from", str(old), "--apply-with", "server-side"] if old.exists() else []
+    if name != "newline-in-name":  # whose patch must not print a log command either
+        options.append("--no-patch")
     path = str(CASES / f"{name}.yaml")
     code = main(["check", path, "--steps", "1", "--jobs", "1", "--no-save", *options])
     output = "".join(capsys.readouterr())

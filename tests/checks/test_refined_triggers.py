@@ -46,6 +46,8 @@ from wavetank.invariants.statements import FailureReason, attach_facts
 
 pytestmark = pytest.mark.slow
 
+ONLY_TIMELINES = ("--format=json", "--no-save", "--steps=1", "--no-questions")
+
 
 def limit_range(kind="Container", **bounds):
     return obj("LimitRange", kind.lower(), spec={"limits": [{"type": kind, **bounds}]})
@@ -417,7 +419,7 @@ def test_overlapping_budgets_hide_no_other_stuck_drain(check):
 def test_starved_workload_has_a_trigger_for_each_cron_job_and_resource(check, capsys):
     def starved(objects, *flags):
         write_files({"all.yaml": as_text([*server("web"), *objects])})
-        main(["check", "all.yaml", "--format=json", "--no-save", "--steps=1", "--strict", *flags])
+        main(["check", "all.yaml", *ONLY_TIMELINES, "--strict", *flags])
         return triggers_of(STARVES, json.loads(capsys.readouterr().out)["causes"])
 
     (report,) = cron_job("0 * * * *", "sleep 14400", "200m")
@@ -442,7 +444,7 @@ def test_cron_job_outside_the_namespace_takes_no_quota(check, capsys):
     other["metadata"]["namespace"] = "other"
     objects = [*nodes(3, "4"), *server("web"), report, other, quota("requests.cpu", "800m")]
     write_files({"all.yaml": as_text(objects)})
-    main(["check", "all.yaml", "--format=json", "--no-save", "--steps=1"])
+    main(["check", "all.yaml", *ONLY_TIMELINES])
     causes = json.loads(capsys.readouterr().out)["causes"]
     assert triggers_of(STARVES, causes) == ["CronJob default/report quota requests.cpu"]
 

@@ -24,7 +24,8 @@ from wavetank.manifests.read import read_manifests_text
 def check(tmp_path, capsys):
     def run(text, *options):
         (tmp_path / "app.yaml").write_text(text if isinstance(text, str) else as_text(text))
-        main(["check", str(tmp_path), "--steps=1", "--no-save", "--jobs=1", *map(str, options)])
+        quick = ("--steps=1", "--no-save", "--jobs=1", "--no-patch")
+        main(["check", str(tmp_path), *quick, *map(str, options)])
         return capsys.readouterr()
 
     return run
@@ -116,7 +117,7 @@ def test_upgrade_steps_show_no_patch_directives(check, tmp_path_factory):
 
     old = tmp_path_factory.mktemp("old") / "old.yaml"
     old.write_text(as_text(version(8080)))
-    out = check(version(9090), "--from", old, "--apply-with=kubectl").out
+    out = check(version(9090), "--from", old, "--apply-with=kubectl", "--no-questions").out
     assert "a user patches Service default/web: sets spec.ports=" in out and "$" not in out
 
 

@@ -59,8 +59,8 @@ OPTIONS = {
 def check(capsys):
     """Return the exit code, and the ids of the findings by their severity."""
 
-    def run(name):
-        options = [*OPTIONS.get(name.removesuffix(".fixed"), ()), "--steps", "1", "--jobs", "1"]
+    def run(name, *flags):
+        options = [*OPTIONS.get(name.removesuffix(".fixed"), ()), "--steps=1", "--jobs=1", *flags]
         code = main(["check", str(CASES / f"{name}.yaml"), *options, "--no-save", "--format=json"])
         found = {}
         for cause in json.loads(capsys.readouterr().out)["causes"]:
@@ -73,7 +73,7 @@ def check(capsys):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ERRORS)
 def test_a_certain_failure_is_one_error(check, name):
-    code, found = check(name)
+    code, found = check(name, "--no-questions")  # the table adds no errors
     assert (code, found["wrong"]) == (1, [ERRORS[name]])
 
 

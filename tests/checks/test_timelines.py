@@ -27,7 +27,8 @@ def working_directory(tmp_path, monkeypatch):
 
 def checked(documents, **options):
     write_files(documents)
-    return check(["k8s"], **{"budget": "1", "jobs": 1, "all_traces": False} | options)
+    quick = {"budget": "1", "jobs": 1, "all_traces": False, "questions": False}
+    return check(["k8s"], **quick | options)
 
 
 def timeline_findings(result):
@@ -35,7 +36,7 @@ def timeline_findings(result):
 
 
 def command(capsys, *flags):
-    code = main(["check", "k8s", "--steps=1", "--jobs=1", "--no-questions", *flags])
+    code = main(["check", "k8s", "--steps=1", "--jobs=1", "--no-questions", "--no-patch", *flags])
     return code, capsys.readouterr().out
 
 
@@ -49,7 +50,7 @@ def test_fault_is_reported_with_its_cause(name):
 
 @pytest.mark.parametrize("name", CASES)
 def test_corrected_twin_is_silent_after_all_its_timelines(name):
-    result = checked(CASES[name].manifests(True))
+    result = checked(CASES[name].manifests(True), questions=True)
     assert not timeline_findings(result)
     assert (result.problems, result.warnings) == (0, 0)
     assert result.timelines.pairs

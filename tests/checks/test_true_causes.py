@@ -27,7 +27,9 @@ ZONE = "topology.kubernetes.io/zone"
 
 def check(path, capsys, *options):
     """The exit code and the output, on one line."""
-    code = main(["check", str(path), "--steps", "1", "--jobs", "1", "--no-save", *options])
+    code = main(
+        ["check", str(path), "--steps", "1", "--jobs", "1", "--no-save", "--no-patch", *options]
+    )
     return code, " ".join("".join(capsys.readouterr()).split())
 
 

@@ -216,7 +216,7 @@ def test_applying_an_unused_object_changes_no_verdict(start, scenario, unused):
 def test_unused_classes_change_no_finding_of_check(objects, tmp_path, capsys):
     def verdict(*objects):
         (path := tmp_path / "app.yaml").write_text(as_text(objects))
-        status = main(["check", str(path), "--no-save", "--no-timelines", "--jobs", "1"])
+        status = main(["check", str(path), "--no-save", "--no-timelines", "--no-patch", "--jobs=1"])
         return status, re.findall(r"^(\w+): .*\[([\w-]+)\]$", capsys.readouterr().out, re.MULTILINE)
 
     classes = [each for each in UNUSED if each["kind"] in ("StorageClass", "PriorityClass")]
