@@ -110,6 +110,11 @@ class Affinity(ApiStruct):
         return () if self.pod_anti_affinity is None else self.pod_anti_affinity.required
 
     @property
+    def keeps_apart(self) -> bool:
+        """Whether it has a required or preferred pod anti-affinity term."""
+        return self.pod_anti_affinity not in (None, PodAffinity())
+
+    @property
     def preferred_nodes(self) -> tuple[PreferredSchedulingTerm, ...]:
         """The preferred node affinity terms."""
         return () if self.node_affinity is None else self.node_affinity.preferred

@@ -126,6 +126,7 @@ def test_uncordoning_abandons_an_upgrade(tank_simulation, app):
 @pytest.mark.parametrize("zone, pods", [(None, 1), ("zone-d", 0)])
 def test_a_volume_needs_a_replacement_in_its_zone(tank_simulation, app, zone, pods):
     cluster = tank_simulation(machine=app(DATABASE))
+    assert cluster.kubectl.cordon("second-n1")
     assert cluster.kubectl.replace_node(hosts(cluster, "db")[0], zone=zone)
     cluster.run_for(420)
     assert len(hosts(cluster, "db")) == pods

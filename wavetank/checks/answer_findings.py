@@ -98,7 +98,7 @@ def _is_likely(
     if found.placement is None or found.placement.is_left_by_history:
         return True
     prefers_spread = spreads or any(
-        w.spec.affinity and w.spec.affinity.pod_anti_affinity for w in workloads
+        w.spec.affinity and w.spec.affinity.keeps_apart for w in workloads
     )
     return role is ServiceRole.EXPOSED and not prefers_spread
 

@@ -12,6 +12,7 @@ from attrs import evolve
 from wavetank.checks.assumed_startups import AssumedStartup, assumed_startups, describe_startups
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
+from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
 from wavetank.checks.rules.cold_start import COLD_START_FINDINGS
 from wavetank.checks.rules.node_count import ROLLOUT_NEEDS_SPARE_NODE
 from wavetank.checks.rules.operations import DRAIN_BLOCKED, DRAIN_STUCK, ROLLOUT_STUCK
@@ -48,7 +49,11 @@ _ROLE_LABELS = {
 
 _UNFINISHED = {
     Question.COLD_START: (COLD_START_FINDINGS, "never starts", "may not start"),
-    Question.ROLLOUT: ((ROLLOUT_STUCK, ROLLOUT_NEEDS_SPARE_NODE), "stuck", "may be stuck"),
+    Question.ROLLOUT: (
+        (ROLLOUT_STUCK, ROLLOUT_NEEDS_SPARE_NODE, VOLUME_BLOCKS_ROLLOUT),
+        "stuck",
+        "may be stuck",
+    ),
     Question.DRAIN: ((DRAIN_BLOCKED, DRAIN_STUCK), "blocked", "may be blocked"),
 }
 """By question, the findings that answer it better than a slice, with the text for an error and for

@@ -173,7 +173,8 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
     budgets = manifests.of_kind("PodDisruptionBudget")
     selected = {each.title for other in budgets for each in selected_workloads(manifests, other)}
     servers = [each for each in top_level_workloads(manifests) if each.kind != "Job"]
-    is_spare = bool(selected) and all(each.title in selected for each in closest or servers)
+    nearby = [each for each in servers if each.namespace == meta.namespace]
+    is_spare = bool(selected) and all(e.title in selected for e in closest or nearby or servers)
     meant = find_intended_workload(manifests, budget, selector.match_labels if selector else {})
     opaque = None if meant else find_opaque_resource(manifests, meta.namespace)
     yield ManifestFinding(

@@ -38,8 +38,9 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.manifests.read import InputCompleteness
 from wavetank.manifests.releases import release_index_of
+from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.storage import (
     PersistentVolumeClaim,
     PersistentVolumeClaimSpec,
@@ -218,7 +219,7 @@ def _competitors(
 
     def shares_node(other: Workload) -> bool:
         specs = workload.spec, other.spec
-        return any(map(affinity_of, specs)) or all(map(is_pinned_to_node, specs))
+        return any(map(_requires_shared_node, specs)) or all(map(is_pinned_to_node, specs))
 
     return [
         each
@@ -275,7 +276,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         if workload.kind != "Deployment" or not claims or not workload.replicas:
             continue
         spec, name = workload.spec, claims[0].metadata.name
-        if is_pinned_to_node(spec) or affinity_of(spec):
+        if is_pinned_to_node(spec) or _requires_shared_node(spec):
             continue  # its pods share a node
         if not (conditions := _conflict_conditions(manifests, workload, claims)):
             continue
@@ -312,6 +313,11 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                     workload, claims, rollout_action(workload.template_of)
                 ),
             )
+
+
+def _requires_shared_node(spec: PodSpec) -> bool:
+    """Return whether a pod must join others on their node. Joining their zone is not enough."""
+    return any(each.topology_key == HOSTNAME_LABEL for each in affinity_of(spec))
 
 
 def _is_volume_pinned_to_node(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
@@ -355,10 +361,12 @@ def _needs_volume_detach(
     """
     if any(map(_is_read_write_once_pod, claims)):
         return True
-    selector, affinity = workload.spec.node_selector.items(), workload.spec.affinity
+    selector = workload.spec.node_selector.items()
     nodes = manifests.of_kind("Node")
     eligible = [n for n in nodes if all(n.metadata.labels.get(k) == v for k, v in selector)]
-    if (nodes and len(eligible) < 2) or (affinity is not None and affinity.pod_affinity):
+    affinity = workload.spec.affinity or Affinity()
+    attracted_to = [term.topology_key for weight, term in affinity.preferred_pods if weight > 0]
+    if (nodes and len(eligible) < 2) or HOSTNAME_LABEL in attracted_to:
         return False
     manual_classes = {
         storage_class_name_of(volume) for volume in manifests.of_kind("PersistentVolume")

@@ -324,7 +324,7 @@ def _lifecycle_signature(served: _Served) -> Hashable:
         (
             each in serving,
             each.readiness_probe and ignores_failure(each.readiness_probe.rest),
-            each.rest.get("lifecycle"),
+            each.rest.get("lifecycle") or None,
             ignores_sigterm(workload.spec, each),
         )
         for each in (*workload.spec.containers, *serving)

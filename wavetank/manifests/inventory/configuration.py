@@ -39,6 +39,7 @@ from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
     top_level_workloads,
 )
+from wavetank.manifests.inventory.zone_nodes import with_second_nodes
 from wavetank.manifests.located_yaml import LocatedValue
 from wavetank.manifests.origins import record_origins
 from wavetank.manifests.repository.one_cluster import read_rendered
@@ -65,6 +66,8 @@ def build_kube_config(manifests: Manifests, *, for_solver: bool = True) -> tuple
     ``for_solver``: see ``get_or_generate_nodes``.
     """
     nodes = get_or_generate_nodes(manifests, for_solver=for_solver)
+    if not manifests.of_kind("Node"):
+        nodes = with_second_nodes(manifests, nodes)
     scaled = {
         kind_and_key_of(each.template_of): each.as_scaled for each in top_level_workloads(manifests)
     }

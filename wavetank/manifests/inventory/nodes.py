@@ -52,6 +52,9 @@ _NODE_NAME = re.compile(r"(?=.{1,63}$)[a-z0-9]+((-+|\.)[a-z0-9]+)*")
 
 ZONES = ("zone-a", "zone-b", "zone-c")
 
+SECOND_NODE_PREFIX = "second-"
+"""Begins the name of a zone's second node. That leaves ``n4`` free for a test to add."""
+
 KUBELET_LABELS = {
     "kubernetes.io/os": "linux",
     "kubernetes.io/arch": "amd64",
@@ -214,7 +217,7 @@ def one_pod_per_node_reason(workload: Workload) -> str:
     ports = [port for each in spec.containers for port in each.ports]
     if any(port.host_port or spec.rest.get("hostNetwork") for port in ports):
         return "a host port"
-    terms = (t for t in anti_affinity_of(spec) if "matchLabelKeys" not in t.rest)
+    terms = (t for t in anti_affinity_of(spec) if not t.rest.get("matchLabelKeys"))
     is_apart = any(
         term.topology_key == HOSTNAME_LABEL and matches(term.label_selector, workload.labels)
         for term in terms
@@ -327,7 +330,10 @@ def _generate_node(
 
 def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     """Return the message that the nodes are generated, with their size and special labels."""
-    allocatable, last = nodes[0].status.allocatable, nodes[-1].metadata.name
+    seconds = [e.metadata.name for e in nodes if e.metadata.name.startswith(SECOND_NODE_PREFIX)]
+    nodes = [each for each in nodes if each.metadata.name not in seconds]
+    allocatable = nodes[0].status.allocatable
+    last = nodes[-1].metadata.name
     cpu, memory, disk = (
         format_resource_quantity(name, allocatable[name]) for name in SMALLEST_NODE
     )
@@ -343,6 +349,8 @@ def describe_generated_nodes(nodes: Sequence[Node]) -> str:
         if special
         else ""
     )
+    if seconds:
+        suffix += f"; also {', '.join(seconds)}, for pods that cannot leave their zone"
     return (
         f"no Nodes in the manifests: generated {len(nodes)} "
         f"nodes, n1 to {last} (each {size}){suffix}"

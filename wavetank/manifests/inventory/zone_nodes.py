@@ -1,7 +1,8 @@
-"""Gives one zone enough nodes for all the replicas that no constraint keeps out of it.
+"""Adds nodes to generated zones, where one node in each would make a zone act as a node.
 
-With one node in each zone, a spread over nodes is also a spread over zones, so the loss of a zone
-would look harmless. Generated zones are alike, so it is enough that one of them grows.
+- A pod that is tied to its zone would be tied to its node, so each such zone gets a second node.
+- A spread over nodes would be a spread over zones, so the loss of a zone would look harmless.
+  Generated zones are alike, so it is enough that one of them grows.
 """
 
 from __future__ import annotations
@@ -9,11 +10,13 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Sequence
 from itertools import count, islice
 from math import ceil
+from typing import Any
 
 from attrs import evolve
 
 from wavetank.invariants.feasibility.problem import (
     HOSTNAME_LABEL,
+    affinity_of,
     anti_affinity_of,
     effective_requests,
     hard_spread_constraints,
@@ -21,21 +24,63 @@ from wavetank.invariants.feasibility.problem import (
     node_affinity_terms,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.nodes import POOL_SIZES, is_pinned_to_node
+from wavetank.manifests.inventory.nodes import POOL_SIZES, SECOND_NODE_PREFIX, is_pinned_to_node
+from wavetank.manifests.inventory.storage_topology import provisioning_classes, zonal_volumes
 from wavetank.manifests.inventory.workloads import Workload, top_level_workloads
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import Node, matches_required_node_affinity
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.selectors import LabelSelector, find_untolerated_taint, matches
+from wavetank.model.api.volume_binding import (
+    can_provision_for_node,
+    volume_affinity_matches,
+    waits_for_first_consumer,
+)
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.node_copies import ZONE_LABELS, clone_node, zone_of
 from wavetank.model.grouping import group_by
 
 
+def with_second_nodes(manifests: Manifests, generated: Sequence[Node]) -> tuple[Node, ...]:
+    """Return the nodes, with a second one in each zone that a pod may be unable to leave."""
+    nodes = {each.metadata.name: each for each in generated}
+    workloads = top_level_workloads(manifests)
+    for workload in workloads:
+        if workload.kind == "DaemonSet" or is_pinned_to_node(workload.spec):
+            continue
+        usable = list(_usable(workload, list(nodes.values())))
+        classes = list(filter(waits_for_first_consumer, provisioning_classes(manifests, workload)))
+        usable = [n for n in usable if all(can_provision_for_node(e, n) for e in classes)]
+        if volumes := zonal_volumes(manifests, workload):
+            usable = [n for n in usable if any(volume_affinity_matches(e, n) for e in volumes)]
+        zones = group_by(usable, zone_of)
+        if classes or volumes or _may_be_kept_in_zone(workload, workloads, len(zones)):
+            for members in zones.values():
+                if len(members) == 1:
+                    name = SECOND_NODE_PREFIX + members[0].metadata.name
+                    nodes[name] = clone_node(members[0], name)
+    return tuple(nodes.values())
+
+
+def _may_be_kept_in_zone(workload: Workload, workloads: Sequence[Workload], zones: int) -> bool:
+    """Return whether the constraints can leave a replacement pod only one of that many zones."""
+    spec = workload.spec
+    if zones == 1 or any(each.topology_key != HOSTNAME_LABEL for each in affinity_of(spec)):
+        return True
+    rule: Any
+    for rule in (*anti_affinity_of(spec), *hard_spread_constraints(spec)):
+        counted = (e for e in workloads if e is workload or matches(rule.label_selector, e.labels))
+        other_zones_hold = getattr(rule, "max_skew", 1) * (zones - 1)
+        is_crowded = sum(each.replicas for each in counted) > other_zones_hold
+        if rule.topology_key != HOSTNAME_LABEL and is_crowded:
+            return True
+    return False
+
+
 def with_zone_nodes(
     config: KubeConfig, only: Container[str] | None = None, given: Sequence[Node] = ()
 ) -> KubeConfig:
-    """Return the configuration with the further nodes, or itself if it needs none.
+    """Return the configuration with a zone for all replicas, or itself if it has one.
 
     ``only`` names the workloads that count, by kind and key. The nodes are generated, unless
     its nodes are some of the ``given`` ones.

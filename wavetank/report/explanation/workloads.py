@@ -256,9 +256,7 @@ def _explain_exposure(
         text += f", and no {where} could have kept one running: {lack}"
         advice = "more nodes" if kind is CauseKind.COLOCATED else "nodes in another zone"
         return [object_cause(CauseKind.NO_OTHER_NODE, plane, workload, text, advice=advice)]
-    if not (
-        spec.topology_spread_constraints or (spec.affinity and spec.affinity.pod_anti_affinity)
-    ):
+    if not (spec.topology_spread_constraints or (spec.affinity and spec.affinity.keeps_apart)):
         text += ": no topologySpreadConstraints or podAntiAffinity keep them apart"
     return [template_cause(kind, plane, before[0], text, "spec.topologySpreadConstraints")]
 

@@ -48,7 +48,9 @@ from wavetank.manifests.inventory.cascades import (
 )
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.default_cluster import CONTAINER_RULES, default_cluster_fields
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.machine_cluster import resolve_quorums
+from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
 from wavetank.manifests.inventory.zone_nodes import describe_zone_nodes, with_zone_nodes
@@ -176,7 +178,8 @@ def load_machine_setup(
     and the default delay of load balancers. ``is_untimed`` leaves out the default control plane,
     and ``has_old_containers`` the rules for containers and the further nodes of a zone, which
     format 9 added. ``for_format_9`` leaves out what format 10 added: ``config`` outranks the
-    manifests, a sole host has no standby, and the order of the hosts does not choose the leaders.
+    manifests, a sole host has no standby, the order of the hosts does not choose the leaders, and a
+    zone that a pod cannot leave gets a second node.
     """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
@@ -235,6 +238,10 @@ def _build_machine_setup(
             config = with_cluster_config(config, **_stated_fields(machine.config, loaded.config))
     read = loaded.manifests
     has_generated_nodes = manifests is not None and not read.of_kind("Node")
+    nodes = loaded.config.nodes
+    if has_generated_nodes and for_format_9:
+        nodes = get_or_generate_nodes(without_finished_and_hooks(read), for_solver=False)
+        config = with_cluster_config(config, nodes=nodes)
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
     is_of_defect = defect is not None and config is defect.config
     if has_cluster and not (has_old_containers or is_of_defect or generates_clusters(machine)):
@@ -244,7 +251,7 @@ def _build_machine_setup(
         config = with_cluster_config(config, crashes_stand_ins=not for_format_9)
     config = with_node_pools(config, read_option(machine, "node_pools", {}))
     if has_generated_nodes and not has_old_containers and _may_lose_zone(machine, model, config):
-        few = loaded.config
+        few = evolve(loaded.config, nodes=nodes)
         zoned = with_zone_nodes(few)
         config = with_cluster_config(config, nodes=zoned.nodes)
         notes += tuple(describe_zone_nodes(few, zoned))

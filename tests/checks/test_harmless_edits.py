@@ -1,0 +1,127 @@
+"""Harmless edits change no finding and no cell, and no cell contradicts an error."""
+
+import json
+
+import pytest
+import yaml
+
+from tests.checks.harmless_edits import BYSTANDER, with_former_names, with_harmless_edits
+from tests.checks.small_inputs import as_text
+from tests.checks.zone_inputs import TIED_TO_A_ZONE, with_claim
+from tests.paths import ROOT, TESTS
+from wavetank.checks.advice import review_findings
+from wavetank.checks.runner import run_static_checks
+from wavetank.cli import main
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.read import read_manifests_text
+
+pytestmark = pytest.mark.slow
+
+FOLDERS = (
+    TESTS / "checks" / "reported_faults",
+    TESTS / "checks" / "gate_cases",
+    ROOT / "examples" / "outages",
+)
+FILES = {path.stem: path for each in FOLDERS for path in sorted(each.glob("*.yaml"))}
+INVALID = {
+    *("dra-container-claim-typo", "dra-request-twice", "job-name-too-long", "lease-strategy"),
+    *("pdb-wrong-group", "policy-cidr-host-bits"),
+}
+VARIED = [name for name in FILES if "." not in name and name not in INVALID]
+"""The valid inputs, without the fixed and the earlier version of each."""
+
+BUILT = {**TIED_TO_A_ZONE, "assumed class": with_claim()}
+WITH_TABLE = [
+    "provisioned volume",
+    "claim template",
+    "pod anti-affinity",
+    "assumed class",
+    "dropped_requests",
+    "keda-minimum-and-budget",
+    "ordered-start-needs-quorum",
+    "exhausted_node",
+]
+
+QUESTION_OF_ERROR = {
+    "rollout": "rollout",
+    "surge": "rollout",
+    "drain": "drain",
+    "install": "cold_start",
+    "deadlock": "cold_start",
+    "quorum": "cold_start",
+}
+"""The cell that a finding is about, by a word of its id."""
+
+MAX_SECONDS_APART = 15
+"""The nodes of a lost zone are tainted one by one, so more nodes take a little longer."""
+
+
+def objects_of(name):
+    return BUILT.get(name) or list(filter(None, yaml.safe_load_all(FILES[name].read_text())))
+
+
+def subject_of(finding):
+    """An outage is about the first of a workload's Services, so the workload stands for it."""
+    return finding.mentions[0] if finding.type.id.endswith("-outage") else finding.about
+
+
+def static_findings(objects):
+    manifests = read_manifests_text([("app.yaml", as_text(objects))])
+    config, _ = build_kube_config(manifests)
+    found = review_findings(list(run_static_checks(manifests, config)), manifests, config)
+    return sorted(
+        (each.type.id, each.weight.value, with_former_names(subject_of(each)))
+        for each in found
+        if BYSTANDER not in each.about
+    )
+
+
+@pytest.mark.parametrize("name", [*VARIED, *BUILT])
+def test_the_static_findings_stay(name):
+    objects = objects_of(name)
+    assert static_findings(with_harmless_edits(objects)) == static_findings(objects)
+
+
+@pytest.fixture
+def check(tmp_path, capsys):
+    """Return the findings as (id, severity, subject), and the cells by Service and question."""
+
+    def run(objects):
+        (path := tmp_path / "app.yaml").write_text(as_text(objects))
+        options = ["--no-timelines", "--no-patch", "--no-save", "--steps=1", "--jobs=1"]
+        main(["check", str(path), *options, "--format=json"])
+        report = json.loads(with_former_names(capsys.readouterr().out))
+        found = {
+            (each["id"], each["severity"], about)
+            for each in report["causes"]
+            for about in (each["about"], *each["also_affects"])
+            if BYSTANDER not in about
+        }
+        cells = {
+            (row["service"], question): cell
+            for row in report["answers"]
+            for question, cell in row.items()
+            if isinstance(cell, dict)
+        }
+        return found, cells
+
+    return run
+
+
+@pytest.mark.parametrize("name", WITH_TABLE)
+def test_the_table_and_all_findings_stay_and_agree(check, name):
+    found, cells = check(objects_of(name))
+    edited_found, edited_cells = check(with_harmless_edits(objects_of(name)))
+    assert edited_found == found
+    assert cells and edited_cells.keys() == cells.keys()
+    for key, cell in cells.items():
+        edited = edited_cells[key]
+        if cell["down_seconds"] and edited["down_seconds"]:
+            assert abs(edited["down_seconds"] - cell["down_seconds"]) <= MAX_SECONDS_APART, key
+        else:
+            assert edited["answer"] == cell["answer"], key
+
+    words = {word for id, severity, _ in found if severity == "error" for word in id.split("-")}
+    failing = {QUESTION_OF_ERROR[word] for word in words & QUESTION_OF_ERROR.keys()}
+    surviving = {question for (_, question), cell in cells.items() if cell["answer"] == "survives"}
+    assert not failing & surviving
