@@ -59,8 +59,8 @@ def procedure(
     - ``restart_after``: it is also killed at each place, and run again from the start after this
       many seconds. Attributes of ``self`` survive the kill, and local variables do not.
     - ``lost_replies``: one call may also take effect, and yet return a timeout.
-    - ``within``: it fails if it takes more simulated seconds. With None, it fails if it still
-      repeats a call after an hour.
+    - ``within``: it fails if it takes more simulated seconds. With None, it fails if it has run
+      for an hour, and has made one call more than 50 times.
     - Other keywords are strategies for its arguments, as in ``@rule``.
     """
     if method is not None and not isfunction(method):

@@ -194,12 +194,26 @@ def test_an_endless_wait_fails_with_its_cause(base):
         def wait_for_nodes(self):
             self.run_for(60)
             while any(node.spec.taints for node in self.state.objects("Node")):
-                self.run_for(600)
+                self.run_for(100)
 
     trace = counterexample(Shop)
-    assert "it never finishes: it still repeats this call after an hour" in cause_of(trace)
+    assert "it never finishes: it has made this call 51 times in " in cause_of(trace)
     assert "loses power" in cause_of(trace)
-    assert trace.evidence[0].endswith("self.run_for(600)")
+    assert trace.evidence[0].endswith("self.run_for(100)")
+
+
+@slow
+def test_a_loop_that_takes_hours_may_still_finish(base, tank_simulation):
+    class Shop(base):
+        @procedure
+        def soak(self):
+            for _ in range(10):
+                self.run_for(600)
+
+    cluster = tank_simulation(machine=Shop)
+    began = cluster.state.clock
+    cluster.soak()
+    assert cluster.state.clock == began + 6000
 
 
 @slow

@@ -46,7 +46,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 MAX_LOOP_SECONDS = 3600
-"""The time after which a rule that still repeats a call is taken never to finish."""
+MAX_REPEATS = 50
+"""A rule that has run for that long, and repeats one call more often, is taken never to finish."""
 
 MAX_REPEATS_WITHOUT_TIME = 1000
 """The repetitions of one line within one simulated second that mean the same."""
@@ -93,9 +94,10 @@ class RuleRun:
         self._pending = list(plan)
         self._running = execution.running
         self._began = execution.clock
+        self._first_step = len(execution.run.actions)
         self._call: _Call | None = None
         self._calls_by_name: Counter[str] = Counter()
-        self._sites: set[CallSite] = set()
+        self._calls_by_site: Counter[CallSite] = Counter()
         self._repeats: Counter[tuple[CallSite, int]] = Counter()
         self._unwind: _Unwind | None = None
         self._attributes_at_kill: dict[str, tuple[Any, Any]] = {}
@@ -113,7 +115,7 @@ class RuleRun:
             with execution.running_rule(self):
                 result = self._run_to_end(function, arguments)
         except BaseException as error:
-            if self.log.injected and self._is_own_error(error):
+            if self._is_own_error(error):
                 self._handle_own_error(error)
             raise
         self.log.places = [] if self._list is None else self._list.injections()
@@ -146,7 +148,6 @@ class RuleRun:
             del attributes[name]
         for name, (value, copy) in self._attributes_at_kill.items():
             attributes[name] = value if copy is value or copy == value else copy
-        self._sites.clear()
         if seconds := self._options.restart_after:
             with self._in_call(RESTART_CALL, ()):
                 execution.take_fair_steps(execution.timing.run_for(seconds))
@@ -316,12 +317,12 @@ class RuleRun:
             self._stop(
                 AssertionError("it never finishes: it repeats this call, and no time passes")
             )
-        is_late = self._options.within is None and clock - self._began > MAX_LOOP_SECONDS
-        if is_late and site in self._sites:
-            self._stop(
-                AssertionError("it never finishes: it still repeats this call after an hour")
-            )
-        self._sites.add(site)
+        self._calls_by_site[site] += 1
+        count = self._calls_by_site[site]
+        seconds = clock - self._began
+        if self._options.within is None and seconds > MAX_LOOP_SECONDS and count > MAX_REPEATS:
+            message = f"it never finishes: it has made this call {count:,} times in {seconds:,} s"
+            self._stop(AssertionError(message))
 
     def _is_violation(self, error: BaseException) -> bool:
         """Return whether an error comes from a claim or an invariant."""
@@ -332,16 +333,18 @@ class RuleRun:
 
     def _is_own_error(self, error: BaseException) -> bool:
         """After a fault, a call may get an argument that no user has written, as a member 0."""
-        is_failure = is_test_failure(error) or isinstance(error, BadInput)
-        return is_failure and not self._is_violation(error)
+        is_spoilt = isinstance(error, BadInput) and bool(self.log.injected)
+        return (is_test_failure(error) or is_spoilt) and not self._is_violation(error)
 
     def _handle_own_error(self, error: BaseException) -> None:
-        """Make it a procedure's failure. Only warn of a plain rule's, and drop the run."""
+        """Make it a procedure's failure. After an injection, only warn of a plain rule's."""
         __tracebackhide__ = True
         if self._options.is_procedure:
-            self.log.faults_left = self._injected_faults_in_place()
+            self.log.faults_left = self._faults_in_place()
             if isinstance(error, BadInput):
                 raise AssertionError(str(error)).with_traceback(error.__traceback__) from None
+            return
+        if not self.log.injected:
             return
         self._decide_open_deadlines()
         what = " and ".join(each.text for each in self.log.injected)
@@ -352,11 +355,13 @@ class RuleRun:
         self._execution.gaps[f"own assertion {self._name}"] = problem
         raise InvalidScript(problem) from None
 
-    def _injected_faults_in_place(self) -> tuple[str, ...]:
+    def _faults_in_place(self) -> tuple[str, ...]:
+        """Return the faults that have not been healed, except those of the rule's own calls."""
         actions = self._execution.run.actions
-        faults = (actions[each.step] for each in self.log.injected if each.interruption is None)
-        held = {fault for _, fault in self._execution.held_repairs()}
-        return tuple(each.sentence() for each in faults if each in held)
+        injected = (actions[each.step] for each in self.log.injected if each.interruption is None)
+        held = [fault for _, fault in self._execution.held_repairs()]
+        others = dict.fromkeys(e for e in (*actions[: self._first_step], *injected) if e in held)
+        return tuple(each.sentence() for each in others)
 
     def _decide_open_deadlines(self) -> None:
         """Let time pass while a claim is false, unless the rule has left a fault of its own."""
