@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.api_requests import Exchanged as Exchanged
     from wavetank.model.cluster.cluster import ControlPlane as ControlPlane
     from wavetank.model.assembled.full_state import FullState as FullState
+    from wavetank.model.cluster.host_status import HostStatus as HostStatus
     from wavetank.model.raft.group.group import RaftGroup as RaftGroup
     from wavetank.model.etcd.cluster import EtcdState as EtcdState
     from wavetank.model.raft.node import Role as Role
@@ -214,6 +215,20 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.failures import CutNode as CutNode
     from wavetank.model.cluster.failures import HealNode as HealNode
     from wavetank.model.cluster.failures import BreakWatch as BreakWatch
+    from wavetank.model.cluster.zone_loss import LoseZone as LoseZone
+    from wavetank.model.cluster.host_faults import CrashHost as CrashHost
+    from wavetank.model.cluster.host_faults import CutHost as CutHost
+    from wavetank.model.cluster.host_faults import PauseHost as PauseHost
+    from wavetank.model.cluster.host_faults import PauseMember as PauseMember
+    from wavetank.model.cluster.host_faults import SlowDisk as SlowDisk
+    from wavetank.model.cluster.host_outages import EndOutage as EndOutage
+    from wavetank.model.cluster.host_operations import AddHost as AddHost
+    from wavetank.model.cluster.host_operations import RebootHost as RebootHost
+    from wavetank.model.cluster.host_operations import ShutDownHost as ShutDownHost
+    from wavetank.model.cluster.host_operations import PowerOnHost as PowerOnHost
+    from wavetank.model.cluster.host_operations import RemoveHost as RemoveHost
+    from wavetank.model.cluster.stalls import StallServer as StallServer
+    from wavetank.model.cluster.stalls import ResumeServer as ResumeServer
     from wavetank.model.cluster.servers import CrashServer as CrashServer
     from wavetank.model.cluster.servers import RestartServer as RestartServer
     from wavetank.model.cluster.containers import BecomeReady as BecomeReady
@@ -238,6 +253,7 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.observed import Bound as Bound
     from wavetank.model.cluster.observed import Corrupted as Corrupted
     from wavetank.model.cluster.observed import StoppedLeading as StoppedLeading
+    from wavetank.model.cluster.host_outages import HostBooted as HostBooted
     from wavetank.model.cluster.real_components import ComponentFailed as ComponentFailed
     from wavetank.model.cluster.real_components import ReleasesCompared as ReleasesCompared
     from wavetank.model.client.observed import NodesEvaluated as NodesEvaluated

@@ -8,8 +8,9 @@ from typing import Any
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.host_outages import outage_repairs
+from wavetank.model.cluster.hosts import planned_stop_of
 from wavetank.model.cluster.node_supply import RestoreCapacity
-from wavetank.model.cluster.process_actions import Restart
+from wavetank.model.cluster.process_actions import Restart, is_stopped_by_user
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
 from wavetank.model.interface import Action, Model
@@ -22,14 +23,19 @@ def control_plane_of(state: Any) -> ControlPlane:
 
 
 def control_plane_repairs(plane: ControlPlane) -> list[Action]:
-    """Return the actions that reconnect and restart what is down, in an order that works."""
+    """Return the actions that reconnect and restart what is down, in an order that works.
+
+    What is on a host that a user has stopped needs no repair. It starts when that host has booted.
+    """
+    servers = [name for name, server in plane.servers.items() if server.cache is None]
+    processes = [name for name in plane.names if not plane.processes[name].up]
     return [
         *outage_repairs(plane),
         *map(HealNode, plane.cut),
         *map(ResumeServer, plane.stalled),
         *map(RestoreCapacity, plane.pools_out_of_capacity),
-        *(RestartServer(name) for name, server in plane.servers.items() if server.cache is None),
-        *(Restart(name) for name in plane.names if not plane.processes[name].up),
+        *(RestartServer(e) for e in servers if not planned_stop_of(plane, plane.host_of(e))),
+        *(Restart(each) for each in processes if not is_stopped_by_user(plane, each)),
     ]
 
 
@@ -43,8 +49,10 @@ def all_repairs(model: Model[Any], state: Any) -> Iterator[Action]:
         yield from outage_repairs(plane)  # a member starts only on a host that runs
         if len(group.network.cut) > len(group.broken):
             yield raft.Heal()
-        down = (member for member in group.ids if group.node(member) is None)
-        yield from (raft.Restart(member) for member in down if member not in group.gone())
+        for member in group.ids:
+            is_down = group.node(member) is None and member not in group.gone()
+            if is_down and not planned_stop_of(plane, plane.host_of(member)):
+                yield raft.Restart(member)
     yield from control_plane_repairs(plane)
 
 

@@ -79,6 +79,8 @@ def known_members(state: FullState, server: str) -> list[MemberId]:
     assert topology is not None
     hosts = [plane.host_of(server)] if topology.is_stacked else []
     hosts += [each.name for each in topology.etcd_hosts]
+    if topology.etcd_hosts and plane.infrastructure is not None:
+        hosts += [each.name for each in plane.infrastructure.joined if not each.server]
     return [each for each in _voters(state) if not hosts or plane.host_of(each) in hosts]
 
 

@@ -39,6 +39,7 @@ from wavetank.model.cluster.etcd_backups import BACKUP_RULES
 from wavetank.model.cluster.etcd_calls import RESUME_ETCD_CALL_RULE, member_to_watch
 from wavetank.model.cluster.etcd_endpoints import working_endpoints
 from wavetank.model.cluster.etcdctl import ETCDCTL_RULES
+from wavetank.model.cluster.host_operations import host_operation_rules
 from wavetank.model.cluster.host_outages import end_pauses_of_stopped, outage_repairs
 from wavetank.model.cluster.hosts import is_timed, topology_of, why_host_not_running
 from wavetank.model.cluster.process_actions import CatchUp
@@ -160,7 +161,8 @@ def _get_control_plane(state: FullState) -> ControlPlane:
 
 
 def _why_not_start_member(state: FullState, action: OfMember) -> str | None:
-    return why_host_not_running(state.plane, state.plane.host_of(action.member))
+    reason = why_host_not_running(state.plane, state.plane.host_of(action.member))
+    return reason or ("its disk is erased" if action.member in state.etcd.group.stopped else None)
 
 
 def _lift_crash(state: FullState, moved: Transition[RaftGroup]) -> FullTransition:
@@ -445,6 +447,7 @@ def full_model(
             *map(lift_control_plane_rule, rules),
             *etcd_rules(),
             *timed_rules(),
+            *map(lift_control_plane_rule, host_operation_rules(registry)),
         ),
         components=(
             Component("raft", _get_raft_group),

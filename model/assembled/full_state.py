@@ -14,6 +14,8 @@ from wavetank.model.api.queries import ClusterQueries
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.host_status import HostStatus, host_status
+from wavetank.model.cluster.hosts import all_hosts, is_removed
 from wavetank.model.cluster.initial_state import initial_control_plane
 from wavetank.model.cluster.replicated_etcd import (
     ETCD_WATCH_ID,
@@ -123,6 +125,19 @@ class FullState(ClusterQueries):
     def host_of(self, component: str | int) -> str:
         """Return the host of a process, an API server or an etcd member; "" if it has none."""
         return self.plane.host_of(component)
+
+    def has_power(self, name: str) -> bool:
+        """Return whether a node or a host has power. A host that is booting has."""
+        return self.plane.has_power(name)
+
+    def host(self, name: str) -> HostStatus:
+        """Return whether a host has power, has booted and is ready, and which member it runs."""
+        return host_status(self.plane, name)
+
+    def hosts(self) -> tuple[HostStatus, ...]:
+        """Return the hosts of the control plane and of its etcd that are not removed."""
+        names = (each.name for each in all_hosts(self.plane))
+        return tuple(self.host(name) for name in names if not is_removed(self.plane, name))
 
 
 def initial_full_state(

@@ -13,6 +13,7 @@ from wavetank.model.cluster.api_client import is_api_client
 from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.hosts import (
+    balanced_servers,
     infrastructure_of,
     why_host_not_running,
     with_infrastructure,
@@ -79,8 +80,7 @@ def _is_running(plane: ControlPlane, server: str) -> bool:
 def servers_in_rotation(plane: ControlPlane) -> tuple[str, ...]:
     """Return the API servers to which the balancer sends new connections."""
     dropped = infrastructure_of(plane).dropped
-    balanced = tuple(plane.servers)[: plane.config.api_servers]
-    return tuple(name for name in balanced if name not in dropped)
+    return tuple(name for name in balanced_servers(plane) if name not in dropped)
 
 
 def _present_conditions(plane: ControlPlane) -> Iterator[tuple[str, str]]:

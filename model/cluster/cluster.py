@@ -44,8 +44,9 @@ from wavetank.model.client.index import InformerCache
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.delivery import is_powered_off as is_node_powered_off
 from wavetank.model.cluster.failing_requests import find_failing_requests
-from wavetank.model.cluster.infrastructure import POWER_LOSS, Infrastructure
+from wavetank.model.cluster.infrastructure import BOOTING, POWER_LOSS, Infrastructure
 from wavetank.model.cluster.node_operation import NodeOperation
 from wavetank.model.cluster.store_index import (
     AnswerCache,
@@ -125,6 +126,12 @@ def split_informer_name(informer: str) -> tuple[ProcessName, str]:
     """Split an informer name such as ``scheduler/Pod`` into its process and its stream."""
     process, _, stream = informer.rpartition("/")
     return ProcessName(intern(process)), intern(stream)
+
+
+@lru_cache(64)
+def api_server_names(count: int) -> tuple[str, ...]:
+    """Return the names of the first API servers."""
+    return tuple(f"api-{number + 1}" for number in range(count))
 
 
 class _ListCache:
@@ -393,14 +400,35 @@ class ControlPlane(ClusterQueries):
         process = self.processes.get(ProcessName(component))
         if process is not None and process.candidacy is not None:
             component = self.connections[process.name]
-        for host, server in zip(config.hosts, self.servers, strict=False):
+        for host, server in zip(config.hosts, api_server_names(len(config.hosts)), strict=True):
             if server == component:
                 return host.name
+        for joined in infrastructure.joined:
+            if component and joined.server == component:
+                return joined.name
         return ""
 
     def is_powered_off(self, host: str) -> bool:
-        """Return whether a host of the control plane or of its etcd has no power."""
-        return self.infrastructure is not None and self.infrastructure.has(POWER_LOSS, host)
+        """Return whether a host of the control plane or of its etcd has no power, or is booting."""
+        if (infrastructure := self.infrastructure) is None:
+            return False
+        return infrastructure.has(POWER_LOSS, host) or host in infrastructure.planned_stops
+
+    def has_power(self, name: str) -> bool:
+        """Return whether a node or a host has power. A host that is booting has."""
+        topology, infrastructure = self.config.control_plane, self.infrastructure
+        if topology is not None and infrastructure is not None:
+            hosts = [each.name for each in (*topology.all_hosts, *infrastructure.joined)]
+            if name in hosts:
+                stop = infrastructure.planned_stops.get(name)
+                is_on = stop is None or stop.phase == BOOTING
+                return is_on and not infrastructure.has(POWER_LOSS, name)
+        else:
+            hosts = []
+        if name not in self.machines:
+            hint = valid_names_hint(str(name), {*self.nodes, *hosts})
+            raise QueryError(f"no node or host {name!r:.100} exists{hint}")
+        return not is_node_powered_off(self, name)
 
     def is_real(self, process: str) -> bool:
         """Return whether a real program runs in place of this process's controller."""

@@ -30,7 +30,11 @@ from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
 from wavetank.model.apiserver.release import CURRENT_RELEASE, RELEASES
 from wavetank.model.client.flags import validate_flags
-from wavetank.model.cluster.control_plane_config import MAX_HOSTS, ControlPlaneConfig
+from wavetank.model.cluster.control_plane_config import (
+    HOST_BOOT_SECONDS,
+    MAX_HOSTS,
+    ControlPlaneConfig,
+)
 from wavetank.model.cluster.edits import (
     ApiRequest,
     ObjectDeletion,
@@ -238,6 +242,8 @@ class KubeConfig:
     - ``control_plane``: the hosts and the timing of the control plane. Machines set this field from
       their option of that name, and wherever there are several API servers, leader election or a
       replicated etcd. With None, elections, timeouts and reconnections take no time of their own.
+    - ``host_boot_seconds``: how long a host that a user adds, reboots or powers on takes to boot.
+      Machines set this field from their ``durations`` option.
     - ``fails_interrupted_runs``: a Job's container with a behaviour or durations exits with 143 if
       SIGTERM stops it, as one without them does. Machines, plain tests and ``check`` set this
       field and those below.
@@ -327,6 +333,7 @@ class KubeConfig:
     has_generated_nodes: bool = field(default=False, kw_only=True)
     node_pools: FrozenMap[str, NodePool] = field(default=FrozenMap(), kw_only=True)
     control_plane: ControlPlaneConfig | None = field(default=None, kw_only=True)
+    host_boot_seconds: int = field(default=HOST_BOOT_SECONDS, validator=ge(0), kw_only=True)
     fails_interrupted_runs: bool = field(default=False, kw_only=True, metadata={"digest": False})
     reads_annotations: bool = field(default=False, kw_only=True, metadata={"digest": False})
     overloads_at_once: bool = field(default=False, kw_only=True, metadata={"digest": False})

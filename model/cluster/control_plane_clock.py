@@ -15,6 +15,7 @@ from wavetank.model.cluster.balancer import (
 )
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.host_outages import end_due_boots
 from wavetank.model.cluster.hosts import infrastructure_of, topology_of, with_infrastructure
 from wavetank.model.cluster.idle_leases import skip_idle_attempts
 from wavetank.model.cluster.processes import queue_response
@@ -32,9 +33,12 @@ MAX_ELECTION_TIMEOUTS_PER_STEP = 4
 
 
 def control_plane_delays(plane: ControlPlane) -> Iterator[int]:
-    """Yield the seconds until each timer of the requests, the health checks and etcd."""
+    """Yield the seconds until each timer of the requests, the health checks, boots and etcd."""
     yield from request_delays(plane)
     yield from api_server_check_delays(plane)
+    for stop in infrastructure_of(plane).planned_stops.values():
+        if stop.boot_ends is not None:
+            yield stop.boot_ends - plane.clock
     if plane.etcd is None:
         return
     from wavetank.model.cluster.etcd_calls import etcd_call_delays  # slow to import
@@ -68,7 +72,7 @@ def before_time_passes(plane: ControlPlane, seconds: int) -> ControlPlane:
 
 
 def after_time_passed(registry: ControllerRegistry, plane: ControlPlane) -> ClusterTransition:
-    """End the requests whose deadline has passed, and run the health checks that are due."""
+    """End the overdue requests and the finished boots, and run the health checks that are due."""
     for name, process in plane.processes.items():
         for number, running in process.running.items():
             is_overdue = running.deadline is not None and running.deadline <= plane.clock
@@ -76,7 +80,8 @@ def after_time_passed(registry: ControllerRegistry, plane: ControlPlane) -> Clus
                 response = READ_TIMEOUT_RESPONSE if is_read(running) else WRITE_TIMEOUT_RESPONSE
                 plane = with_request_handler(plane, name, number, None)
                 plane = queue_response(plane, name, number, response)
-    done = run_due_checks(registry, _without_abandoned_work(plane))
+    booted = end_due_boots(_without_abandoned_work(plane))
+    done = run_due_checks(registry, booted.state).preceded_by(*booted.observed)
     deadline = infrastructure_of(plane).etcdctl_deadline
     if deadline is None or plane.clock < deadline:
         return done

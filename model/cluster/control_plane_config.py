@@ -19,6 +19,12 @@ from wavetank.model.values import frozen
 MAX_HOSTS = 7
 MAX_SECONDS = 3600
 
+HOST_BOOT_SECONDS = 30
+"""The time from the power-on of a host until its processes start, unless a test sets another."""
+
+SPARE_MEMBERS = 3
+MAX_SPARE_MEMBERS = 9
+
 
 @frozen
 class Host:
@@ -93,6 +99,13 @@ def _validate_seconds(config: Any, attribute: Any, seconds: object) -> None:
         )
 
 
+def _validate_spares(config: Any, attribute: Any, count: object) -> None:
+    if type(count) is not int or not 0 <= count <= MAX_SPARE_MEMBERS:
+        raise ValueError(
+            f"spare_members: expected a number up to {MAX_SPARE_MEMBERS}; found {count!r:.60}"
+        )
+
+
 @frozen(kw_only=True)
 class ControlPlaneConfig:
     """The hosts of a control plane, the place of its etcd, and its timeouts in seconds.
@@ -113,6 +126,7 @@ class ControlPlaneConfig:
     - ``etcd_leader``, ``lease_holder``: the host whose member wins etcd's first election, and the
       one whose controllers acquire the Leases first. Without them, a machine's search tries each
       distinct host, and a plain test starts with the first.
+    - ``spare_members``: how many members a run can add to an etcd with hosts. Each slows the run.
     """
 
     hosts: tuple[Host, ...] = field(default=(), converter=_to_control_plane_hosts)
@@ -126,6 +140,7 @@ class ControlPlaneConfig:
     quota: int = field(default=0, converter=_to_bytes)
     etcd_leader: str = ""
     lease_holder: str = ""
+    spare_members: int = field(default=SPARE_MEMBERS, validator=_validate_spares)
 
     def __attrs_post_init__(self) -> None:
         names = [each.name for each in self.all_hosts]

@@ -25,7 +25,13 @@ from wavetank.model.cluster.balancer import servers_in_rotation
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.cluster.endpoint_lag import LAGGING_PROCESS_PREFIXES
-from wavetank.model.cluster.hosts import is_timed, topology_of, why_host_not_running
+from wavetank.model.cluster.hosts import (
+    balanced_servers,
+    is_removed,
+    is_timed,
+    topology_of,
+    why_host_not_running,
+)
 from wavetank.model.cluster.request_deadlines import MAX_WRITE_SECONDS
 from wavetank.model.cluster.webhook_delays import admission_seconds, with_hanging_webhooks
 from wavetank.model.etcd.mvcc import Store
@@ -51,7 +57,7 @@ _WEBHOOK_KINDS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfigurat
 @memoize_last_call
 def why_writes_fail(plane: ControlPlane) -> str:
     """Return why no API server in the balancer's rotation can store a new ConfigMap, or ""."""
-    balanced = tuple(plane.servers)[: plane.config.api_servers]
+    balanced = balanced_servers(plane)
     # A balancer that has dropped every server tries them all.
     rotation = (servers_in_rotation(plane) if is_timed(plane) else ()) or balanced
     reasons = []
@@ -59,7 +65,9 @@ def why_writes_fail(plane: ControlPlane) -> str:
         if not (reason := _why_server_cannot_write(plane, server, CLIENT_WRITE)):
             return ""
         reasons.append(reason)
-    reasons += [f"the balancer has dropped {each}" for each in balanced if each not in rotation]
+    for server in balanced:
+        if server not in rotation and not is_removed(plane, plane.host_of(server)):
+            reasons.append(f"the balancer has dropped {server}")
     return "; ".join(dict.fromkeys(reasons))
 
 

@@ -18,7 +18,12 @@ from wavetank.model.cluster.etcdctl import (
     spend_user_operation,
 )
 from wavetank.model.cluster.host_outages import apply_outages_to_etcd
-from wavetank.model.cluster.hosts import infrastructure_of, topology_of, with_infrastructure
+from wavetank.model.cluster.hosts import (
+    infrastructure_of,
+    member_host_names,
+    topology_of,
+    with_infrastructure,
+)
 from wavetank.model.cluster.infrastructure import MEMBER_PAUSE, SLOW_DISK
 from wavetank.model.cluster.processes import queue_response
 from wavetank.model.cluster.users import within_operation_budget
@@ -80,8 +85,8 @@ def _save(plane: ControlPlane, action: SaveSnapshot) -> ClusterTransition:
 
 
 def _hosts_with_power(plane: ControlPlane) -> list[str]:
-    hosts = topology_of(plane).member_hosts
-    return [each.name for each in hosts if not plane.is_powered_off(each.name)]
+    hosts = [each for each in member_host_names(plane) if not plane.is_powered_off(each)]
+    return hosts[: len(replicated_etcd_of(plane).group.ids)]
 
 
 @within_operation_budget
@@ -139,7 +144,9 @@ def _restore(plane: ControlPlane, action: RestoreSnapshot) -> ClusterTransition:
     for kind, target in outages:
         if kind in (MEMBER_PAUSE, SLOW_DISK):  # the old members are gone
             outages = outages.discard((kind, target))
-    plane = with_infrastructure(plane, member_hosts=member_hosts, outages=outages)
+    plane = with_infrastructure(
+        plane, member_hosts=member_hosts, outages=outages, erased_members=()
+    )
     return Transition(apply_outages_to_etcd(plane))
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.hosts import infrastructure_of, topology_of
+from wavetank.model.cluster.hosts import infrastructure_of, member_host_names, topology_of
 from wavetank.model.cluster.infrastructure import MEMBER_PAUSE, PARTITION, PAUSE, POWER_LOSS
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.ticks import can_commit_through
@@ -66,14 +66,15 @@ def endpoints_of(plane: ControlPlane, server: str) -> tuple[MemberId, ...]:
     voters = etcd_voters(plane)
     if not topology.member_hosts:
         return voters
-    hosts = [each.name for each in topology.etcd_hosts] or [plane.host_of(server)]
+    hosts = [plane.host_of(server)] if topology.is_stacked else member_host_names(plane)
     return tuple(member for member in voters if plane.host_of(member) in hosts)
 
 
 def silence_of(plane: ControlPlane, server: str, member: MemberId) -> Silence | None:
     """Return why a member neither answers nor refuses an API server, or None if it does either."""
-    outages = infrastructure_of(plane).outages
-    if not outages:
+    infrastructure = infrastructure_of(plane)
+    outages = infrastructure.outages
+    if not outages and not infrastructure.planned_stops:
         return None
     host, server_host = plane.host_of(member), plane.host_of(server)
     losses = [(POWER_LOSS, host)]
@@ -89,6 +90,8 @@ def silence_of(plane: ControlPlane, server: str, member: MemberId) -> Silence | 
         for each in ((PAUSE, host), (MEMBER_PAUSE, str(member)))
         if each in outages
     ]
+    if stop := infrastructure.planned_stops.get(host):
+        silences.append(Silence(stop.since + TCP_USER_TIMEOUT, CONNECTION_TIMEOUT_RESPONSE))
     return min(silences, key=lambda each: each.closes, default=None)
 
 

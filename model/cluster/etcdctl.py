@@ -15,7 +15,7 @@ from wavetank.model.cluster.host_outages import apply_outages_to_etcd
 from wavetank.model.cluster.hosts import (
     infrastructure_of,
     is_timed,
-    topology_of,
+    member_host_names,
     with_infrastructure,
 )
 from wavetank.model.cluster.replicated_etcd import (
@@ -187,8 +187,7 @@ def next_spare_member(plane: ControlPlane) -> MemberId:
 def host_of_new_member(plane: ControlPlane, wanted: str) -> str:
     """Return ``wanted``, or else the first of etcd's hosts with power and no member, or ""."""
     occupied = {plane.host_of(each) for each in etcd_members(plane)}
-    hosts = (each.name for each in topology_of(plane).member_hosts)
-    free = (each for each in hosts if each not in occupied and not plane.is_powered_off(each))
+    free = (e for e in member_host_names(plane) if e not in occupied and plane.has_power(e))
     return wanted or next(free, "")
 
 

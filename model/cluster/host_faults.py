@@ -20,7 +20,7 @@ from wavetank.model.cluster.host_outages import (
     outage_repairs,
     power_off_host,
 )
-from wavetank.model.cluster.hosts import has_hosts, has_outage, is_timed
+from wavetank.model.cluster.hosts import all_hosts, has_hosts, has_outage, is_timed
 from wavetank.model.cluster.infrastructure import (
     MEMBER_PAUSE,
     PARTITION,
@@ -110,8 +110,7 @@ class SlowDisk(Action):
 
 
 def _host_names(plane: ControlPlane) -> tuple[str, ...]:
-    config = plane.config.control_plane
-    return () if config is None else tuple(each.name for each in config.all_hosts)
+    return tuple(each.name for each in all_hosts(plane))
 
 
 def _member_ids(plane: ControlPlane) -> tuple[MemberId, ...]:
@@ -125,7 +124,7 @@ def _has_timed_etcd(plane: ControlPlane) -> bool:
 def _why_not_hit_host(plane: ControlPlane, kind: str, host: str) -> str | None:
     if host not in _host_names(plane):
         return "the control plane has no such host"
-    if plane.is_powered_off(host):
+    if not plane.has_power(host):
         return "the host has no power"
     return f"the host already has a {kind}" if has_outage(plane, kind, host) else None
 

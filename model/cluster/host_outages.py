@@ -1,11 +1,17 @@
-"""The effects of an outage of a host or an etcd member, and the action that ends it."""
+"""The effects of an outage of a host or an etcd member, the action that ends it, and a boot."""
 
 from __future__ import annotations
 
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
-from wavetank.model.cluster.hosts import has_outage, infrastructure_of, with_infrastructure
+from wavetank.model.cluster.hosts import (
+    all_hosts,
+    has_outage,
+    infrastructure_of,
+    with_infrastructure,
+)
 from wavetank.model.cluster.infrastructure import (
+    BOOTING,
     MEMBER_PAUSE,
     PARTITION,
     PAUSE,
@@ -15,7 +21,7 @@ from wavetank.model.cluster.infrastructure import (
 from wavetank.model.cluster.request_handling import terminate_process
 from wavetank.model.cluster.servers import stop_api_server
 from wavetank.model.evolve import evolve
-from wavetank.model.interface import Action, Transition
+from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
@@ -40,6 +46,28 @@ class EndOutage(Action):
 
     def sentence(self) -> str:
         return OUTAGE_ENDINGS.get(self.outage, "{} recovers").replace("{}", self.target)
+
+
+@frozen
+class HostBooted(Observation):
+    """A ``host`` has booted. Its processes start in later steps."""
+
+    host: str
+
+    def sentence(self) -> str:
+        return f"host {self.host} has booted"
+
+
+def end_due_boots(plane: ControlPlane) -> ClusterTransition:
+    """End the planned stop of each host whose boot is over."""
+    stops = infrastructure_of(plane).planned_stops
+    observed = []
+    for host, stop in stops.items():
+        if stop.boot_ends is not None and stop.boot_ends <= plane.clock:
+            stops = stops.discard(host)
+            plane = with_infrastructure(plane, planned_stops=stops)
+            observed.append(HostBooted(host))
+    return Transition(plane, tuple(observed))
 
 
 def outage_repairs(plane: ControlPlane) -> list[Action]:
@@ -88,17 +116,34 @@ def apply_outages_to_etcd(plane: ControlPlane) -> ControlPlane:
         if not has_outage(plane, SLOW_DISK, str(member)):
             slow_disks = slow_disks.discard(member)
     network = evolve(group.network, isolated=isolated)
-    group = evolve(group, paused=paused, network=network, slow_disks=slow_disks)
+    infrastructure = infrastructure_of(plane)
+    off = [host for host, stop in infrastructure.planned_stops.items() if stop.phase != BOOTING]
+    stopped = tuple(
+        member
+        for member in group.ids
+        if member in infrastructure.erased_members or plane.host_of(member) in off
+    )
+    group = evolve(group, paused=paused, network=network, slow_disks=slow_disks, stopped=stopped)
     return evolve(plane, etcd=evolve(plane.etcd, group=group))
 
 
 def power_off_host(cast: ControllerRegistry, plane: ControlPlane, host: str) -> ClusterTransition:
-    """Stop a host's controllers, API server and etcd member. Another name changes nothing."""
-    config = plane.config.control_plane
-    is_host = config is not None and any(each.name == host for each in config.all_hosts)
-    if not is_host or plane.is_powered_off(host):
+    """Cut a host's power. A name that is not that of a host with power changes nothing."""
+    if all(each.name != host for each in all_hosts(plane)) or not plane.has_power(host):
         return Transition(plane)
-    plane = end_pauses_of_stopped(begin_outage(plane, POWER_LOSS, host))
+    infrastructure = infrastructure_of(plane)
+    if boot := infrastructure.planned_stops.get(host):  # from now on, the fault keeps it down
+        outages = infrastructure.outages.set((POWER_LOSS, host), boot.since)
+        stops = infrastructure.planned_stops.discard(host)
+        return Transition(with_infrastructure(plane, outages=outages, planned_stops=stops))
+    return stop_host_components(cast, begin_outage(plane, POWER_LOSS, host), host)
+
+
+def stop_host_components(
+    cast: ControllerRegistry, plane: ControlPlane, host: str
+) -> ClusterTransition:
+    """Stop the controllers, the API server and the etcd member of a host that is powered off."""
+    plane = end_pauses_of_stopped(plane)
     for name in plane.names:
         if plane.host_of(name) == host and plane.processes[name].up:
             plane = terminate_process(cast, plane, name)

@@ -8,9 +8,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
-from wavetank.model.cluster.infrastructure import PAUSE, Infrastructure
+from wavetank.model.cluster.cluster import ControlPlane, api_server_names
+from wavetank.model.cluster.control_plane_config import ControlPlaneConfig, Host
+from wavetank.model.cluster.infrastructure import (
+    PAUSE,
+    POWER_LOSS,
+    REMOVED,
+    Infrastructure,
+    PlannedStop,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import ProcessName
 
@@ -43,6 +49,39 @@ def with_infrastructure(plane: ControlPlane, **changes: Any) -> ControlPlane:
     return evolve(plane, infrastructure=evolve(infrastructure_of(plane), **changes))
 
 
+def all_hosts(plane: ControlPlane) -> tuple[Host, ...]:
+    """Return the configured hosts and then those that have joined, including the removed ones."""
+    if plane.infrastructure is None:
+        return ()
+    return (*topology_of(plane).all_hosts, *plane.infrastructure.joined)
+
+
+def member_host_names(plane: ControlPlane) -> list[str]:
+    """Return those of :func:`all_hosts` that are meant to run a member of etcd."""
+    topology = topology_of(plane)
+    joined = (e for e in infrastructure_of(plane).joined if topology.is_stacked or not e.server)
+    return [each.name for each in (*topology.member_hosts, *joined)]
+
+
+def balanced_servers(plane: ControlPlane) -> tuple[str, ...]:
+    """Return the API servers behind the balancer, including those that it has dropped."""
+    joined = () if plane.infrastructure is None else plane.infrastructure.joined_servers
+    return (*api_server_names(plane.config.api_servers), *joined)
+
+
+def planned_stop_of(plane: ControlPlane, host: str) -> PlannedStop | None:
+    """Return the stop of a host that a user has caused, or None."""
+    return None if plane.infrastructure is None else plane.infrastructure.planned_stops.get(host)
+
+
+def is_removed(plane: ControlPlane, host: str) -> bool:
+    """Return whether a user has deleted a host, or the node that it is."""
+    if host in plane.machines:
+        return plane.machines[host].gone
+    stop = planned_stop_of(plane, host)
+    return stop is not None and stop.phase == REMOVED
+
+
 def has_outage(plane: ControlPlane, kind: str, target: str) -> bool:
     """Return whether a host or an etcd member has an outage of this kind."""
     return plane.infrastructure is not None and plane.infrastructure.has(kind, target)
@@ -50,8 +89,10 @@ def has_outage(plane: ControlPlane, kind: str, target: str) -> bool:
 
 def why_host_not_running(plane: ControlPlane, host: str) -> str | None:
     """Return why nothing can run on a host, or None if it can. "" stands for no host."""
-    if plane.is_powered_off(host):
+    if has_outage(plane, POWER_LOSS, host):
         return f"host {host} has no power"
+    if stop := planned_stop_of(plane, host):
+        return f"host {host} is {stop.phase}"
     return f"host {host} is paused" if has_outage(plane, PAUSE, host) else None
 
 

@@ -6,6 +6,7 @@ or in a request: each election, timeout and reconnection is a free choice of the
 
 from __future__ import annotations
 
+from wavetank.model.cluster.control_plane_config import Host
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import MemberId, Moment
 from wavetank.model.values import frozen
@@ -19,6 +20,32 @@ MEMBER_PAUSE = "member pause"
 SLOW_DISK = "slow disk"
 """The kinds of outage of an etcd member. Their target is the member's ID, as text."""
 
+SHUT_DOWN = "shut down"
+BOOTING = "booting"
+REMOVED = "removed"
+"""The phases of a host that a user has stopped or added."""
+
+
+@frozen
+class PlannedStop:
+    """A time in which nothing runs on a host because of a user's operation. It is not a fault.
+
+    - ``phase``: ``shut down``, ``booting`` or ``removed``.
+    - ``since``: when the host stopped, or was added.
+    - ``boot_ends``: when it has booted, or None in another phase.
+    """
+
+    phase: str
+    since: Moment
+    boot_ends: Moment | None = None
+
+
+@frozen
+class JoinedHost(Host):
+    """A host that a user has added. ``server`` is its API server, or "" on a host of etcd."""
+
+    server: str = ""
+
 
 @frozen
 class Infrastructure:
@@ -31,6 +58,9 @@ class Infrastructure:
       API server (``balancer.py``).
     - ``ticks_due``: the ticks by which etcd's clocks are behind the cluster's.
     - ``etcdctl_deadline``: when etcdctl gives up on its pending request, if it has one.
+    - ``joined``: the hosts that users have added, oldest first. A removed one stays in the list.
+    - ``planned_stops``: by host, the stops that users have caused.
+    - ``erased_members``: the etcd members whose disk has gone with a removed host, sorted.
     """
 
     outages: FrozenMap[tuple[str, str], Moment] = FrozenMap()
@@ -39,7 +69,15 @@ class Infrastructure:
     since: FrozenMap[tuple[str, str], Moment] = FrozenMap()
     ticks_due: int = 0
     etcdctl_deadline: Moment | None = None
+    joined: tuple[JoinedHost, ...] = ()
+    planned_stops: FrozenMap[str, PlannedStop] = FrozenMap()
+    erased_members: tuple[MemberId, ...] = ()
 
     def has(self, kind: str, target: str) -> bool:
         """Return whether the target has an outage of this kind."""
         return (kind, target) in self.outages
+
+    @property
+    def joined_servers(self) -> tuple[str, ...]:
+        """The API servers of the hosts that users have added, oldest first."""
+        return tuple(each.server for each in self.joined if each.server)

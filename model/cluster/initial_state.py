@@ -36,15 +36,17 @@ from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.client.election_state import ElectionState
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.api_client import API_CLIENT_PREFIX, api_client_name, is_api_client
-from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, Informer
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, Informer, api_server_names
 from wavetank.model.cluster.cluster_import import import_running_cluster, store_adopted_objects
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import (
+    REPLICA_SEPARATOR,
     ControllerRegistry,
     component_name_of,
     replica_index_of,
 )
 from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.cluster.hosts import balanced_servers
 from wavetank.model.cluster.infrastructure import Infrastructure
 from wavetank.model.cluster.processes import crash_process, start_process, start_reconcile
 from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
@@ -120,7 +122,7 @@ def initial_control_plane(
         addresses = RangeAllocation(ObjectMeta(IP_RANGE_NAMES["IPv4"], ""))
         store = store.put(store_key_of(addresses), addresses)
     store = store.compact(store.revision)
-    names = [f"api-{number + 1}" for number in range(config.api_servers + config.spare_api_servers)]
+    names = api_server_names(config.api_servers + config.spare_api_servers)
     plane = ControlPlane(
         config=config,
         store=store,
@@ -260,9 +262,24 @@ def start_optional_controller(
     config = plane.config
     if controller in plane.processes or controller in config.disabled_controllers:
         return plane
-    for name in _with_holder_first(config, cast.playing((controller,), config.controller_replicas)):
+    for name in _with_holder_first(config, cast.playing((controller,), _replica_count(plane))):
         if name != KUBECTL:
             plane = _add_process(plane, cast, name)
+    return plane
+
+
+def _replica_count(plane: ControlPlane) -> int:
+    """Return the processes of each controller: the configured ones, and one on each joined host."""
+    joined = len(balanced_servers(plane)) - plane.config.api_servers
+    return plane.config.controller_replicas + joined
+
+
+def add_standby_replicas(plane: ControlPlane, cast: ControllerRegistry) -> ControlPlane:
+    """Give the host that has joined last a replica of each controller and of the scheduler."""
+    for name in plane.names:
+        if plane.processes[name].candidacy is not None and name == component_name_of(name):
+            replica = ProcessName(f"{name}{REPLICA_SEPARATOR}{_replica_count(plane)}")
+            plane = _add_process(plane, cast, replica, streams=plane.watched_by(cast[name]))
     return plane
 
 
@@ -353,26 +370,36 @@ def _first_api_server(plane: ControlPlane, name: ProcessName, is_controller: boo
     """
     if is_api_client(name):
         return name.removeprefix(API_CLIENT_PREFIX)
-    servers = tuple(plane.servers)[: plane.config.api_servers]
+    servers = balanced_servers(plane)
     topology = plane.config.control_plane
     is_on_host = is_controller and topology is not None and bool(topology.hosts)
-    turn = replica_index_of(name) if is_on_host else len(plane.names)
-    return servers[turn % len(servers)]
+    if not is_on_host:
+        return servers[len(plane.names) % len(servers)]
+    configured = plane.config.api_servers
+    replica = replica_index_of(name)
+    if replica < plane.config.controller_replicas:
+        return servers[replica % configured]
+    return servers[configured + replica - plane.config.controller_replicas]
 
 
 def _add_process(
-    plane: ControlPlane, registry: ControllerRegistry, name: ProcessName, kinds: Iterable[str] = ()
+    plane: ControlPlane,
+    registry: ControllerRegistry,
+    name: ProcessName,
+    kinds: Iterable[str] = (),
+    streams: tuple[str, ...] = (),
 ) -> ControlPlane:
     """Add and start a process, with an informer for each stream that it watches.
 
-    ``kinds`` are the kinds that the state contains or that its users may create.
+    ``kinds`` are the kinds that the state contains or that its users may create. ``streams``
+    are those of another replica, if there is one.
     """
     controller = registry[name]
     informers = plane.informers
     optional_streams = (
         e for e in controller.may_watch if _needs_informer(plane.config, registry, kinds, e)
     )
-    streams = (*controller.watches, *optional_streams)
+    streams = streams or (*controller.watches, *optional_streams)
     for stream in streams:
         by_process = informers.get(stream, FrozenMap())
         informers = informers.set(stream, by_process.set(name, Informer(connected=False)))

@@ -22,6 +22,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.hosts import all_hosts
 from wavetank.model.cluster.initial_state import add_node, start_optional_controller
 from wavetank.model.cluster.kubectl import DrainKey, is_drainable, start_drain, terminate_pods
 from wavetank.model.cluster.node_copies import (
@@ -100,6 +101,8 @@ class ReplaceNode(OfNode):
 class UpgradeNodes(Action):
     """A user has all nodes replaced, in the order in which they joined.
 
+    The hosts of the control plane belong to no pool, and are left out.
+
     - ``surge``, ``drain_timeout``, ``labels``, ``boot_seconds``, ``allocatable``: as in
       ``ReplaceNode``.
     - ``at_once``: how many are replaced at a time.
@@ -161,6 +164,11 @@ def nodes_without_operation(plane: ControlPlane) -> list[NodeName]:
     return [name for name in plane.nodes if not plane.machines[name].gone and name not in busy]
 
 
+def _nodes_to_upgrade(plane: ControlPlane) -> list[NodeName]:
+    hosts = {each.name for each in all_hosts(plane)}
+    return [name for name in nodes_without_operation(plane) if name not in hosts]
+
+
 def reserved_node_names(plane: ControlPlane) -> set[str]:
     """Return the names of all nodes that have existed or may join."""
     coming = (each.replacement for each in plane.node_operations if each.replacement)
@@ -173,7 +181,7 @@ def _why_not_request(plane: ControlPlane, request: PoolRequest) -> str | None:
     if isinstance(request, UpgradeNodes):
         if plane.node_operations:
             return "another node operation is in progress"
-        return None if available else "the cluster has no nodes"
+        return None if _nodes_to_upgrade(plane) else "the cluster has no nodes"
     return None if request.node in available else "the node is gone, or is already being removed"
 
 
@@ -183,7 +191,7 @@ def _plan(plane: ControlPlane, request: PoolRequest) -> Iterator[NodeOperation]:
         yield NodeOperation(request.node, removing, drain_timeout=request.drain_timeout)
         return
     names, at_once = (
-        (nodes_without_operation(plane), request.at_once)
+        (_nodes_to_upgrade(plane), request.at_once)
         if isinstance(request, UpgradeNodes)
         else ([request.node], 1)
     )

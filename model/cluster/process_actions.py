@@ -20,7 +20,11 @@ from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane, spli
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.endpoint_lag import has_deliverable_event, is_lagging
 from wavetank.model.cluster.heartbeats import awaits_heartbeat
-from wavetank.model.cluster.hosts import why_api_server_is_silent, why_host_not_running
+from wavetank.model.cluster.hosts import (
+    planned_stop_of,
+    why_api_server_is_silent,
+    why_host_not_running,
+)
 from wavetank.model.cluster.informers import deliver_watch_event, relist
 from wavetank.model.cluster.leadership import Campaign, leadership_rules, why_not_campaign
 from wavetank.model.cluster.processes import deliver_api_response, start_process, start_reconcile
@@ -236,12 +240,19 @@ PROGRAMS_WITH_RESPONSE = ProgramSelector(_why_not_receive_response, "no response
 """The programs that have a response in flight."""
 
 
+def is_stopped_by_user(plane: ControlPlane, process: ProcessName) -> bool:
+    """Return whether a process is on a host that is shut down, booting or removed."""
+    return planned_stop_of(plane, plane.host_of(process) or _node_of_process(process)) is not None
+
+
 def _why_not_restart(plane: ControlPlane, action: Restart) -> str | None:
     if plane.processes[action.process].up:
         return "the process is already running"
     machine = plane.machines.get(_node_of_process(action.process))
     if machine is not None and machine.gone:
         return "the node has been removed"
+    if is_stopped_by_user(plane, action.process):
+        return "a user has stopped its host"
     if reason := why_host_not_running(plane, plane.host_of(action.process)):
         return reason
     return why_process_is_cut_off(plane, action.process)

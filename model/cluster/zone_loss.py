@@ -5,10 +5,11 @@ from __future__ import annotations
 from functools import partial
 
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.control_plane_config import Host
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.failures import power_off_node
-from wavetank.model.cluster.host_outages import power_off_host
+from wavetank.model.cluster.host_outages import begin_outage, power_off_host
+from wavetank.model.cluster.hosts import all_hosts, has_outage, is_removed
+from wavetank.model.cluster.infrastructure import POWER_LOSS
 from wavetank.model.cluster.node_copies import zone_of
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
@@ -33,18 +34,14 @@ class LoseZone(Action):
         return f"all nodes in zone {self.zone} lose power"
 
 
-def _hosts(plane: ControlPlane) -> tuple[Host, ...]:
-    config = plane.config.control_plane
-    return () if config is None else config.all_hosts
-
-
 def _running_hosts(plane: ControlPlane, zone: str) -> list[str]:
-    names = (host.name for host in _hosts(plane) if host.zone == zone)
-    return [name for name in names if not plane.is_powered_off(name)]
+    """Return the zone's hosts that have power, or that a user could power on."""
+    names = (host.name for host in all_hosts(plane) if host.zone == zone)
+    return [e for e in names if not has_outage(plane, POWER_LOSS, e) and not is_removed(plane, e)]
 
 
 def _zone_choices(plane: ControlPlane) -> tuple[tuple[str, ...]]:
-    zones = [host.zone for host in _hosts(plane)]
+    zones = [host.zone for host in all_hosts(plane)]
     zones += [zone_of(plane.machines[name].node) for name in plane.nodes]
     return (tuple(dict.fromkeys(filter(None, zones))),)
 
@@ -73,7 +70,10 @@ def _lose_zone(
             *done.observed
         )
     for name in _running_hosts(done.state, action.zone):
-        done = power_off_host(registry, done.state, name).preceded_by(*done.observed)
+        if done.state.has_power(name):
+            done = power_off_host(registry, done.state, name).preceded_by(*done.observed)
+        else:
+            done = Transition(begin_outage(done.state, POWER_LOSS, name), done.observed)
     return done
 
 

@@ -16,6 +16,7 @@ from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.search.assumptions.assumptions import Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import (
+    BOOT,
     CLUSTER_DURATIONS,
     CREATION,
     ENDPOINTS,
@@ -43,6 +44,7 @@ _CONDITIONS = {
     RUN: "{} runs for under {} s",
     ENDPOINTS: "{}endpoint changes reach the proxies in under {} s",
     LOAD_BALANCER: "{}the load balancer drops a node in under {} s",
+    BOOT: "{}a host boots in under {} s",
 }
 
 

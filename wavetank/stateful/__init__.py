@@ -17,6 +17,7 @@ lists the phases of a test. Each line imports only from those below it:
 - ``machines.py``, ``base.py``, ``kubectl.py``: what users subclass, with its options and helpers.
 - ``procedures.py``: ``@procedure`` and ``@atomic``.
 - ``etcdctl.py``, ``api_client.py``: operations on etcd, and requests to one API server.
+- ``hosts.py``: operations on the hosts of the control plane.
 - ``kubectl_apply.py``, ``node_operations.py``: the longer calls of ``kubectl``.
 - ``unittest_case.py``: ``Machine.TestCase``, which starts the runner.
 - ``hypothesis_hooks.py``: what an instance does when Hypothesis calls it.
@@ -64,12 +65,19 @@ from wavetank.stateful.support.pass_warnings import WeakPassWarning
 
 if TYPE_CHECKING:
     from wavetank.stateful.etcdctl import EtcdAnswer, Etcdctl
+    from wavetank.stateful.hosts import HostAnswer, Hosts
 else:
+    _SLOW_MODULES = {
+        "EtcdAnswer": "etcdctl",
+        "Etcdctl": "etcdctl",
+        "HostAnswer": "hosts",
+        "Hosts": "hosts",
+    }
 
     def __getattr__(name: str) -> object:
-        if name not in ("EtcdAnswer", "Etcdctl"):  # they import Raft, which is slow
+        if name not in _SLOW_MODULES:  # they import Raft, which is slow
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module("wavetank.stateful.etcdctl"), name)
+        return getattr(import_module(f"{__name__}.{_SLOW_MODULES[name]}"), name)
 
 
 __all__ = [
@@ -80,6 +88,8 @@ __all__ = [
     "EtcdMachine",
     "Etcdctl",
     "FullMachine",
+    "HostAnswer",
+    "Hosts",
     "KubeMachine",
     "Kubectl",
     "ModelMachine",

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.support.errors import BadInput, require_known
 from wavetank.core.traces.objects_read import FAILED_ETCD_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
@@ -27,16 +25,16 @@ from wavetank.model.cluster.etcdctl import (
     next_spare_member,
     resolve_endpoint,
 )
-from wavetank.model.cluster.hosts import topology_of
+from wavetank.model.cluster.hosts import all_hosts, topology_of
 from wavetank.model.cluster.replicated_etcd import ETCDCTL_CLIENT
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.etcd.backend import db_size, size_in_use
 from wavetank.model.etcd.requests import Refused
-from wavetank.model.interface import Action
 from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
-from wavetank.stateful.execution.budgets import allow_extra_operation
 from wavetank.stateful.execution.faults import heal_faults, inject_extra_fault
+from wavetank.stateful.execution.operations import take_extra_operation
+from wavetank.stateful.hosts import CONTROL_PLANE_ROLE, ETCD_ROLE, Hosts, next_host_name
 from wavetank.stateful.node_operations import checked_count
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_calls
@@ -110,16 +108,18 @@ class Etcdctl:
         """Add a voter or a learner. The answer's ``member`` is its ID.
 
         It runs on ``host``, by default the first of etcd's hosts with power and no member. If there
-        is none, it has a machine of its own, which no API server knows. With ``start=False`` it
-        stays down, as after a crash, until ``heal("crash", member)``.
+        is none, it has a machine of its own, which no API server knows. The next default name of
+        a host, such as ``cp4``, first adds that host and waits for its boot. With ``start=False``
+        the member stays down, as after a crash, until ``heal("crash", member)``.
         """
         if host:
-            require_known("host", host, [each.name for each in topology_of(self._plane).all_hosts])
+            self._add_if_next_host(host)
+            require_known("host", host, [each.name for each in all_hosts(self._plane)])
         member = next_spare_member(self._plane)
         if not member:
             raise BadInput(
-                "member_add: no spare etcd server is left; a control plane with hosts has three, "
-                "and any other has those of RaftConfig(spares=...)"
+                "member_add: no spare etcd server is left; raise "
+                "ControlPlaneConfig(spare_members=3), or without hosts RaftConfig(spares=...)"
             )
         is_running = replicated_etcd_of(self._plane).server(member) is not None
         is_stopped = is_running and not start
@@ -187,7 +187,7 @@ class Etcdctl:
     def snapshot_save(self, *, endpoint: int = 0) -> EtcdAnswer:
         """Save one member's store. Pass the answer to :meth:`snapshot_restore`."""
         member = resolve_endpoint(self._plane, self._endpoint(endpoint))
-        if not member or not self._take(SaveSnapshot(member)):
+        if not member or not take_extra_operation(self._execution, SaveSnapshot(member)):
             return self._noted(EtcdAnswer(DEADLINE_EXCEEDED), "snapshot_save")
         return evolve(self._state_of(member), snapshot=len(self._plane.etcd_snapshots) - 1)
 
@@ -205,7 +205,8 @@ class Etcdctl:
                 f"snapshot_restore: expected the answer of snapshot_save(), found {snapshot!r:.80}"
             )
         checked_count("snapshot_restore", "bump_revision", bump_revision)
-        if not self._take(RestoreSnapshot(snapshot.snapshot or 0, bump_revision)):
+        restore = RestoreSnapshot(snapshot.snapshot or 0, bump_revision)
+        if not take_extra_operation(self._execution, restore):
             raise BadInput("snapshot_restore: none of etcd's hosts has power; heal one first")
         for name, server in self._plane.servers.items() if restart_api_servers else ():
             if server.cache is not None:
@@ -226,22 +227,20 @@ class Etcdctl:
     def _endpoint(self, endpoint: object) -> MemberId:
         return NO_MEMBER if endpoint == 0 else self._member(endpoint)
 
-    def _take(self, action: Action) -> bool:
-        execution = self._execution
-        grant = partial(allow_extra_operation, execution.run, type(action).kind())
-        granted = execution.with_raised_limit(type(action), grant)
-        if why_not_enabled(granted.model, granted.state, action) is not None:
-            return False
-        execution.run = granted
-        execution.advance(action, as_is=True)
-        return True
+    def _add_if_next_host(self, host: str) -> None:
+        topology = topology_of(self._plane)
+        is_external = not topology.is_stacked
+        if topology.member_hosts and host == next_host_name(self._plane, is_external):
+            hosts = Hosts(self._execution.machine)
+            hosts.add(host, role=ETCD_ROLE if is_external else CONTROL_PLANE_ROLE)
+            hosts.wait_until_booted(host, within=self._plane.config.host_boot_seconds)
 
     def _send(self, command: EtcdctlCommand) -> EtcdAnswer:
         execution = self._execution
         deadline = self._plane.clock + COMMAND_TIMEOUT_SECONDS
         execution.run_until(lambda: resolve_endpoint(self._plane, command.endpoint), deadline)
         member = resolve_endpoint(self._plane, command.endpoint)
-        if not member or not self._take(command):
+        if not member or not take_extra_operation(execution, command):
             return self._noted(EtcdAnswer(DEADLINE_EXCEEDED), command.sentence())
 
         def answers() -> list[Any]:

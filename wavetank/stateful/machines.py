@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from wavetank.model.machines.behaviour import Behaviour
     from wavetank.model.raft.group.group import RaftGroup  # noqa: F401
     from wavetank.stateful.etcdctl import Etcdctl
+    from wavetank.stateful.hosts import Hosts
 
 W = TypeVar("W")
 
@@ -110,7 +111,8 @@ class ClusterMachine(ModelMachine[W]):
     """Seconds, or ranges of them, by workload: ``{"web": {"startup": (5, 60), "shutdown": 10},
     "report": {"run": 600}, "endpoints": 5}``. By default, start-up and shutdown take 0 to 30
     seconds, a container's ``creation`` 0 to 4, a Job's run 0 to 900, and the propagation of
-    endpoints 0 to 2. A workload may also set ``accepts_after_sigterm`` and ``probe_phase``.
+    endpoints 0 to 2. A workload may also set ``accepts_after_sigterm`` and ``probe_phase``. A host
+    that ``hosts`` adds, reboots or powers on takes 30 to 180 seconds to ``boot``.
     """
 
     vary: ClassVar[Sequence[str]] = ("durations", "placement")
@@ -297,3 +299,11 @@ class FullMachine(ClusterMachine["FullState"]):
 
         self._wavetank.built_in_attributes.add("etcdctl")
         return Etcdctl(self)
+
+    @cached_property
+    def hosts(self) -> Hosts:
+        """Operations on the hosts of the control plane for your own rules."""
+        from wavetank.stateful.hosts import Hosts  # Raft is slow to import
+
+        self._wavetank.built_in_attributes.add("hosts")
+        return Hosts(self)

@@ -45,8 +45,8 @@ def watch_cache_matches_etcd_history(
     version.
     """
     for name, server in after.servers.items():
-        cache, old = server.cache, before.servers[name].cache
-        if cache is None or cache is old:
+        cache = server.cache
+        if cache is None or cache is (old := before.servers[name].cache):
             continue
         if (
             # Compare the whole cache if it was refilled, or the events in between are compacted.

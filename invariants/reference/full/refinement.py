@@ -72,8 +72,9 @@ def watch_cache_revision_never_decreases(
     before: FullState, action: Action, after: FullState
 ) -> Iterator[str]:
     """A running API server's cache revision never decreases, whichever etcd member it uses."""
-    for name, server in after.plane.servers.items():
-        old, new = before.plane.servers[name].cache, server.cache
+    for name, server in before.plane.servers.items():
+        old = server.cache
+        new = after.plane.servers[name].cache
         if old is not None and new is not None and new.revision < old.revision:
             yield (
                 f"the watch cache of {name} went backwards from revision {old.revision} to "

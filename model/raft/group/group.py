@@ -53,6 +53,7 @@ class RaftGroup:
     - ``broken``: the (source, target) links that are never healed.
     - ``paused``: the members that take no step, because their process is stopped.
     - ``slow_disks``: the members whose syncs take time. Only a model with a clock has either.
+    - ``stopped``: the members whose host a user has shut down or removed. No repair restarts them.
     """
 
     config: RaftConfig
@@ -65,6 +66,7 @@ class RaftGroup:
     broken: Ascending[tuple[MemberId, MemberId]] = ()
     paused: Ascending[MemberId] = ()
     slow_disks: FrozenMap[MemberId, DiskLatency] = FrozenMap()
+    stopped: Ascending[MemberId] = ()
 
     def node(self, member: MemberId) -> Node | None:
         """Return the running node of ``member``, or None while it is down."""
@@ -90,9 +92,12 @@ class RaftGroup:
         return max(self.leaders(), key=lambda member: self.running(member).term, default=None)
 
     def gone(self) -> tuple[MemberId, ...]:
-        """Return the crashed minority that stays down after the faults stop, if configured."""
-        if not self.config.minority_stays_down or self.config.changes:
-            return ()
+        """Return the members that stay down after the faults stop.
+
+        Those are the ``stopped`` ones, or a crashed minority if that is configured.
+        """
+        if self.stopped or not self.config.minority_stays_down or self.config.changes:
+            return self.stopped
         down = tuple(i for i, member in self.members.items() if member.memory is None)
         return down[: (self.config.members - 1) // 2]
 

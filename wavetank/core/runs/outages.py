@@ -13,6 +13,7 @@ from typing import Any
 from wavetank.invariants.deadlines.repairs import all_repairs, control_plane_of, uid_of_pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
+from wavetank.model.cluster.host_faults import OfHost
 from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.fault_impact import impact_of
@@ -45,6 +46,10 @@ class ActiveOutages:
             if (seconds := self.durations.get(rule.fault)) is not None:
                 end = control_plane_of(after).clock + seconds
                 self._heal_times |= {repair: end for repair in self.held if repair not in earlier}
+            return True
+        if isinstance(action, OfHost):  # a user's stop of a host ends the crashes on that host
+            for repair in {*all_repairs(self._model, before)} - {*all_repairs(self._model, after)}:
+                self.release(repair)
             return True
         if self.late:
             self.late.pop(action, None)

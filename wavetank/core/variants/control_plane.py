@@ -22,14 +22,12 @@ from wavetank.core.variants.restrictions import (
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
 from wavetank.model.cluster.control_plane_config import MAX_HOSTS, ControlPlaneConfig, Host
+from wavetank.model.cluster.control_plane_config import SPARE_MEMBERS as SPARE_MEMBERS
 from wavetank.model.cluster.host_faults import DEFAULT_HOST_FAULTS, TIMED_FAULTS
 from wavetank.model.cluster.node_copies import zone_of
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
 from wavetank.model.interface import Model
 from wavetank.model.unset_count import UnsetCount
-
-SPARE_MEMBERS = 3
-"""The etcd servers that users can add to a control plane with hosts."""
 
 MAX_MEMBER_CHANGES = 1000
 
@@ -180,7 +178,9 @@ def _raft_config(config: Any, topology: ControlPlaneConfig) -> Any:
     if raft == type(config)().raft:
         raft = evolve(raft, pre_vote=True, check_quorum=True, link_capacity=LINK_CAPACITY)
     if topology.member_hosts:
-        raft = evolve(raft, members=len(topology.member_hosts), learners=0, spares=SPARE_MEMBERS)
+        raft = evolve(
+            raft, members=len(topology.member_hosts), learners=0, spares=topology.spare_members
+        )
     # The members' timeouts differ by one tick each, and must stay below twice the shortest.
     ticks = max(raft.election_timeout, len(raft.ids()))
     changes = raft.changes or (0 if raft.minority_stays_down else MAX_MEMBER_CHANGES)

@@ -53,6 +53,8 @@ def is_server_usable(plane: ControlPlane, server: str) -> bool:
 
 
 def _describe_stopped_server(plane: ControlPlane, server: str) -> str:
+    if server not in plane.servers:
+        return "has not joined"
     if reason := why_host_not_running(plane, plane.host_of(server)):
         return f"is unavailable, because {reason}"
     return "is down" if plane.servers[server].cache is None else ""
@@ -171,7 +173,8 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
     replicas = [each.name for each in leaderless[0]]
 
     def holder_in(state: ControlPlane) -> str:
-        return next((each for each in replicas if _is_in_charge(state.processes[each])), "")
+        present = (each for each in replicas if each in state.processes)
+        return next((each for each in present if _is_in_charge(state.processes[each])), "")
 
     names = [component_name_of(each[0].name) for each in leaderless]
     text = f"no replica holds the Lease of {join_with_others(names, 2)}"
@@ -222,7 +225,7 @@ def _explain_crashed_standbys(
 
 
 def _is_up(plane: ControlPlane, name: ProcessName) -> bool:
-    return plane.processes[name].up
+    return name in plane.processes and plane.processes[name].up
 
 
 def dated(causes: Sequence[Cause], then: History, now: History) -> list[Cause]:

@@ -8,6 +8,7 @@ from wavetank.core.traces.objects_read import (
     API_CALL,
     CONTROLLERS_RECONCILE,
     FAILED_ETCD_CALL,
+    FAILED_HOST_CALL,
     NO_LOST_WRITE,
     REJECTED_CALL,
     WRITES_SUCCEED,
@@ -45,6 +46,11 @@ def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
 
         what, error = query.args
         return f"{what}, which fails: {error}", explain_etcd_error(history, error)
+    if query.name == FAILED_HOST_CALL:
+        from wavetank.report.explanation.hosts import explain_unready_host  # slow to import
+
+        text, host = query.args
+        return text, explain_unready_host(history, host)
     if query.name == API_CALL:
         text, name, server, sent, ended = query.args
         causes = explain_blocking_webhook(history, text)

@@ -18,6 +18,7 @@ from wavetank.model.cluster.etcd_endpoints import (
     working_endpoints,
 )
 from wavetank.model.cluster.etcdctl import AddMember, MoveEtcdLeader, RemoveMember
+from wavetank.model.cluster.host_operations import HostOperation, RemoveHost
 from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.etcd.maintenance_requests import NOSPACE
 from wavetank.model.etcd.observed import Executed
@@ -33,6 +34,10 @@ from wavetank.report.model_views.hosts import describe_host
 
 _LEARNER_FIRST = "add a member as a learner, and promote it once it has caught up"
 _REMOVE_FIRST = "remove a dead member before you add its replacement"
+_ONE_HOST_AT_A_TIME = (
+    "stop a host only while all others are ready, and wait until it is ready again"
+)
+_MEMBER_BEFORE_HOST = "remove a host's etcd member before you remove the host"
 _FASTER_DISKS = "give etcd faster disks, or a longer election_timeout and renew_deadline"
 
 _MODULES_OF_ETCD_FAULTS = ("wavetank.model.raft.", "wavetank.model.cluster.host_faults")
@@ -111,6 +116,10 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     if unstarted:
         advice = _LEARNER_FIRST if unstarted == faulty else f"{_REMOVE_FIRST}; {_LEARNER_FIRST}"
     faults = {_fault_of(history, each) for each in faulty}
+    if any(isinstance(each, RemoveHost) for each in faults):
+        advice = _MEMBER_BEFORE_HOST
+    elif not unstarted and all(isinstance(each, HostOperation) for each in faults):
+        advice = _ONE_HOST_AT_A_TIME
     if len(faults) == 1 and stops(faults.pop(), "zone"):
         advice = "spread etcd's hosts over three zones, so that no zone has half of the members"
     return _with_member_faults(history, CauseKind.ETCD_QUORUM, text, advice, faulty, removal)
@@ -130,6 +139,11 @@ def explain_unusable_member(history: History, server: str, name: str) -> list[Ca
     """Return why the members of an API server with this ``name`` fail, although etcd works."""
     plane, kind = history.plane, CauseKind.UNUSABLE_MEMBER
     group, endpoints = replicated_etcd_of(plane).group, endpoints_of(plane, server)
+    if not endpoints and plane.host_of(server) not in map(
+        plane.host_of, plane.store.membership.removed
+    ):
+        advice = "add a member on its host and promote it, before you rely on that host"
+        return control_plane_causes(kind, f"{name} has no voting etcd member yet", advice)
     if not endpoints:
         removal = history.last_disturbance(lambda each: isinstance(each, RemoveMember))
         advice = "stop a host's API server and controllers before you remove its etcd member"

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.etcd_endpoints import etcd_voters, replicated_etcd_of
+from wavetank.model.cluster.hosts import has_outage, planned_stop_of
+from wavetank.model.cluster.infrastructure import POWER_LOSS
 from wavetank.model.etcd.raft_adapter import is_reachable
 from wavetank.model.etcd.ticks import effective_leader
 from wavetank.model.semantic_types import MemberId
@@ -27,11 +29,21 @@ def describe_leadership(plane: ControlPlane) -> str:
     return f"quorum, member {leader.id} leads" if leader else "quorum, no leader"
 
 
+def _describe_stopped_member(plane: ControlPlane, member: MemberId) -> str:
+    host = plane.host_of(member)
+    if plane.infrastructure is not None and member in plane.infrastructure.erased_members:
+        return "is lost with its removed host"
+    if has_outage(plane, POWER_LOSS, host):
+        return "has no power"
+    stop = planned_stop_of(plane, host)
+    return "is down" if stop is None else f"is down while its host is {stop.phase}"
+
+
 def describe_member_fault(plane: ControlPlane, member: MemberId) -> str:
     """Return a member's worst fault as a predicate, such as ``is down``; "" if it has none."""
     group = replicated_etcd_of(plane).group
     if group.node(member) is None:
-        return "has no power" if plane.is_powered_off(plane.host_of(member)) else "is down"
+        return _describe_stopped_member(plane, member)
     if member in group.paused:
         return "is paused"
     if member in group.network.isolated:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from wavetank.core.scene import Card, Fact
 from wavetank.model.cluster.balancer import servers_in_rotation
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.hosts import infrastructure_of, topology_of
+from wavetank.model.cluster.hosts import all_hosts, balanced_servers, infrastructure_of
 from wavetank.model.cluster.leadership import leaders
 from wavetank.report.model_views.kube_lanes import CONTROL_PLANE_LANE
 
@@ -17,7 +17,7 @@ def describe_host(plane: ControlPlane, component: str | int) -> str:
     name = plane.host_of(component)
     if not name:
         return ""
-    zone = next(each.zone for each in topology_of(plane).all_hosts if each.name == name)
+    zone = next(each.zone for each in all_hosts(plane) if each.name == name)
     return f" on {name} in {zone}" if zone else f" on {name}"
 
 
@@ -36,8 +36,10 @@ def _facts(plane: ControlPlane) -> Iterator[Fact]:
         yield Fact("etcd", describe_leadership(plane))
     if plane.store.alarms:
         yield Fact.listing("alarms", (f"{kind} of member {m}" for m, kind in plane.store.alarms))
-    for host in topology_of(plane).all_hosts:
+    for host in all_hosts(plane):
         outages = [kind for kind, target in infrastructure.outages if target == host.name]
+        if stop := infrastructure.planned_stops.get(host.name):
+            outages.insert(0, stop.phase)
         status = ", ".join(outages) or "up"
         text = f"{status}, in {host.zone}" if host.zone else status
         yield Fact(f"host {host.name}", text, brief=status)
@@ -45,7 +47,7 @@ def _facts(plane: ControlPlane) -> Iterator[Fact]:
         each.candidacy.component for each in plane.processes.values() if each.candidacy
     }:
         yield Fact("Leases", _describe_leases(plane, len(components)))
-    if plane.config.api_servers > 1:
+    if len(balanced_servers(plane)) > 1:
         yield Fact("balancer", ", ".join(servers_in_rotation(plane)) or "no API server")
 
 

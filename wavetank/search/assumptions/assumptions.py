@@ -21,6 +21,7 @@ from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour, Durations
 from wavetank.search.assumptions.drawn_placement import with_fewer_moves
 from wavetank.search.assumptions.durations import (
     ACCEPTS_AFTER_SIGTERM,
+    BOOT,
     CLUSTER_DURATIONS,
     KUBELET_DURATIONS,
     MAX_SECONDS,
@@ -36,8 +37,10 @@ from wavetank.search.assumptions.placement import Placement, WorstPlacements, wo
 
 DURATIONS, PLACEMENT = "durations", "placement"
 LEADERS = "leaders"
-VARIABLE = (DURATIONS, PLACEMENT, LEADERS)
-"""What a machine's ``vary`` option can list. The placement includes that of the leaders."""
+VARIABLE = (DURATIONS, PLACEMENT, LEADERS, BOOT)
+"""What a machine's ``vary`` option can list. The placement includes that of the leaders, and the
+durations include the boot of a host.
+"""
 
 _ENDS = {0: "shortest", MAX_SECONDS: "longest"}
 
@@ -138,6 +141,7 @@ class AssumptionSpace:
     - ``is_plain``: the cluster is that of a plain test.
     - ``startups``: the longest start-ups in a dump, for a cluster that does not start from it.
     - ``leaders``: who can lead etcd and hold the Leases. By default, only the first host does.
+    - ``boots_hosts``: the test's code may boot a host of the control plane.
     """
 
     def __init__(
@@ -152,6 +156,7 @@ class AssumptionSpace:
         is_plain: bool = False,
         startups: Mapping[str, int] = FrozenMap(),
         leaders: LeaderSpace | None = None,
+        boots_hosts: bool = False,
     ) -> None:
         self._warm_ups = warm_ups or WarmUps(model)
         self._model, self.config, self._restrict = model, config, restrict
@@ -163,7 +168,9 @@ class AssumptionSpace:
         assert cluster is not None
         self._cluster = cluster
         longest = longest_startups(cluster.running) if cluster.running else startups
-        self.ranges = duration_ranges(cluster, durations, longest, is_plain=is_plain)
+        self.ranges = duration_ranges(
+            cluster, durations, longest, is_plain=is_plain, boots_hosts=boots_hosts
+        )
         self._has_precise_kubelet = True
 
     def use_old_timing(self) -> None:
@@ -229,7 +236,10 @@ class AssumptionSpace:
 
     def varying(self) -> tuple[str, ...]:
         """Return the names of the durations that are varied."""
-        return self.ranges.varying() if DURATIONS in self.vary else ()
+        return tuple(filter(self._may_vary, self.ranges.varying()))
+
+    def _may_vary(self, duration: str) -> bool:
+        return DURATIONS in self.vary or duration in self.vary
 
     def timings(self) -> list[Assumptions]:
         """Return the corners in which all containers start slowly. ``corners.py`` has the others.
@@ -245,8 +255,8 @@ class AssumptionSpace:
         """Return the container or workload, the name and the range of each varied duration."""
         return [
             (part, name, possible)
-            for key, name, possible in (self.ranges if DURATIONS in self.vary else ())
-            if possible.least < possible.most
+            for key, name, possible in self.ranges
+            if possible.least < possible.most and self._may_vary(name)
             for part in self.ranges.keys_of(key, name)
         ]
 
@@ -281,7 +291,7 @@ class AssumptionSpace:
             return given if name in CLUSTER_DURATIONS else min(given, possible.most)
         if (given := assumptions.chosen.get(f"{name} {key}")) is not None:
             return max(possible.least, min(given, possible.most))
-        is_fixed = possible.is_declared and DURATIONS not in self.vary
+        is_fixed = possible.is_declared and not self._may_vary(name)
         return possible.most if is_fixed or name in assumptions.longest else possible.least
 
     def assumed_seconds(self, assumptions: Assumptions) -> dict[str, dict[str, int]]:

@@ -1,4 +1,4 @@
-"""The ranges of a container's creation, start-up and shutdown, a Job's run and routing delays.
+"""The ranges of a container's creation, start-up and shutdown, a Job's run, routing and a boot.
 
 A range comes from the ``durations`` option, or else from the cluster's objects, or is a default.
 """
@@ -24,6 +24,7 @@ from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.config import MAX_ENDPOINT_LAG, KubeConfig
 from wavetank.model.cluster.containers import PODS_NEEDED_ANNOTATION
+from wavetank.model.cluster.control_plane_config import HOST_BOOT_SECONDS
 from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_pairs
@@ -55,6 +56,7 @@ T = TypeVar("T")
 
 STARTUP, SHUTDOWN, RUN, ENDPOINTS = "startup", "shutdown", "run", "endpoints"
 LOAD_BALANCER, CREATION = "load_balancer", "creation"
+BOOT = "boot"
 
 PROBE_PHASE = "probe_phase"
 """Varies like a duration. Its values are positions in ``PROBE_PHASES``: 0 is early and 1 late."""
@@ -62,7 +64,7 @@ PROBE_PHASE = "probe_phase"
 KUBELET_DURATIONS = (CREATION, PROBE_PHASE)
 """The durations that apply to any pod, whatever its ``Behaviour`` names."""
 
-CLUSTER_DURATIONS = (ENDPOINTS, LOAD_BALANCER)
+CLUSTER_DURATIONS = (ENDPOINTS, LOAD_BALANCER, BOOT)
 """The durations that belong to no workload."""
 
 DEFAULT_MAX_SECONDS = {
@@ -73,8 +75,11 @@ DEFAULT_MAX_SECONDS = {
     LOAD_BALANCER: MAX_HEALTH_CHECK_SECONDS,
     CREATION: MAX_CREATION_SECONDS,
     PROBE_PHASE: 1,
+    BOOT: 180,
 }
-"""The upper end of each default range. The lower end is 0."""
+"""The upper end of each default range. The lower end is 0, except for a boot."""
+
+MAX_BOOT_SECONDS = 1800
 
 MAX_SECONDS = 7 * 86_400
 
@@ -105,6 +110,10 @@ class Range(NamedTuple):
         return f"{self.most} s" if self.least == self.most else f"{self.least} to {self.most} s"
 
 
+DEFAULT_BOOT_RANGE = Range(HOST_BOOT_SECONDS, DEFAULT_MAX_SECONDS[BOOT], is_declared=True)
+"""It counts as declared, so that a test which varies no duration has the slowest boot."""
+
+
 @frozen
 class DurationRanges:
     """The ranges of a cluster.
@@ -120,6 +129,7 @@ class DurationRanges:
     - ``replaced``: by duration, the workloads or containers for which a ``Behaviour`` names it.
       Its range still applies to a later version without that ``Behaviour``.
     - ``overrides``: by workload, as in ``Durations``.
+    - ``boot``: the range of a host's boot, or None if it is not declared and no host boots.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
@@ -130,6 +140,7 @@ class DurationRanges:
     containers: Mapping[str, tuple[str, ...]] = field(factory=dict, kw_only=True)
     replaced: Mapping[str, Collection[str]] = field(factory=dict, kw_only=True)
     overrides: Mapping[str, tuple[str, ...]] = field(factory=dict, kw_only=True)
+    boot: Range | None = field(default=None, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -139,6 +150,8 @@ class DurationRanges:
             yield ANY_WORKLOAD, ENDPOINTS, self.endpoints
         if self.load_balancer is not None:
             yield ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer
+        if self.boot is not None:
+            yield ANY_WORKLOAD, BOOT, self.boot
 
     def keys_of(self, key: str, name: str) -> list[str]:
         """Return the keys of a workload's containers if they each have a duration, or its own."""
@@ -207,6 +220,8 @@ class DurationRanges:
             # A short delay is the worst for a Service with no ready pod, so a run has both ends.
             least = checks.least if checks.is_declared else MIN_HEALTH_CHECK_SECONDS
             fields["load_balancer_lag"] = (min(least, most), most)
+        if self.boot is not None:
+            fields["host_boot_seconds"] = pick(ANY_WORKLOAD, BOOT, self.boot)
         return fields | ({"endpoint_lag": lag} if lag else {})
 
     def _quicker_containers(
@@ -236,6 +251,7 @@ class DurationRanges:
         }
         for name, title in titles.items():
             yield from _phrase(title, shown[name])
+        yield from _phrase("a host's boot", shown[BOOT])
         if is_above_zero(CREATION):
             yield from _phrase("container creation", shown[CREATION])
         if is_above_zero(PROBE_PHASE) or is_above_zero(STARTUP) or self.scripted:
@@ -290,6 +306,7 @@ def duration_ranges(
     observed: Mapping[str, int] = FrozenMap(),
     *,
     is_plain: bool = False,
+    boots_hosts: bool = False,
 ) -> DurationRanges:
     """Return a cluster's ranges, given the ``durations`` option. Raises ``BadInput``.
 
@@ -305,7 +322,8 @@ def duration_ranges(
             workloads.setdefault(key_of(each), {}).setdefault(each.kind, each)
             probed |= {key_of(each)} if _has_probes(each) else set()
     declared, of_cluster, accepting = _parse_option(option, workloads)
-    endpoints, load_balancer = map(of_cluster.get, CLUSTER_DURATIONS)
+    boot = of_cluster.pop(BOOT, DEFAULT_BOOT_RANGE if boots_hosts else None)
+    endpoints, load_balancer = map(of_cluster.get, (ENDPOINTS, LOAD_BALANCER))
     shared = declared.get(ANY_WORKLOAD, {})
     defaults = {
         name: Range(0, DEFAULT_MAX_SECONDS[name])
@@ -376,6 +394,7 @@ def duration_ranges(
         containers=containers,
         replaced=dict(replaced),
         overrides=overrides,
+        boot=boot,
     )
 
 
@@ -548,6 +567,8 @@ def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
     ends = tuple(value) if isinstance(value, tuple | list) else (value, value)
     is_pair = len(ends) == 2 and all(type(each) is int for each in ends)
     limit = MAX_ENDPOINT_LAG if name in CLUSTER_DURATIONS else MAX_SECONDS
+    if name == BOOT:
+        limit = MAX_BOOT_SECONDS
     if not is_pair or not 0 <= ends[0] <= ends[1] <= limit:
         raise BadInput(
             f"durations: {workload}{name}: expected whole seconds up to {limit:,}, or a "

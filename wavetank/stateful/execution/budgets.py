@@ -14,6 +14,7 @@ import attrs
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.restrictions import (
     ETCD_OPERATIONS,
+    HOST_OPERATIONS,
     MAINTENANCE_OPERATIONS,
     cluster_config,
     fault_budget_field,
@@ -31,6 +32,7 @@ _NESTED_MODEL_FIELDS = ("config", "kube", "raft", "plane", "etcd", "group")
 _NAMED_OPERATIONS = (
     *MAINTENANCE_OPERATIONS,
     *ETCD_OPERATIONS.values(),
+    *HOST_OPERATIONS,
     "get_etcd_key",
     DrainOnce.kind(),
 )

@@ -1,4 +1,4 @@
-"""Decides what a machine's verdict can depend on: the pods, the Leases, or particular hosts.
+"""Decides what a machine's verdict can depend on: the pods, the Leases, hosts and their boots.
 
 It reads the names that the user's code uses. In doubt, everything matters.
 """
@@ -53,6 +53,15 @@ class Relevance:
         # A state has ``get``, but so have etcdctl and a dict.
         may_get_objects = self._uses("^get$") and self._uses("^state$|^run_until$")
         return own.has_assertions and (may_get_objects or self._uses(_POD_NAMES))
+
+    @property
+    def boots_hosts(self) -> bool:
+        """Whether the code names ``hosts`` and a method that boots one. In doubt, a boot warns."""
+        topology = self._cluster.control_plane or ControlPlaneConfig()
+        if not topology.all_hosts or not self._definitions.has_assertions:
+            return False
+        names = self._code.names
+        return "hosts" in names and any(each in names for each in ("add", "reboot", "power_on"))
 
     def leader_space(self, *, loses_zones: bool) -> LeaderSpace:
         """Return the leaders that are worth trying."""

@@ -62,6 +62,7 @@ from wavetank.model.interface import Action, Model, Row
 from wavetank.report.configuration import describe_cluster
 from wavetank.search.assumptions.assumptions import LEADERS, LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.leaders import LeaderSpace
+from wavetank.search.assumptions.durations import BOOT
 from wavetank.search.reduction.reads import ReadWatcher
 from wavetank.search.timelines.target import user_invariant_checker
 from wavetank.stateful.options.accepted_findings import load_accepted_outages
@@ -374,23 +375,35 @@ def _assumption_space(
     warm_ups, vary = WarmUps(model), read_option(machine, "vary", ())
     is_plain = is_plain_test(machine)
     leaders = None
+    boots_hosts = False
     if cluster.control_plane and for_format_9:
         leaders = LeaderSpace(cluster.control_plane)
     elif not is_plain and (cluster.control_plane or definitions_of(machine).control_plane_claims):
         relevance = Relevance(machine, model, cluster)
         leaders = relevance.leader_space(loses_zones=_may_lose_zone(machine, model, config))
+        boots_hosts = relevance.boots_hosts
         if not relevance.has_pods and not _asks_to_vary(machine):
-            vary = (LEADERS,)
+            vary = (LEADERS, BOOT)
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
     return AssumptionSpace(
-        model, config, restrict, durations, vary, warm_ups, is_plain=is_plain, leaders=leaders
+        model,
+        config,
+        restrict,
+        durations,
+        vary,
+        warm_ups,
+        is_plain=is_plain,
+        leaders=leaders,
+        boots_hosts=boots_hosts,
     )
 
 
 def _asks_to_vary(machine: Any) -> bool:
-    """Return whether a class sets an option about durations or placement itself."""
-    own_classes = (each for each in machine.__mro__ if not is_library_class(each))
-    return any(vars(each).keys() & {"vary", "durations"} for each in own_classes)
+    """Return whether a class sets an option about the durations or the placement of pods."""
+    own = {name for each in machine.__mro__ if not is_library_class(each) for name in vars(each)}
+    durations = read_option(machine, "durations", {})
+    is_only_boot = isinstance(durations, Mapping) and durations.keys() == {BOOT}
+    return "vary" in own or ("durations" in own and not is_only_boot)
 
 
 def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:
