@@ -79,8 +79,8 @@ SECTIONS = {
         "WatchSubscription": Row("etcd.clients[client].watches[watch_id]"),
     },
     "API server": {
-        "FullState": Row("self.state", "etcd clock leaders leader"),
-        "ControlPlane": Row("plane", "server_of cache_for"),
+        "FullState": Row("self.state", "etcd clock leaders leader has_power host hosts"),
+        "ControlPlane": Row("plane", "server_of cache_for has_power"),
         "ApiServer": Row('plane.servers["api-1"]'),
         "WatchCache": Row(CACHE, "is_too_old"),
         "CachedObject": Row(f'{CACHE}.objects["Pod"][key]'),

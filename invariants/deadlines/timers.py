@@ -39,7 +39,8 @@ _LEASE_KEY_PREFIX = store_prefix(Lease.kind)
 
 def has_cluster_changed(before: ControlPlane, after: ControlPlane) -> bool:
     """Return whether a container, a host or an object has changed, other than a Lease."""
-    old, new = before.infrastructure, after.infrastructure
+    old = before.infrastructure
+    new = after.infrastructure
     if old is not new and old and new and old.planned_stops != new.planned_stops:
         return True
     if before.machines is not after.machines and before.machines != after.machines:

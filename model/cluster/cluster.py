@@ -416,15 +416,15 @@ class ControlPlane(ClusterQueries):
 
     def has_power(self, name: str) -> bool:
         """Return whether a node or a host has power. A host that is booting has."""
-        topology, infrastructure = self.config.control_plane, self.infrastructure
+        topology = self.config.control_plane
+        infrastructure = self.infrastructure
+        hosts = []
         if topology is not None and infrastructure is not None:
             hosts = [each.name for each in (*topology.all_hosts, *infrastructure.joined)]
             if name in hosts:
                 stop = infrastructure.planned_stops.get(name)
                 is_on = stop is None or stop.phase == BOOTING
                 return is_on and not infrastructure.has(POWER_LOSS, name)
-        else:
-            hosts = []
         if name not in self.machines:
             hint = valid_names_hint(str(name), {*self.nodes, *hosts})
             raise QueryError(f"no node or host {name!r:.100} exists{hint}")

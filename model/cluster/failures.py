@@ -175,7 +175,8 @@ def _crash(cast: ControllerRegistry, plane: ControlPlane, action: Crash) -> Clus
     if plane.config.crashes_stand_ins and is_on_sole_host(plane, action.process):
         component = component_name_of(action.process)
         if action.process in (component, *plane.controller_leaders(component)):
-            stopped = [name for name in plane.names if component_name_of(name) == component]
+            replicas = (name for name in plane.names if component_name_of(name) == component)
+            stopped = [e for e in replicas if plane.host_of(e) == plane.host_of(action.process)]
     for name in stopped:
         if plane.processes[name].up:
             plane = terminate_process(cast, plane, name)

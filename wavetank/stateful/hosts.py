@@ -35,8 +35,6 @@ if TYPE_CHECKING:
 CONTROL_PLANE_ROLE = "control-plane"
 ETCD_ROLE = "etcd"
 
-DEFAULT_WAIT_SECONDS = 600
-
 
 @frozen
 class HostAnswer:
@@ -81,7 +79,7 @@ class Hosts:
         self._execution.note_read()
         return control_plane_of(self._execution.run.state)
 
-    def add(self, name: str = "", *, zone: str = "", role: str = CONTROL_PLANE_ROLE) -> HostAnswer:
+    def add(self, name: str = "", *, zone: str = "", role: str = "control-plane") -> HostAnswer:
         """Create a host, and begin to boot it. The answer's ``host`` is its name.
 
         The default name is the next one, such as ``cp4``. The default zone has the fewest hosts,
@@ -122,11 +120,11 @@ class Hosts:
         """Delete a host, its disk, and its Node if it is one. Its member stays in etcd's list."""
         return self._perform(RemoveHost(self._known(host)))
 
-    def wait_until_booted(self, host: str, *, within: int = DEFAULT_WAIT_SECONDS) -> HostAnswer:
+    def wait_until_booted(self, host: str, *, within: int = 600) -> HostAnswer:
         """Let time pass until a host has booted. The answer is false after ``within`` seconds."""
         return self._wait(host, within, "has booted", lambda status: status.has_booted)
 
-    def wait_until_ready(self, host: str, *, within: int = DEFAULT_WAIT_SECONDS) -> HostAnswer:
+    def wait_until_ready(self, host: str, *, within: int = 600) -> HostAnswer:
         """Let time pass until a host is ready. The answer is false after ``within`` seconds."""
         return self._wait(host, within, "is ready", lambda status: status.is_ready)
 
@@ -138,7 +136,7 @@ class Hosts:
         """Return whether a host's etcd member, API server and controllers all work now."""
         return host_status(self._plane, self._known(host)).is_ready
 
-    def names(self, role: str = CONTROL_PLANE_ROLE) -> tuple[str, ...]:
+    def names(self, role: str = "control-plane") -> tuple[str, ...]:
         """Return the hosts that are not removed, oldest first; with ``"etcd"``, external etcd's."""
         return tuple(each.name for each in self._present(role))
 

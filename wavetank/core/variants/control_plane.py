@@ -115,7 +115,7 @@ def _nodes_agree(config: Any, topology: ControlPlaneConfig) -> bool:
     """Return whether the control-plane Nodes, as hosts, agree with every count that is stated."""
     counts = [config.kube.api_servers, config.kube.controller_replicas]
     if not topology.etcd_hosts:
-        if config.raft.learners or config.raft.spares > SPARE_MEMBERS:
+        if config.raft.learners or config.raft.spares > topology.spare_members:
             return False
         counts.append(config.raft.members)
     hosts = len(_control_plane_nodes(config.kube))
