@@ -48,7 +48,7 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
         [each for key, each in played.items() if key not in order.main],
     )
     if DURATIONS not in space.vary:
-        scope.not_tried.append("other durations")
+        scope.not_tried.append("other durations of pods" if space.varying() else "other durations")
     if PLACEMENT not in space.vary:
         scope.not_tried.append(
             "other placements of pods" if space.leaders.varied else "other placements"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from attrs import frozen
 
@@ -26,11 +26,13 @@ from wavetank.search.assumptions.durations import DEFAULT_BOOT_RANGE
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.node_operations import checked_count
 from wavetank.stateful.support.pass_warnings import is_plain_test, note_call, warn_if_test_passes
-from wavetank.stateful.support.rule_calls import rule_calls
+from wavetank.stateful.support.rule_calls import rule_call, rule_calls
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
     from wavetank.stateful.base import ModelMachine
+
+F = TypeVar("F", bound=Callable[..., Any])
 
 CONTROL_PLANE_ROLE = "control-plane"
 ETCD_ROLE = "etcd"
@@ -51,12 +53,13 @@ class HostAnswer:
         return not self.error
 
 
-def _lost_reply(hosts: Hosts, result: Any) -> Any:
-    return (
-        HostAnswer(result.host, "the request timed out")
-        if isinstance(result, HostAnswer)
-        else result
-    )
+def _lost_reply(_: Hosts, answer: HostAnswer) -> HostAnswer:
+    return HostAnswer(answer.host, "the request timed out")
+
+
+def _polls(method: F) -> F:
+    """Mark a method that asks again and again, and so has no reply that could be lost."""
+    return rule_call(method, "hosts.")
 
 
 @rule_calls("hosts", _lost_reply)
@@ -120,10 +123,12 @@ class Hosts:
         """Delete a host, its disk, and its Node if it is one. Its member stays in etcd's list."""
         return self._perform(RemoveHost(self._known(host)))
 
+    @_polls
     def wait_until_booted(self, host: str, *, within: int = 600) -> HostAnswer:
         """Let time pass until a host has booted. The answer is false after ``within`` seconds."""
         return self._wait(host, within, "has booted", lambda status: status.has_booted)
 
+    @_polls
     def wait_until_ready(self, host: str, *, within: int = 600) -> HostAnswer:
         """Let time pass until a host is ready. The answer is false after ``within`` seconds."""
         return self._wait(host, within, "is ready", lambda status: status.is_ready)

@@ -119,6 +119,7 @@ class ClusterMachine(ModelMachine[W]):
     """What timelines and random runs vary besides the disturbances. With ``()``, whatever has no
     declared duration takes no time, and the scheduler's first choice is the only placement. The
     placement includes who leads etcd and holds the Leases, and ``"leaders"`` varies only that.
+    Likewise, ``"boot"`` varies only the boot of a host, which otherwise takes its longest time.
     """
 
     reduce: ClassVar[bool] = True

@@ -11,6 +11,7 @@ from itertools import product
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import (
+    BOOT,
     CLUSTER_DURATIONS,
     KUBELET_DURATIONS,
     MAX_SECONDS,
@@ -35,13 +36,18 @@ def _varying(space: AssumptionSpace) -> list[tuple[str, str]]:
 
 
 def names_in_corners(space: AssumptionSpace) -> list[str]:
-    """Return the durations that each container has at either end, independently of the rest."""
-    return list(dict.fromkeys(name for name, _ in _varying(space)))
+    """Return the durations that each container has at either end, independently of the rest.
+
+    If there are none, only the boot of a host can have two ends.
+    """
+    names = list(dict.fromkeys(name for name, _ in _varying(space)))
+    return names or [name for name in space.varying() if name == BOOT]
 
 
 def corner_of(space: AssumptionSpace, assumptions: Assumptions) -> tuple[int, ...]:
-    """Return the durations of the containers, which are all that distinguishes two corners."""
-    variables = (each for each in space.variables() if each[1] in _OF_CONTAINERS)
+    """Return the values of :func:`names_in_corners`, which alone distinguish two corners."""
+    names = names_in_corners(space)
+    variables = (each for each in space.variables() if each[1] in names)
     return tuple(space.seconds(assumptions, *each) for each in variables)
 
 

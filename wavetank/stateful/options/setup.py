@@ -61,8 +61,8 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Row
 from wavetank.report.configuration import describe_cluster
 from wavetank.search.assumptions.assumptions import LEADERS, LUCKIEST, Assumptions, AssumptionSpace
-from wavetank.search.assumptions.leaders import LeaderSpace
 from wavetank.search.assumptions.durations import BOOT
+from wavetank.search.assumptions.leaders import LeaderSpace
 from wavetank.search.reduction.reads import ReadWatcher
 from wavetank.search.timelines.target import user_invariant_checker
 from wavetank.stateful.options.accepted_findings import load_accepted_outages
