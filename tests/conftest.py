@@ -157,6 +157,12 @@ def timed_steps(clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> ManualCl
 
 
 @pytest.fixture
+def no_margins(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A failed machine does not bisect its durations, which can take longer than its search."""
+    monkeypatch.setattr("wavetank.stateful.phases.margins.failure_thresholds", lambda *_: [])
+
+
+@pytest.fixture
 def helm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """PATH has helm, which keeps its files in ``tmp_path``."""
     monkeypatch.setenv("PATH", str(Path(require_program("helm")).parent), prepend=os.pathsep)

@@ -86,8 +86,13 @@ def test_the_manual_has_applications():
     assert {"README", "getting-started", "shared_node"} <= APPLICATIONS.keys()
 
 
+def test_the_readme_needs_no_search_because_it_has_the_application_of_the_tutorial():
+    with_other_port = APPLICATIONS["README"].replace("port: 8080", "port: 80, targetPort: 8080", 1)
+    assert with_other_port == APPLICATIONS["getting-started"]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(APPLICATIONS))
+@pytest.mark.parametrize("name", sorted(APPLICATIONS.keys() - {"README"}))
 def test_check_and_machines_agree(name, checked):
     result = checked(APPLICATIONS[name])
     assert result.table.rows

@@ -5,6 +5,7 @@ import textwrap
 
 import pytest
 
+from tests.docs.output import assert_documented
 from tests.docs.test_code_blocks import run
 from tests.paths import ROOT
 
@@ -25,6 +26,8 @@ def test_outage_fails_until_it_is_fixed(source, tmp_path):
     assert cause in output
     if source in INCIDENTS:
         assert cause in "".join(output.splitlines(keepends=True)[:10])
+    if name == "two_hosts":
+        assert_documented(output)
     code, output = run(f"patch -p0 < {name}.diff && {test}", tmp_path)
     assert code == 0, output
 

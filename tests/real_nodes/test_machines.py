@@ -87,6 +87,7 @@ FAILING = {
 
 
 @pytest.mark.parametrize("name", FAILING)
+@pytest.mark.usefixtures("no_margins")
 def test_a_machine_with_the_same_behaviours_fails(name, tmp_path):
     machine = machine_of(FAILING[name], tmp_path, behaviours=behaviours_of(FAILING[name]))
     with pytest.raises(AssertionError, match="requests to web fail"):
@@ -94,6 +95,7 @@ def test_a_machine_with_the_same_behaviours_fails(name, tmp_path):
 
 
 @pytest.mark.parametrize("name", [name for name, each in FAILING.items() if durations_of(each)])
+@pytest.mark.usefixtures("no_margins")
 def test_a_machine_with_the_same_durations_fails(name, tmp_path):
     machine = machine_of(FAILING[name], tmp_path, durations=durations_of(FAILING[name]))
     with pytest.raises(AssertionError, match="requests to web fail"):

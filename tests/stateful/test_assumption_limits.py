@@ -76,6 +76,7 @@ def test_apply_merges_alike_under_all_assumptions(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_the_image_after_one_with_a_behaviour_has_durations(app):
     options = {"behaviours": {"web:v1": Behaviour(memory="10Mi")}, "vary": ["durations"]}
     assert counterexample(released(app(web()), **options)).machine.assumptions

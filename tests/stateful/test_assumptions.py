@@ -63,6 +63,7 @@ def never_overlapping(base, **options):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_a_rollout_needs_a_readiness_probe(app):
     assert counterexample(released(app(web()))).machine.assumptions == ("startup=longest",)
     assert "with slow start-up" in run_test(released(app(web(PROBE))))
@@ -89,6 +90,7 @@ def test_a_test_without_timelines_says_that_nothing_was_varied(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_the_outage_of_recreate_is_shutdown_and_startup(app):
     base, durations = app(web(PROBE, strategy="Recreate")), {"startup": (0, 10), "shutdown": (0, 8)}
     trace = counterexample(released(base, outage=15, durations=durations))
@@ -97,6 +99,7 @@ def test_the_outage_of_recreate_is_shutdown_and_startup(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_the_default_startup_is_one_that_the_liveness_probe_allows(app):
     base = app(web(f"{PROBE}, {LIVENESS}", strategy="Recreate"))
     assert "start-up 0 to 12 s" in run_test(released(base, outage=60))
@@ -104,6 +107,7 @@ def test_the_default_startup_is_one_that_the_liveness_probe_allows(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
     assert counterexample(never_overlapping(app(cron_job()))).machine.assumptions == (
         "run=longest",
@@ -122,6 +126,7 @@ def test_unconstrained_replicas_share_a_node(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_a_trace_replays_under_its_assumptions_with_the_present_options(app):
     machine = released(app(web()))
     trace = counterexample(machine)
@@ -130,6 +135,7 @@ def test_a_trace_replays_under_its_assumptions_with_the_present_options(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_the_example_database_keeps_the_assumptions(app):
     machine, database = released(app(web())), InMemoryExampleDatabase()
     first = counterexample(machine, database=database)

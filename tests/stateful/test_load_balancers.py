@@ -172,6 +172,7 @@ def test_a_machine_names_the_delay_and_outlasts_it(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_a_classic_aws_load_balancer_outlasts_a_hook_that_suits_the_others(tmp_path):
     machine = draining(tmp_path, on_aws(balanced(35), internal="true"))
     machine.fix_seconds = 0

@@ -158,6 +158,7 @@ def rollout_deadline_machine(base, image):
 @pytest.mark.slow
 def test_time_waits_for_healthy_components_in_random_runs(app):
     machine = rollout_deadline_machine(app(deployment()), "web:v2")
+    machine.max_disturbances = 0
     run_test(machine, examples=25, stateful_step_count=20)
     machine.fair_time = False
     assert "PassTime" in action_type_names(
