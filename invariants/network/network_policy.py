@@ -1,4 +1,4 @@
-"""Invariants of NetworkPolicy enforcement, and of calls between pods.
+"""Invariants of NetworkPolicy enforcement.
 
 Source: Kubernetes documentation (Network Policies). The verdict for a connection is computed
 independently of the model, from the stored policies, pods and namespaces.
@@ -12,16 +12,13 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.selection import selector_matches
-from wavetank.invariants.statements import (
-    describe_failed_request,
-)
 from wavetank.model.api.codec import decode
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
-from wavetank.model.services.outcome import ANSWERED, Called, Requested
+from wavetank.model.services.outcome import Called, Requested
 
 NETWORK_POLICY_DOCS = "Kubernetes documentation: Network Policies"
 NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
@@ -71,14 +68,6 @@ def dns_queries_obey_network_policies(
             for number in (53, 5353)
         ):
             yield f"{call.sentence()}, although no egress rule allows the pod's DNS queries"
-
-
-@transition("traffic", source="Kubernetes documentation: DNS for Services and Pods", sees=(Called,))
-def pod_to_service_calls_succeed(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
-) -> Iterator[str]:
-    """A pod that calls a Service by name gets a response."""
-    yield from (describe_failed_request(call) for call in observed if call.outcome.fate != ANSWERED)
 
 
 def _is_same_pod(source: Pod | None, target: Pod) -> bool:

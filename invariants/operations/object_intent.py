@@ -38,7 +38,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.declarations import declared_fields
 from wavetank.model.services.cluster_dns import CLUSTER_DNS, resolve_dns_name
-from wavetank.model.services.outcome import ANSWERED, Requested
+from wavetank.model.services.outcome import ANSWERED, Called, Requested
 
 ROUNDS_PER_MINUTE = 6
 """Rounds in one simulated minute, enough for a small cluster to converge."""
@@ -269,6 +269,14 @@ def service_request_reaches_listening_pod(
     yield from (
         describe_failed_request(request) for request in observed if request.outcome.fate != ANSWERED
     )
+
+
+@transition("traffic", source="Kubernetes documentation: DNS for Services and Pods", sees=(Called,))
+def pod_to_service_calls_succeed(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
+) -> Iterator[str]:
+    """A pod that calls a Service by name gets a response."""
+    yield from (describe_failed_request(call) for call in observed if call.outcome.fate != ANSWERED)
 
 
 def _resolves_in_dns(plane: ControlPlane, name: str) -> bool:

@@ -12,8 +12,10 @@ from tests.checks.call_inputs import (
     service,
     verdicts,
 )
+from wavetank.checks.call_graph import pod_to_service_calls_succeed
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.core.extensions import invariants_for
+from wavetank.core.models import invariant_modules_of
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.manifests.inventory.configuration import build_kube_config
@@ -153,3 +155,8 @@ def test_the_invariants_catch_a_wrong_verdict(tmp_path, monkeypatch, module, nam
     monkeypatch.setattr(module, name, lambda *_: verdict)
     run, _ = call_in_model(tmp_path, rules)
     assert run.findings[0].invariant.name.endswith("obey_network_policies")
+
+
+def test_a_saved_call_has_an_invariant_that_its_model_loads():
+    """A new process imports only those modules before it replays a trace."""
+    assert pod_to_service_calls_succeed.__module__ in invariant_modules_of("traffic")

@@ -12,7 +12,7 @@ from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
 from wavetank.invariants.feasibility.messages import format_names
-from wavetank.invariants.network.network_policy import pod_to_service_calls_succeed
+from wavetank.invariants.operations.object_intent import pod_to_service_calls_succeed
 from wavetank.invariants.statements import (
     FailureReason,
 )
