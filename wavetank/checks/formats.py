@@ -24,7 +24,7 @@ from wavetank.checks.locations import object_index
 from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import describe_unmodelled_input, encode_scope, format_scope
 from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.support.secret_texts import format_json, hide_in_message
 from wavetank.core.traces.trace import Trace
 from wavetank.engine.acceptance.config_file import find_repository_root
 from wavetank.manifests.confinement import Confinement
@@ -181,7 +181,7 @@ def _sarif_message(text: str, limit: int | None = None) -> dict[str, str]:
     escapes = {"{": "{{", "}": "}}"}
     if "](" in text:
         escapes |= {each: f"\\{each}" for each in "\\[]"}
-    parts = [escapes.get(each, each) for each in text]
+    parts = [escapes.get(each, each) for each in hide_in_message(text)]
     # Truncate to ``limit`` without splitting an escape sequence.
     ends = accumulate(map(len, parts))
     return {"text": "".join(p for p, end in zip(parts, ends, strict=True) if end <= (limit or end))}

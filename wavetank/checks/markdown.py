@@ -19,6 +19,7 @@ from wavetank.checks.scope import (
 )
 from wavetank.checks.severities import ROUTINE_NOTES
 from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.origins import format_location
 from wavetank.model.grouping import group_by
@@ -162,6 +163,7 @@ def _coverage_rows(checked: CheckResult) -> Iterator[tuple[str, str]]:
 
 def _escape_markdown(text: str) -> str:
     """Put each word that could be markup, a link or a mention into a code span."""
+    text = hide_in_message(text)
     words = (text if len(text) <= MAX_CHARS else f"{text[:MAX_CHARS]} ...").split()
     return " ".join(map(_escape_token, words))
 

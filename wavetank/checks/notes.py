@@ -19,6 +19,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
 from wavetank.checks.locations import ObjectIndex, object_index
 from wavetank.checks.severities import ROUTINE_NOTES, service_has_one_pod
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import STDIN_NAME, format_location
@@ -159,7 +160,7 @@ def _wrap_with_ending(statement: str, ending: str, width: int) -> list[str]:
 
 def _wrap(text: str, indent: str, width: int) -> list[str]:
     return textwrap.wrap(
-        text,
+        hide_in_message(text),
         width,
         initial_indent=indent,
         subsequent_indent=INDENT,

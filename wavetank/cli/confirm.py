@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,6 +14,7 @@ from wavetank.cli.options import add_extension_option, add_format_option, positi
 from wavetank.cli.terminal import print_lines, print_result, print_stderr, status_line
 from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.extras import require_package
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.core.variants.restrictions import parse_names
 from wavetank.programs.kubernetes import DEFAULT_REPEATS
@@ -84,7 +84,7 @@ def run(options: argparse.Namespace) -> int:
         counts[result.verdict.value] += 1
         if options.format == "json":
             print(
-                json.dumps({"file": str(path), **asdict(result), "verdict": result.verdict.value})
+                format_json({"file": str(path), **asdict(result), "verdict": result.verdict.value})
             )
         else:
             verdict, *details = result.describe()

@@ -18,6 +18,7 @@ from wavetank.cli.terminal import print_line, print_lines, print_result, print_t
 from wavetank.core.support.deadlines import timer
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_texts import format_json
 from wavetank.engine.placement import PlacementReport, decide_placement, read_pod_demand
 from wavetank.engine.placing.questions import ALL_WORKLOADS, Question
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
@@ -121,7 +122,7 @@ def run(options: argparse.Namespace) -> int:
         return 3
     if options.format == "json":
         data = _to_json(placement)
-        print(json.dumps(data, indent=2 if len(data.get("steps", ())) < 1000 else None))
+        print(format_json(data, indent=2 if len(data.get("steps", ())) < 1000 else None))
     else:
         _print_placement(placement, question)
     return {"feasible": 0, "infeasible": 1, "undecided": 3}[placement.verdict]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -18,6 +17,7 @@ from wavetank.cli.options import reject_unsupported_options, trace_folder_of, wa
 from wavetank.cli.terminal import logged_status_line, print_lines, print_result
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.extras import require_package
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.saving import ProvisionalTraces, save_traces
 from wavetank.core.variants.restrictions import parse_names
 from wavetank.invariants.plurals import format_count
@@ -79,7 +79,7 @@ def hunt_real_components(
     is_written = options.write_accepted
     if options.format == "json":
         data = _to_json(hunt, tally, paths, invariants, is_accepted=is_written)
-        print(json.dumps(data | _acceptances_to_json(known, tally), indent=2))
+        print(format_json(data | _acceptances_to_json(known, tally), indent=2))
     else:
         print_lines([*_format_summary(hunt, tally, invariants), *_format_accepted(known, tally)])
         runs, seconds = format_count(tally.judged, "run"), time.monotonic() - began

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 
 from wavetank.cli.streams import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
 from wavetank.core.support.safe_text import escape_commands, escape_output
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.support.status_line import live_line, occasional_lines
 
 if TYPE_CHECKING:
@@ -89,7 +90,7 @@ def wrap_line(line: str, width: int, *, is_prose: bool = False) -> str:
     lead = INDENT_PATTERN.match(line)
     indent = 0 if lead is None else lead.end() + (0 if lead[1] else 2)
     return textwrap.fill(
-        line,
+        hide_in_message(line),
         width,
         subsequent_indent=" " * min(indent, width // 2),
         break_long_words=False,

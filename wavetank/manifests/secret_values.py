@@ -14,7 +14,9 @@ from base64 import b64encode
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import cache
 from itertools import filterfalse
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote, quote_plus, unquote_plus
 
@@ -63,6 +65,7 @@ _PASSWORD = re.compile(
 )
 _ADDRESS = re.compile(r"(?:\w+://)?([\w-]+)(?:(?:\.[\w-]+)?\.svc[\w.]*)?(?::\d{1,5})?/?")
 _ORDINARY_WORD = re.compile(r"[A-Za-z][a-z]{,11}")
+_PHRASE = re.compile(r"[A-Za-z][a-z _-]+")
 _CREDENTIAL_NAME = re.compile(r"(?i)pass|pw|secret|token|credential|auth|key")
 _QUOTED = re.compile(r"""(?<=(?<!\w)['"])[^'"]+?(?=['"]|\.\.\. \()|(?<=found )\d+""")
 _WORD_SEPARATOR = re.compile(r"""(?m)(?<![\w./-])[\w./-]+["']?:\s|^ *- |[,{}\[\]"'=\\#\n]""")
@@ -131,7 +134,8 @@ class SecretValues:
             if value not in copied:
                 continue
             HIDDEN_IN_TRACES[spelling] = value
-            if value in self._credentials or not _ORDINARY_WORD.fullmatch(value):
+            is_word = value not in self._credentials and _ORDINARY_WORD.fullmatch(value)
+            if not is_word and not _is_own_wording(value):
                 HIDDEN_IN_MESSAGES[spelling] = value
         public = set(filterfalse(self._is_private, set(HIDDEN_IN_TRACES.values())))
         for spelling in [each for each, value in HIDDEN_IN_TRACES.items() if value in public]:
@@ -157,7 +161,8 @@ class SecretValues:
     def _is_private(self, text: str) -> bool:
         address = _ADDRESS.fullmatch(text)
         name = address[1] if address else text
-        return len(text) >= _MIN_WORD_LENGTH and name.lower() not in self._public
+        is_public = all(each in self._public for each in name.lower().split("/"))
+        return len(text) >= _MIN_WORD_LENGTH and not is_public
 
     def _is_searched(self, text: str) -> bool:
         return len(text) >= MIN_SEARCHED_LENGTH and self._is_private(text)
@@ -233,6 +238,15 @@ def has_placeholder(text: str) -> bool:
     return any(map(_PLACEHOLDER.search, (text, *map(decode_base64, BASE64.findall(text)))))
 
 
+@cache
+def _is_own_wording(value: str) -> bool:
+    """Return whether wavetank's source has this phrase, so that an id or a verdict may have it."""
+    if not _PHRASE.fullmatch(value):
+        return False
+    sources = Path(__file__).parents[1].glob("*/**/*.py")
+    return any(value.encode() in each.read_bytes() for each in sources)
+
+
 def _values_of(obj: Any) -> Iterator[tuple[str, str]]:
     """Yield the keys and the decoded values of a Secret, and nothing for another object."""
     if not isinstance(obj, dict) or obj.get("kind") != "Secret":
@@ -277,5 +291,5 @@ def _words_of(text: str) -> Iterator[str]:
 def _spellings(text: str) -> Iterator[str]:
     data = text.encode(errors="replace")
     lines = unindented(text)
-    yield from (lines, json.dumps(text)[1:-1], lines.replace("'", "''"))
+    yield from (lines, json.dumps(text)[1:-1], repr(text)[1:-1], lines.replace("'", "''"))
     yield from (quote(data, safe=""), quote_plus(data), b64encode(data).decode().rstrip("="))

@@ -285,3 +285,77 @@ def test_a_variable_is_hidden_without_the_flux_object_that_reads_its_secret():
     main(["check", ".", *flags, "--variable=TOKEN=MARKER-1", "--save=out", "--save-all"])
     traces = "".join(each.read_text() for each in Path("out").iterdir())
     assert "redacted_1" in traces and "MARKER" not in traces
+
+
+MACHINES = """
+    from hypothesis import strategies as st
+    from hypothesis.stateful import Bundle, rule
+    from wavetank.stateful import KubeMachine, requests_succeed
+
+    class Web(KubeMachine):
+        manifests = "app.yaml"
+        start_converged = True
+        faults = {}
+        user_operations = []
+        fix_seconds = 0
+
+    class Deleted(Web):
+        user_operations = ["delete_pod"]
+        serves = requests_succeed("web")
+
+    class Drawn(Web):
+        @rule(data=st.data())
+        def inspect(self, data):
+            pod = data.draw(st.sampled_from(self.state.objects("Pod")))
+            assert self.state.get("Pod", pod.metadata.name).spec != pod.spec
+
+    class Bundled(Web):
+        pods = Bundle("pods")
+
+        @rule(target=pods)
+        def pick(self):
+            return self.state.objects("Pod")[0]
+
+        @rule(pod=pods)
+        def inspect(self, pod):
+            assert self.state.get("Pod", pod.metadata.name).spec != pod.spec
+    """
+
+
+def saved_by(machine, folder):
+    Path("test_web.py").write_text(f"{dedent(MACHINES)}\nTestWeb = {machine}.TestCase\n")
+    first = run_pytest_in_fork(folder, "--tank-save", "traces", "test_web.py::TestWeb")
+    first.assert_outcomes(failed=1)
+    (path,) = Path("traces").glob("*.json")
+    return path
+
+
+def assert_still_violated(path, folder):
+    again = run_pytest_in_fork(folder, str(path))
+    again.assert_outcomes(failed=1)
+    assert "still violated" in str(again.stdout)
+
+
+@pytest.mark.parametrize("machine", ["Drawn", "Bundled"])
+def test_an_object_that_is_a_rules_argument_has_no_copy(machine, tmp_path):
+    Path("app.yaml").write_text(manifests())
+    path = saved_by(machine, tmp_path)
+    assert "MARKER" not in path.read_text()
+    assert_still_violated(path, tmp_path)
+
+
+@pytest.mark.parametrize("machine", ["Deleted", "Drawn"])
+def test_a_trace_of_format_9_keeps_the_names_of_its_pods(machine, tmp_path, tank_simulation):
+    """0.6.0 ran the test with placeholders, so its pods have the hashes of those templates."""
+
+    def first_pod(password):
+        Path("app.yaml").write_text(manifests(password=password))
+        return key_of(tank_simulation("app.yaml", check_model=False).state.objects("Pod")[0])
+
+    former = first_pod("redacted_1")
+    path = saved_by(machine, tmp_path)
+    data = json.loads(path.read_text()) | {"version": 9, "digests": []}
+    del data["config"]["crashes_stand_ins"]
+    path.write_text(json.dumps(data))
+    assert any(first_pod(f"MARKER-{number}") != former for number in range(9))
+    assert_still_violated(path, tmp_path)

@@ -115,10 +115,17 @@ def test_a_truncated_quotation_is_hidden():
     assert escape_output(f"runs `a -p{PLAIN[:8]}...`") == "runs `a -predacted...`"
 
 
-@pytest.mark.parametrize(("key", "shown"), [("MODE", "cluster"), ("DB_PASSWORD", "redacted")])
-def test_messages_keep_an_ordinary_word_unless_it_is_a_credential(key, shown):
-    read(f"{with_variable('cluster')}{HEADER}stringData: {{{key}: cluster}}\n")
-    assert escape_output("the cluster") == f"the {shown}"
+@pytest.mark.parametrize(
+    ("key", "word", "shown"),
+    [
+        ("MODE", "swordfish", "swordfish"),
+        ("DB_PASSWORD", "swordfish", "redacted"),
+        ("DB_PASSWORD", "survives", "survives"),  # it is a cell of the table
+    ],
+)
+def test_messages_keep_an_ordinary_word_unless_it_is_a_credential(key, word, shown):
+    read(f"{with_variable(word)}{HEADER}stringData: {{{key}: {word}}}\n")
+    assert escape_output(f"it {word}") == f"it {shown}"
 
 
 def test_messages_keep_a_value_that_no_object_repeats():

@@ -97,3 +97,9 @@ def test_gated_field_is_dropped_with_a_warning_under_strict_validation():
     created = session.call(call("POST", f"{PODS}?fieldValidation=Strict", body))
     assert created.code == 201 and "ContainerStopSignals" in created.headers["Warning"]
     assert "SIGUSR1" not in repr(session.plane.object("Pod", "default/web"))
+
+
+def test_a_body_that_was_reformatted_to_hide_a_copy_does_not_diverge():
+    sent = call("POST", PODS, {"spec": {"value": "redacted_1"}})
+    saved = Call("client", "POST", PODS, body='{"spec":{"value":"redacted_1"}}')
+    assert describe_divergence([saved], [sent]) == ""

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -18,13 +18,17 @@ from wavetank.core.support.secret_annotations import MIN_SEARCHED_LENGTH, REDACT
 
 BASE64 = re.compile(r"[A-Za-z0-9+/]{8,}={0,2}")
 _LINE_START = re.compile(r"\n\s+")
-_TRUNCATED_WORD = re.compile(r"(?<!\S)\S+(?=\.\.\.|…)")
+_ELLIPSIS = re.compile(r"( ?\.\.\.|…)")
+_PLACEHOLDER = re.compile(rf"{REDACTED}(?:_\d+)?")
+
+_IDENTIFYING_KEYS = ("stable_id", "trigger")
+"""Their values must match an acceptance. They name a port, a field or a host, and no credential."""
 
 HIDDEN_IN_TRACES: dict[str, str] = {}
 """The value that each spelling stands for."""
 
 HIDDEN_IN_MESSAGES: dict[str, str] = {}
-"""The same without ordinary words, such as ``cluster``, which messages use in their own sense."""
+"""The same without words such as ``rollout``, which messages use in their own sense."""
 
 
 def replace_values(
@@ -51,19 +55,48 @@ def replace_values(
 
 
 def hide_in_message(text: str) -> str:
-    """Return a text without the values, even if it quotes only the start of one."""
+    """Return a text without the values, even if it quotes only the start or end of one.
+
+    A value that has been wrapped or escaped is not found, so code that does so calls this first.
+    """
     if not HIDDEN_IN_MESSAGES:
         return text
     hidden = replace_values(text, HIDDEN_IN_MESSAGES, lambda value: REDACTED)
-    return _TRUNCATED_WORD.sub(_hide_truncated, hidden)
+    parts = _ELLIPSIS.split(hidden)
+    for index in range(1, len(parts), 2):
+        parts[index - 1] = _hide_start_of_value(parts[index - 1])
+        parts[index + 1] = _hide_end_of_value(parts[index + 1])
+    return "".join(parts)
 
 
-def _hide_truncated(found: re.Match[str]) -> str:
-    word = found[0]
-    for start in range(len(word) - MIN_SEARCHED_LENGTH + 1):
-        if any(each.startswith(word[start:]) for each in HIDDEN_IN_MESSAGES):
-            return word[:start] + REDACTED
-    return word
+def _hide_start_of_value(text: str) -> str:
+    for start in range(text.rfind("\n") + 1, len(text) - MIN_SEARCHED_LENGTH + 1):
+        end = text[start:]
+        if any(each.startswith(end) for each in HIDDEN_IN_MESSAGES):
+            return text[:start] + REDACTED
+    return text
+
+
+def _hide_end_of_value(text: str) -> str:
+    for stop in range(len(text.partition("\n")[0]), MIN_SEARCHED_LENGTH - 1, -1):
+        start = text[:stop]
+        if any(each.endswith(start) for each in HIDDEN_IN_MESSAGES):
+            return REDACTED + text[stop:]
+    return text
+
+
+def original_among(saved: Any, candidates: Collection[Any]) -> Any:
+    """Return the candidate that has values where ``saved`` has placeholders, or else ``saved``."""
+    text = repr(saved) if HIDDEN_IN_TRACES and candidates else ""
+    if not any(REDACTED in each for each in (text, *map(decode_base64, BASE64.findall(text)))):
+        return saved
+    pattern = ".+?".join(map(re.escape, _PLACEHOLDER.split(text)))
+    for each in candidates:
+        real = repr(each)
+        hidden = replace_values(real, HIDDEN_IN_TRACES, lambda value: REDACTED)
+        if hidden != real and (hidden == text or re.fullmatch(pattern, real)):
+            return each
+    return saved
 
 
 def format_json(data: Any, **options: Any) -> str:
@@ -73,7 +106,10 @@ def format_json(data: Any, **options: Any) -> str:
 
 def _hide_in_strings(data: Any) -> Any:
     if isinstance(data, dict):
-        return {key: _hide_in_strings(each) for key, each in data.items()}
+        return {
+            key: each if key in _IDENTIFYING_KEYS else _hide_in_strings(each)
+            for key, each in data.items()
+        }
     if isinstance(data, list | tuple):
         return list(map(_hide_in_strings, data))
     return hide_in_message(data) if isinstance(data, str) else data

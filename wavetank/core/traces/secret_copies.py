@@ -8,7 +8,7 @@ hook, is a setting of the model, and stays.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from attrs import define, evolve, field
@@ -53,7 +53,7 @@ def without_secret_copies(trace: Trace) -> Trace:
     everything = _Redaction()
     for each in (trace.config, *trace.actions):
         everything.in_data(to_json_data(each, terse=True))
-    if not everything.found or cluster.template_hashes:  # only a saved trace has those
+    if not everything.found:
         return trace
     model = model_named(trace.model)
     checked = (
@@ -61,7 +61,7 @@ def without_secret_copies(trace: Trace) -> Trace:
     )
     with put_back(defect_named(trace.defect) if trace.defect else None):
         hidden = _hide_most(trace, checked, list(everything.found))
-        if not trace.digests:
+        if hidden is trace or not trace.digests:
             return hidden
         digests = state_digests(model, hidden.config, hidden.actions)
     return evolve(hidden, digests=digests, version=TRACE_VERSION)
@@ -109,6 +109,33 @@ def _play(
         yield len(run.settle(trace.loop))
 
 
+def hashes_for_changed_templates(trace: Trace, change: Callable[[Any], Any]) -> FrozenMap[str, str]:
+    """Return the ``template_hashes`` with which pods keep the trace's names after ``change``."""
+    workloads: dict[Any, None] = {}
+    list(_play(trace, (), workloads))
+    return _template_hashes(trace, workloads, change)
+
+
+def _template_hashes(
+    trace: Trace, workloads: dict[Any, None], change: Callable[[Any], Any]
+) -> FrozenMap[str, str]:
+    cluster = cluster_config(trace.config)
+    assert cluster is not None
+    recorded = cluster.template_hashes
+    hashes = {}
+    for kind, template, collisions in workloads:
+        changed = decode(type(template), change(encode(template)))
+        if changed == template and not recorded:
+            continue
+        if kind == "Deployment":
+            hashes[template_digest(changed)] = template_hash(template, 0, recorded)
+        else:
+            key = hash_controller_revision(template_to_patch(changed), collisions)
+            own = hash_controller_revision(template_to_patch(template), collisions)
+            hashes[key] = recorded.get(own, own)
+    return FrozenMap(hashes)
+
+
 @define
 class _Redaction:
     """Replaces the ``chosen`` copies, or all, and notes those that it has ``found``.
@@ -122,18 +149,8 @@ class _Redaction:
 
     def in_trace(self, trace: Trace, workloads: dict[Any, None]) -> Trace:
         """Steps name pods, whose names have the hash of the real template. So that is kept."""
-        config = self.in_value(trace.config)
-        hashes = {}
-        for kind, real, collisions in workloads:
-            template = decode(type(real), self.in_data(encode(real)))
-            if template == real:
-                continue
-            if kind == "Deployment":
-                hashes[template_digest(template)] = template_hash(real, 0)
-            else:
-                key = hash_controller_revision(template_to_patch(template), collisions)
-                hashes[key] = hash_controller_revision(template_to_patch(real), collisions)
-        config = with_cluster_config(config, template_hashes=FrozenMap(hashes))
+        hashes = _template_hashes(trace, workloads, self.in_data)
+        config = with_cluster_config(self.in_value(trace.config), template_hashes=hashes)
         return evolve(trace, config=config, actions=tuple(map(self.in_value, trace.actions)))
 
     def in_value(self, value: Any) -> Any:

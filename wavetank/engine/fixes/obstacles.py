@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from textwrap import wrap
 from typing import NamedTuple
 
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.workload_edits import holds_data, holds_state
@@ -65,7 +66,7 @@ def describe_left_over(reasons: Mapping[str, str], width: int) -> Iterator[str]:
         subject = "each" if names[1:] else "it"
         for indent, text in (
             ("", f"left over: {join_first(names, MAX_NAMED)}"),
-            ("  ", f"{subject} {reason}"),
+            ("  ", hide_in_message(f"{subject} {reason}")),
         ):
             yield from wrap(
                 text, width, initial_indent=indent, subsequent_indent="    ", break_on_hyphens=False

@@ -24,6 +24,7 @@ from typing import Any
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.failure_listener import announce_interrupt
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.support.status_line import status_line_of_test
 from wavetank.core.traces.trace import FIX_TITLE as FIX_TITLE
 from wavetank.core.variants.restrictions import cluster_config
@@ -469,7 +470,7 @@ def _list_item(parts: Sequence[str], last: str) -> Iterator[str]:
         return
     for index, part in enumerate((*parts, last)):
         yield from wrap(
-            part,
+            hide_in_message(part),
             MAX_LINE_LENGTH,
             initial_indent="  " if index else "- ",
             subsequent_indent="    ",

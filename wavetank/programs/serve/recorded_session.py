@@ -16,7 +16,7 @@ from attrs import frozen
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.secrets import redact_calls
 from wavetank.core.traces.trace_file import read_trace
-from wavetank.model.api.json_text import parse_json
+from wavetank.model.api.json_text import parse_json, parse_json_object
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.interface import Action
@@ -92,5 +92,8 @@ def divergences_by_client(before: Sequence[Call], now: Sequence[Call]) -> Iterat
             yield f"{client} is not deterministic: {divergence}"
 
 
-def _comparison_key(call: Call | None) -> tuple[str, ...]:
-    return () if call is None else (call.method, call.path, call.content_type, call.body)
+def _comparison_key(call: Call | None) -> tuple[object, ...]:
+    if call is None:
+        return ()
+    body = parse_json_object(call.body) or call.body  # a saved one may have been reformatted
+    return call.method, call.path, call.content_type, body

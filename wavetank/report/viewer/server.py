@@ -16,6 +16,7 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.http_handler import QuietRequestHandler
+from wavetank.core.support.secret_texts import format_json
 from wavetank.report.page import render_html
 from wavetank.report.viewer.session import InteractiveSession
 
@@ -84,7 +85,7 @@ class _Handler(QuietRequestHandler):
     )
 
     def _send_json(self, status: HTTPStatus, data: dict[str, Any]) -> None:
-        body = json.dumps(data, separators=(",", ":")).encode()
+        body = format_json(data, separators=(",", ":")).encode()
         self.respond(status, "application/json; charset=utf-8", body)
 
     def _refuse_foreign(self) -> bool:

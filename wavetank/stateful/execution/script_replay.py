@@ -16,6 +16,7 @@ from hypothesis.stateful import Bundle
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import errors_at
+from wavetank.core.support.secret_texts import original_among
 from wavetank.core.traces.places import Injection
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
@@ -30,6 +31,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
+from wavetank.stateful.support.strategy_values import sampled_from_values
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -181,6 +183,11 @@ def repeat_call_if_enabled(
     if set(call.arguments) != set(rule.arguments):
         raise InvalidScript(f"rule {call.rule} now takes other arguments")
     sources = {name: s for name, s in rule.arguments.items() if isinstance(s, Bundle)}
+    for name, strategy in rule.arguments.items():
+        choices = bundles.get(strategy.name) if name in sources else sampled_from_values(strategy)
+        original = original_among(call.arguments[name], choices or ())
+        if original is not call.arguments[name]:
+            call = evolve(call, arguments={**call.arguments, name: original})
     if not all(call.arguments[n] in bundles.get(s.name, ()) for n, s in sources.items()):
         return False
     if not all(condition(machine) for condition in rule.preconditions):

@@ -21,6 +21,7 @@ from hypothesis.errors import HypothesisException
 from wavetank.core.runs.run import Run
 from wavetank.core.support.chunks import without_chunks
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.secret_texts import original_among
 from wavetank.core.traces.places import Injection, InjectionRecord
 from wavetank.engine.acceptance.outages import RunOutages
 from wavetank.model.interface import Action
@@ -61,6 +62,7 @@ class _ReplayedData:
             draws.strategies = (*draws.strategies, strategy)
         # A choice among present objects must not return one that shrinking has removed.
         choices = sampled_from_values(strategy)
+        value = original_among(value, choices or ())
         if choices is not None and value not in choices:
             raise InvalidScript("a recorded value is no longer among the choices")
         if getattr(strategy, "is_empty", False):

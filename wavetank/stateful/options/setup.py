@@ -23,6 +23,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.fix_limit import fix_seconds_given
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.jobs import jobs_given
+from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.control_plane import describe_control_plane, with_control_plane
 from wavetank.core.variants.convergence import MAX_ROUNDS, NotConverged, pending_work
 from wavetank.core.variants.restrictions import (
@@ -81,6 +82,7 @@ from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.reading import load_manifests_of
+from wavetank.stateful.options.recorded_pod_names import with_pod_names_of
 from wavetank.stateful.options.relevance import Relevance
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
@@ -172,6 +174,7 @@ def load_machine_setup(
     is_untimed: bool = False,
     has_old_containers: bool = False,
     for_format_9: bool = False,
+    names_from: Trace | None = None,
 ) -> MachineSetup:
     """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
 
@@ -181,12 +184,13 @@ def load_machine_setup(
     format 9 added. ``for_format_9`` leaves out what format 10 added: ``config`` outranks the
     manifests, a sole host has no standby, the order of the hosts does not choose the leaders, and a
     zone that a pod cannot leave gets a second node.
+    Pods get the names that they have in the trace ``names_from``.
     """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
         return _build_machine_setup(
-            machine, for_old_trace, is_untimed, has_old_containers, for_format_9
+            machine, for_old_trace, is_untimed, has_old_containers, for_format_9, names_from
         )
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
@@ -205,6 +209,7 @@ def _build_machine_setup(
     is_untimed: bool,
     has_old_containers: bool,
     for_format_9: bool,
+    names_from: Trace | None,
 ) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
@@ -237,6 +242,8 @@ def _build_machine_setup(
         accepted = load_accepted_outages(machine, loaded.manifests)
         if machine.config is not None and not for_format_9:
             config = with_cluster_config(config, **_stated_fields(machine.config, loaded.config))
+        if names_from is not None:
+            config = with_pod_names_of(names_from, config)
     read = loaded.manifests
     has_generated_nodes = manifests is not None and not read.of_kind("Node")
     nodes = loaded.config.nodes

@@ -104,12 +104,14 @@ class MachineTest:
         is_untimed: bool = False,
         has_old_containers: bool = False,
         for_format_9: bool = False,
+        names_from: Trace | None = None,
     ) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
         self._for_old_trace = for_old_trace
         self._is_untimed = is_untimed
         self._has_old_containers = has_old_containers
         self._for_format_9 = for_format_9
+        self._names_from = names_from
         self.timelines: MachineOutcome | None = None
         self.failed_timeline: MachineOutcome | None = None
         self.last_failure: CaseFailure | None = None
@@ -152,6 +154,7 @@ class MachineTest:
                     is_untimed=self._is_untimed,
                     has_old_containers=self._has_old_containers,
                     for_format_9=self._for_format_9,
+                    names_from=self._names_from,
                 )
             except BadInput as error:
                 self._setup = str(error)
@@ -244,6 +247,7 @@ def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> Abstract
             is_untimed=is_untimed,
             has_old_containers=has_old_containers,
             for_format_9=for_format_9,
+            names_from=trace if for_format_9 else None,
         )
     )
 

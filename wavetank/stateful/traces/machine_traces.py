@@ -28,6 +28,7 @@ from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.traces.disturbances import (
     NO_STEP_POSSIBLE_MESSAGE,
     is_disturbance,
@@ -309,7 +310,9 @@ def _format_exception(error: BaseException) -> str:
 
 
 def _escape_and_truncate(text: str) -> str:
-    text = "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+    text = "".join(
+        each if each.isprintable() else repr(each)[1:-1] for each in hide_in_message(text)
+    )
     return text if len(text) <= MAX_EVIDENCE_LENGTH else f"{text[: MAX_EVIDENCE_LENGTH - 3]}..."
 
 

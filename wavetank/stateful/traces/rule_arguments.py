@@ -32,9 +32,11 @@ import attrs
 
 from wavetank.core.extensions import module_name_for
 from wavetank.core.support.deprecation import present_location
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.json_data import map_strings
 from wavetank.model.plain_classes import CACHED_HASH_SLOT
 from wavetank.model.stored_names import stored_qualified_name
 from wavetank.stateful.execution.scripts import DrawnValues
@@ -161,7 +163,7 @@ def _encode(value: Any, home: str) -> Any:
             frozenset,
         ) else content
     if _is_api_object(value) and decode_object(data := encode_object(value)) == value:
-        return _OBJECT, data
+        return _OBJECT, map_strings(data, hide_in_message)  # a replay looks for the original
     module = "" if kind.__module__ == home else kind.__module__
     name = stored_qualified_name(kind)
     if _find_permitted_class(module, name, home) is not kind:
