@@ -1,6 +1,7 @@
 """Scores the search: how many generated claims that the sampler refutes does a default test pass?
 
     python -m benchmarks.oracle --first-seed 10000 --claims 150 --cpu-limit 3600
+    python -m benchmarks.oracle --control-planes --first-seed 1000 --claims 100 --cpu-limit 3600
 
 The cache keeps the sampler's claims by seed, and the tests' verdicts by the product's source. So a
 run resumes after an interrupt or its CPU limit, and a changed search costs only its own tests. Each
@@ -15,21 +16,43 @@ import os
 import sys
 import tempfile
 from collections import Counter, defaultdict
+from collections.abc import Callable
 from dataclasses import asdict
 from itertools import count, islice
 from pathlib import Path
 from time import process_time
+from typing import NamedTuple
 
 os.environ.pop("CI", None)  # Hypothesis chooses its profile on import
 
-from benchmarks.oracle.applications import generate
+from benchmarks.oracle import applications, control_plane_claims, control_planes
 from benchmarks.oracle.claims import SAMPLES, Claim, find_claims, manifest_text, write_test
 from benchmarks.oracle.misses import explain_miss
+from benchmarks.oracle.sampler import Sample
+from benchmarks.oracle.scripts import Script
 from benchmarks.oracle.verdicts import OTHER, PASSED, REFUTED, UNDECIDED, default_verdict
 
 HERE = Path(__file__).resolve().parent
 OUTDATED = "outdated"
 """The outcome of a pass if the witness does not violate the claim in the present model."""
+
+
+class Subject(NamedTuple):
+    """What the claims are about: applications, or control planes."""
+
+    generate: Callable
+    find_claims: Callable
+    explain_miss: Callable
+    witness_class: type
+
+
+APPLICATIONS = Subject(applications.generate, find_claims, explain_miss, Sample)
+CONTROL_PLANES = Subject(
+    control_planes.generate,
+    control_plane_claims.find_claims,
+    control_plane_claims.explain_miss,
+    Script,
+)
 
 
 class Cache:
@@ -62,7 +85,7 @@ def product_digest():
 def sampled_claims(args, cache):
     """Yield each application and claim, until the sampler would begin after the CPU limit."""
     for seed in args.seeds or count(args.first_seed):
-        application = generate(seed)
+        application = args.subject.generate(seed)
         if application.disturbances > args.disturbances:
             continue
         key = f"{seed} {args.samples} {digest([repr(application)])}"
@@ -70,10 +93,10 @@ def sampled_claims(args, cache):
             if process_time() > args.cpu_limit:
                 return
             began = process_time()
-            claims = list(map(asdict, find_claims(application, args.samples)))
+            claims = list(map(asdict, args.subject.find_claims(application, args.samples)))
             cache.put(key, {"claims": claims, "cpu_seconds": round(process_time() - began, 2)})
         for fields in cache.values[key]["claims"]:
-            yield application, Claim.from_json(fields)
+            yield application, Claim.from_json(fields, args.subject.witness_class)
 
 
 def judge(application, claim, args):
@@ -82,7 +105,7 @@ def judge(application, claim, args):
     result = {"outcome": outcome, "message": message}
     result["cpu_seconds"] = round(process_time() - began, 2)
     if outcome == PASSED:
-        miss = explain_miss(application, claim)
+        miss = args.subject.explain_miss(application, claim)
         result |= {"needs": miss[0], "witness": miss[1]} if miss else {"outcome": OUTDATED}
     return result
 
@@ -117,11 +140,19 @@ def parse_arguments(arguments):
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     add = parser.add_argument
+    add(
+        "--control-planes",
+        dest="subject",
+        action="store_const",
+        const=CONTROL_PLANES,
+        default=APPLICATIONS,
+        help="generate control planes and procedures, and not applications",
+    )
     add("--first-seed", type=int, default=0)
     add("--seeds", type=int, nargs="+", help="only these seeds")
     add("--claims", type=int, default=300, help="stop after this many claims")
     add("--disturbances", type=int, choices=(1, 2, 3), default=3, help="skip seeds that allow more")
-    add("--samples", type=int, default=SAMPLES, help="runs of each application")
+    add("--samples", type=int, default=SAMPLES, help="runs of an application; scales a brute force")
     add("--cpu-limit", type=float, default=600, help="begin nothing new after these seconds")
     add("--test-limit", type=float, default=300, help="CPU-seconds until a test is undecided")
     add("--options", type=json.loads, default={}, help='weaken the tests: {"vary": []}')
@@ -148,8 +179,7 @@ def main(arguments=None):
             name = f"{application.seed}-{claim.measure.replace(' ', '-')}"
             results[name] = result = verdicts.values[key]
             line = "{outcome}, {cpu_seconds} CPU-s {message}".format(**result).strip()
-            subject = ", ".join(filter(None, (application.kind, application.feature)))
-            print(f"seed {application.seed}, {subject}, {claim.measure}: {line}")
+            print(f"seed {application.seed}, {application.title}, {claim.measure}: {line}")
             if result["outcome"] == PASSED:
                 print_miss(application, claim, result, args.cache / f"seed-{name}")
             sys.stdout.flush()

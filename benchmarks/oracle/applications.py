@@ -17,6 +17,37 @@ NODE_FAULTS = ("crash_node", "cut_node", "lose_zone")
 DEFAULT_RANGE, DEFAULT_TOLERATION = (0, 30), 300
 NODE_MILLICORES = 2000
 
+_TEST = """\
+from hypothesis.stateful import invariant
+
+from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
+
+
+def in_phase(state, phase):
+    return [pod for pod in state.pods_of("app") if pod.status.phase == phase]
+
+
+def jobs_with(state, *conditions):
+    jobs = (job for job in state.objects("Job") if job.metadata.name.startswith("app"))
+    return [job for job in jobs if any(c.type in conditions for c in job.status.conditions)]
+
+
+def unfinished_jobs(state):
+    jobs = (job for job in state.objects("Job") if job.metadata.name.startswith("app"))
+    return [job for job in jobs if not job.status.conditions]
+
+
+class Generated(KubeMachine):
+    manifests = "app.yaml"
+    start_converged = True
+{options}
+
+{claim}
+
+
+TestGenerated = Generated.TestCase
+"""
+
 
 @dataclass(frozen=True)
 class Application:
@@ -43,6 +74,14 @@ class Application:
     def disturbances(self):
         """The most faults and user operations in one run."""
         return sum(self.options["faults"].values()) + self.options["max_user_operations"]
+
+    @property
+    def title(self):
+        return ", ".join(filter(None, (self.kind, self.feature)))
+
+    def test_source(self, options, claim):
+        """Return a pytest file. ``options`` and ``claim`` are lines of the class's body."""
+        return _TEST.format(options=options, claim=claim)
 
 
 def generate(seed):

@@ -25,37 +25,6 @@ SAMPLES, CLAIMS_PER_APPLICATION = 16, 2
 MARGINS = (0, 0.1, 0.25)
 """The share of the longest violation by which a deadline is too short, besides one second."""
 
-_TEST = """\
-from hypothesis.stateful import invariant
-
-from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
-
-
-def in_phase(state, phase):
-    return [pod for pod in state.pods_of("app") if pod.status.phase == phase]
-
-
-def jobs_with(state, *conditions):
-    jobs = (job for job in state.objects("Job") if job.metadata.name.startswith("app"))
-    return [job for job in jobs if any(c.type in conditions for c in job.status.conditions)]
-
-
-def unfinished_jobs(state):
-    jobs = (job for job in state.objects("Job") if job.metadata.name.startswith("app"))
-    return [job for job in jobs if not job.status.conditions]
-
-
-class Generated(KubeMachine):
-    manifests = "app.yaml"
-    start_converged = True
-{options}
-
-{claim}
-
-
-TestGenerated = Generated.TestCase
-"""
-
 
 @dataclass(frozen=True)
 class Measure:
@@ -95,8 +64,8 @@ class Claim:
     witness: Sample
 
     @classmethod
-    def from_json(cls, fields):
-        return cls(**fields | {"witness": Sample.from_json(fields["witness"])})
+    def from_json(cls, fields, witness_class=Sample):
+        return cls(**fields | {"witness": witness_class.from_json(fields["witness"])})
 
 
 def measures_of(application):
@@ -136,7 +105,7 @@ def write_test(application, claim_source, folder, **options):
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "app.yaml").write_text(manifest_text(application))
     path = folder / f"test_{folder.name.replace('-', '_')}.py"
-    path.write_text(_TEST.format(options="\n".join(lines), claim=claim_source))
+    path.write_text(application.test_source("\n".join(lines), claim_source))
     return path
 
 
