@@ -3,7 +3,7 @@
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
+from tests.stateful.apps import action_type_names, cause_of, counterexample, deployment, run_test
 from wavetank.engine import climb, search
 from wavetank.engine.search_order import SearchOrder
 from wavetank.search.assumptions.durations import Range
@@ -12,6 +12,7 @@ from wavetank.search.climb.variations import _other_values
 from wavetank.stateful import (
     KubeMachine,
     no_acknowledged_write_is_lost,
+    operations_finish,
     runner,
     within_seconds,
     writes_succeed,
@@ -101,3 +102,35 @@ def test_only_a_deadline_that_is_partly_used_is_within_reach():
     assert is_within_reach("deadline serves", (-40, 20))
     assert not is_within_reach("deadline ends", (-1700, 100))
     assert not is_within_reach("missing pods", (1, 100))
+
+
+FILLING = """
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: few}
+spec: {hard: {count/pods: "7"}}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: report}
+spec:
+  schedule: "*/5 * * * *"
+  successfulJobsHistoryLimit: 5
+  jobTemplate:
+    spec:
+      template:
+        spec: {restartPolicy: Never, containers: [{name: report, image: "report:v1"}]}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("only_climb")
+def test_a_rollout_comes_when_finished_jobs_have_filled_a_quota(app):
+    class Fills(app(deployment(replicas=1), FILLING)):
+        user_operations = ["rollout_restart"]
+        max_user_operations = 1
+        durations = {"report": {"run": 200}}
+        fix_seconds = 0
+        rollouts_end = operations_finish(within=120)
+
+    assert "exceeded quota" in cause_of(counterexample(Fills))

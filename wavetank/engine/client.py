@@ -31,6 +31,13 @@ class Failure(Protocol):
         """Return whether both violate the same claim in the same way."""
 
 
+ETCD_SCALE = 2.5
+"""The small steps of a timeline over a replicated etcd, for each of one without: Raft needs many.
+
+It scales the first turns, the corners and the climb, which would otherwise end after one or two
+timelines. The large limits stay, because they bound the time of a pass.
+"""
+
 F = TypeVar("F", bound=Failure)
 F_co = TypeVar("F_co", bound=Failure, covariant=True)
 
@@ -59,6 +66,7 @@ class SearchBudget:
     - ``only_singles_under``: if given, it plays only single disturbances in the idle cluster, and
       only under the assumptions that this function yields.
     - ``measures``: what shows that a timeline is near a failure. Without any, it does not climb.
+    - ``scale``: the factor for the limits that are meant for a few timelines (see ``ETCD_SCALE``).
     - ``inside_steps``: the step limit for faults inside rules under the luckiest assumptions. The
       other assumptions share as many.
     """
@@ -70,6 +78,7 @@ class SearchBudget:
     wants_margins: bool = False
     only_singles_under: Callable[[AssumptionSpace], Iterable[Assumptions]] | None = None
     measures: tuple[Measure, ...] = tuple(Measure)
+    scale: float = 1
     inside_steps: float = 0
 
 

@@ -34,9 +34,10 @@ def climb(client: Client[F], order: SearchOrder, coverage: Coverage) -> Timeline
     def show() -> None:
         show_progress(lambda: f"varying the timelines nearest to a failure: {search.played:,}")
 
+    base = min(BASE_SHARE * budget.steps, MAX_BASE_STEPS)
     search = ClimbSearch(
-        min(BASE_SHARE * budget.steps, MAX_BASE_STEPS) + SHARE_OF_SPENT * order.spent,
-        CLIMB_SHARE * budget.steps,
+        budget.scale * base + SHARE_OF_SPENT * order.spent,
+        budget.scale * CLIMB_SHARE * budget.steps,
         order.space,
         budget.measures,
         budget.max_disturbances,

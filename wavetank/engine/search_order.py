@@ -3,8 +3,11 @@
 1. The first single disturbances under each of the main assumptions, and then the others.
 2. The single disturbances under each other placement of a control plane's leaders.
 3. The single disturbances in the further corners of the durations, and between them.
-4. The sequences that hit the retries of a Job, under each of the main assumptions.
-5. Other timings and pairs, under each of the main assumptions.
+4. The sequences that hit the retries of a Job, and the faults inside rules.
+5. The pairs at the main places.
+6. Other timings and the other pairs.
+
+The last three run under each of the main assumptions and placements of the leaders.
 """
 
 from __future__ import annotations
@@ -21,6 +24,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.corners import further_corners, inner_points
 from wavetank.search.timelines.search import (
+    MAIN_PAIRS,
     STAGE_SHARES,
     SearchStage,
     TimelineCoverage,
@@ -59,6 +63,7 @@ class SearchOrder:
         self._searches: dict[Assumptions, TimelineSearch] = {}
         self._ended: dict[Assumptions, TimelineCoverage] = {}
         self._spent_in_corners = 0.0
+        self._first_turn = FIRST_TURN_STEPS * client.budget.scale
         self.main: list[Assumptions] = []
         self.corners: list[Assumptions] = []
         self.between: list[Assumptions] = []
@@ -80,6 +85,8 @@ class SearchOrder:
             if search.stage in (SearchStage.RETRIES, SearchStage.INSIDE):
                 yield search.continue_until(SearchStage.INSIDE)
         for search in self._searches.values():
+            yield search.continue_until(MAIN_PAIRS)
+        for search in self._searches.values():
             yield search.continue_until(SearchStage.INSIDE_PAIRS)
 
     def singles(self) -> Iterator[TimelineSearch]:
@@ -88,7 +95,7 @@ class SearchOrder:
             self.main.append(assumptions)
             if (search := self._new_search(assumptions)) is not None:
                 self._searches[assumptions] = search
-                steps = inf if self.space is None else FIRST_TURN_STEPS
+                steps = inf if self.space is None else self._first_turn
                 yield search.continue_until(SearchStage.SINGLES, steps)
         for search in self._searches.values():
             yield search.continue_until(SearchStage.SINGLES)
@@ -125,12 +132,12 @@ class SearchOrder:
         """Yield the turns of the further corners and the points between, each with a ``change``."""
         if self.space is not None:
             self.corners, self.between = further_corners(self.space), inner_points(self.space)
-        left = CORNERS_SHARE * self._client.budget.steps
+        left = CORNERS_SHARE * self._client.budget.steps * self._client.budget.scale
         for number, assumptions in enumerate(map(change, (*self.corners, *self.between))):
             if left <= 0 and number >= MIN_CORNERS:
                 return
             if (search := self._new_search(assumptions, only_singles=True)) is not None:
-                yield search.continue_until(SearchStage.SINGLES, max(left / 2, FIRST_TURN_STEPS))
+                yield search.continue_until(SearchStage.SINGLES, max(left / 2, self._first_turn))
                 self._ended[assumptions] = search.coverage()
                 self._spent_in_corners += search.spent
                 left -= search.spent + self.warm_up_steps

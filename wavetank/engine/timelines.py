@@ -51,7 +51,9 @@ def new_timeline_search(
         steps *= LEADERS_SCALE / min(max(others, 1), MAX_SHARING_LEADERS)
         later_share = LEADERS_PAIR_SHARE
     later_share = 0 if only_singles else later_share
-    search = TimelineSearch(steps, size, assumptions, later_share, is_shareable=True)
+    search = TimelineSearch(
+        steps, size, assumptions, later_share, is_shareable=True, has_early_pairs=True
+    )
     if assumptions == LUCKIEST and client.budget.varies and client.budget.measures:
         search.lower_limit(SearchStage.PAIRS, CLIMB_SHARE * steps)
     if assumptions.leaders:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import islice, pairwise
 
 from attrs import define, field, frozen
 
@@ -21,6 +21,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.search.climb.nearness import Measure, Meter, Scores, is_deadline
 from wavetank.search.timelines.disturbances import possible_disturbances
+from wavetank.search.timelines.leader_targets import leader_rank
 from wavetank.search.timelines.playback import (
     InjectionPoints,
     InjectionPriority,
@@ -40,6 +41,9 @@ from wavetank.search.timelines.timeline import (
 
 HEAL = "heal the faults"
 """The kind of move that ends the faults early. The others are named after their rules."""
+
+WAIT = "wait"
+"""The kind of move that disturbs nothing, and prolongs a run whose CronJobs fill a quota."""
 
 
 @frozen
@@ -87,7 +91,7 @@ class Measured:
     @property
     def size(self) -> int:
         """The number of its disturbances."""
-        return sum(each.kind != HEAL for each in self.moves)
+        return sum(each.kind not in (HEAL, WAIT) for each in self.moves)
 
     @property
     def kinds_of_moves(self) -> tuple[str, ...]:
@@ -128,6 +132,9 @@ class MovePlayer:
             return
         played.kinds = self._kinds(subject, played.size)
         played.places = _play_out(subject, meter)
+        is_filling = subject.schedule.was_cut_short and Measure.USED_QUOTA in meter.nearest
+        if is_filling and not played.size:
+            played.kinds.append(WAIT)
         subject.finish(False)
         played.nearest = meter.nearest
 
@@ -161,12 +168,16 @@ class MovePlayer:
         return [*(_kind_of(each) for each in subject.rule_choices()), *names, *kinds]
 
     def _choices(self, subject: TimelineTarget, move: Move) -> Sequence[Disturbance]:
+        if move.kind == WAIT:  # there is nothing to heal, but the run plays out anew
+            return [HealFaults()]
         if move.kind == HEAL:
             return [HealFaults()] if subject.schedule.outages.held else []
         if rows := [each for each in subject.rules if each.name == move.kind]:
             actions = subject.select(possible_disturbances(rows, subject.run.state))
-            harm = _harm_by_target(control_plane_of(subject.run.state), is_deadline(move.measure))
-            return sorted(actions, key=lambda each: -harm[_target_of(each)])
+            plane = control_plane_of(subject.run.state)
+            harm = _harm_by_target(plane, is_deadline(move.measure))
+            by_leaders = leader_rank(plane)
+            return sorted(actions, key=lambda each: (-harm[_target_of(each)], by_leaders(each)))
         calls = dict.fromkeys((*subject.rule_choices(), *self._calls))
         return [each for each in calls if _kind_of(each) == move.kind]
 
@@ -208,8 +219,15 @@ def _play_out(subject: TimelineTarget, meter: Meter) -> list[Place]:
             scores[SchedulePoint(number, is_early=True)] = after
         points.take(action)
     ranks = {point: rank for point, rank in points.ranks.items() if rank < InjectionPriority.BUSY}
+    # The first wait stands for the start, even after work that changes nothing, such as etcd's.
+    for point in islice(scores, 1):
+        ranks.setdefault(point, InjectionPriority.MAIN)
     # A container that begins to listen changes no object, but may end an outage.
     for (point, now), (_, later) in pairwise(scores.items()):
         if point.is_early and any(name not in later or later[name] < now[name] for name in now):
             ranks.setdefault(point, InjectionPriority.TIMER)
+    # A failover ends an outage, but a fault of the successor at that moment continues it.
+    for (_, before), (point, now) in pairwise(list(scores.items())):
+        if point in points.failovers:
+            scores[point] = before | now
     return [Place(point, each, ranks[point]) for point, each in scores.items() if point in ranks]

@@ -6,6 +6,7 @@ that only returns true or false, so the pods that differ from the start stand in
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from enum import StrEnum
 from typing import TypeAlias
 
@@ -13,6 +14,8 @@ from wavetank.core.runs.fair_schedule import FINAL_TIME_JUMP_SECONDS
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.workloads import ROLLING_UPDATE_KINDS
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.apiserver.admission.quota_usage import parse_quota_entries
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.search.timelines.target import TimelineTarget
 
@@ -37,6 +40,7 @@ class Measure(StrEnum):
     EXTRA_PODS = "extra pods"
     PENDING_PODS = "pending pods"
     FAILED_ATTEMPTS = "failed attempts of Jobs"
+    USED_QUOTA = "used quota"
 
 
 def is_deadline(measure: str) -> bool:
@@ -87,11 +91,21 @@ class Meter:
         return {each: _count(plane, each) for each in self._of_pods}
 
 
+def _percentages_used(plane: ControlPlane) -> Iterator[int]:
+    """Yield the part that is in use of each limit of each ResourceQuota."""
+    for quota in plane.objects("ResourceQuota"):
+        used = parse_quota_entries(nested_object(quota.status.rest, "used"))
+        for name, limit in parse_quota_entries(nested_object(quota.status.rest, "hard")).items():
+            yield 100 * used.get(name, 0) // max(limit, 1)
+
+
 def _count(plane: ControlPlane, measure: Measure) -> int:
     if measure is Measure.MISSING_PODS:
         servers = (each for kind in ROLLING_UPDATE_KINDS for each in plane.objects(kind))
         return -sum(len(plane.serving_pods(each)) for each in servers)
     if measure is Measure.FAILED_ATTEMPTS:
         return sum(job.status.failed or 0 for job in plane.objects("Job"))
+    if measure is Measure.USED_QUOTA:
+        return max(_percentages_used(plane), default=0)
     phase = "Running" if measure is Measure.EXTRA_PODS else "Pending"
     return sum(pod.status.phase == phase for pod in plane.objects(Pod))

@@ -11,7 +11,7 @@ from typing import TypeAlias
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
-from wavetank.search.climb.moves import Measured, MovePlayer
+from wavetank.search.climb.moves import WAIT, Measured, Move, MovePlayer
 from wavetank.search.climb.nearness import Measure, Score, Scores, is_within_reach
 from wavetank.search.climb.variations import Change, Recipe, further_moves, variations
 from wavetank.search.timelines.search import MAX_CACHED_STEPS, REPLAYED_STEP_COST
@@ -39,7 +39,7 @@ _Play: TypeAlias = Callable[[TimelineTarget], None]
 class ClimbSearch:
     """One climb. It is deterministic, and is played in one process.
 
-    - ``steps``: the small steps after which it ends, unless it keeps getting nearer to a deadline.
+    - ``steps``: the small steps after which it ends, unless it keeps getting nearer to a limit.
     - ``most_steps``: those after which it ends in any case.
     - ``start_cost``: returns the steps that the start under new assumptions counts as, or None if
       the cluster does not start under them.
@@ -95,11 +95,27 @@ class ClimbSearch:
         half = self._left / 2
         for assumptions in (*reversed(self._space.timings()), LUCKIEST):
             if (start := (yield from self._measure((assumptions, ())))) is not None:
-                moves = further_moves(start, Measure.MISSING_PODS, {})
-                for move in takewhile(lambda each: not each.place + each.target, moves):
-                    if self._left > half:
-                        yield from self._measure((assumptions, (move,)))
+                if (fullest := (yield from self._fill_quota(start, half))) is not start:
+                    yield from self._try_each_kind(fullest, Measure.USED_QUOTA, half)
+                yield from self._try_each_kind(start, Measure.MISSING_PODS, half)
                 return
+
+    def _try_each_kind(self, parent: Measured, measure: Measure, reserve: float) -> Iterator[_Play]:
+        moves = further_moves(parent, measure, {})
+        for move in takewhile(lambda each: not each.place + each.target, moves):
+            if self._left > reserve and move.kind != WAIT:
+                yield from self._measure((parent.timeline.assumptions, (*parent.moves, move)))
+
+    def _fill_quota(self, run: Measured, reserve: float) -> Generator[_Play, None, Measured]:
+        """Prolong an undisturbed run for as long as it uses more and more of a quota."""
+        wait = Move(Measure.USED_QUOTA, 0, WAIT, 0)
+        while WAIT in run.kinds and self._left > reserve:
+            longer = yield from self._measure((run.timeline.assumptions, (*run.moves, wait)))
+            if longer is None or _most_used_quota(longer) <= _most_used_quota(run):
+                break
+            run = longer
+            self._renew_steps()
+        return run
 
     def _measures_in_turn(self, number: int) -> list[str]:
         near = [name for name, score in self._best.items() if is_within_reach(name, score)]
@@ -196,9 +212,16 @@ class ClimbSearch:
     def _note_progress(self, measure: str, score: Score) -> None:
         self._best[measure] = score
         if is_within_reach(measure, score):
-            added = min(PATIENCE * self._steps - self._left, self._reserve)
-            self._left += added
-            self._reserve -= added
+            self._renew_steps()
+
+    def _renew_steps(self) -> None:
+        added = min(PATIENCE * self._steps - self._left, self._reserve)
+        self._left += added
+        self._reserve -= added
+
+
+def _most_used_quota(run: Measured) -> int:
+    return (run.nearest or {}).get(Measure.USED_QUOTA, (0, 0))[0]
 
 
 def _is_dead_end(parent: Measured, child: Measured, measure: str) -> bool:

@@ -31,6 +31,7 @@ from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import HEARTBEAT_SECONDS, kubelet_process_name
 from wavetank.search.timelines.disturbances import request_fault_rules
 from wavetank.search.timelines.job_runs import JobRunPoints
+from wavetank.search.timelines.leader_targets import current_leaders
 from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.timeline import (
     Disturbance,
@@ -52,7 +53,10 @@ class InjectionPriority(IntEnum):
     """How early a place is tried."""
 
     MAIN = 0
-    """At once, when the cluster is first idle, and when the effects have played out."""
+    """At once, when the cluster is first idle, and when the effects have played out.
+
+    After a disturbance, so is each moment at which a control plane's leaders have changed.
+    """
 
     TIMER = 1
     """Just before a timer that changes something, and when the cluster is idle after it."""
@@ -68,6 +72,7 @@ class InjectionPoints:
     - ``actors``: for a place in the midst of work, the process whose step it follows.
     - ``due``: for a place just before a timer, the process that acts on that timer.
     - ``while_down``: those of them at which a fault is in place and time has passed or will pass.
+    - ``failovers``: the places at which etcd's leader or a holder of a Lease has just changed.
     - ``writers``: the processes that changed something.
     - ``has_container_steps``: whether a container started or stopped.
     - ``job_runs``: the places in the runs of Jobs, if they are wanted.
@@ -84,6 +89,8 @@ class InjectionPoints:
         self.actors: dict[SchedulePoint, str] = {}
         self.due: dict[SchedulePoint, str] = {}
         self.while_down: list[SchedulePoint] = []
+        self.failovers: set[SchedulePoint] = set()
+        self._leaders = current_leaders(control_plane_of(subject.run.state))
         self.writers: dict[str, None] = {}
         self.has_container_steps = False
         self._subject, run = subject, subject.run
@@ -106,6 +113,7 @@ class InjectionPoints:
         if isinstance(action, PassTime):
             self._note_roles(control_plane_of(before), here)
             self._record_idle(here, is_down)
+            self._note_failover(control_plane_of(before), here)
             self._note_jobs(control_plane_of(before), here, action.seconds)
             # A schedule that observes listening splits the last second off a longer wait.
             is_last_second = subject.schedule.observes_listening and here not in self.ranks
@@ -152,6 +160,13 @@ class InjectionPoints:
             self._last_change = here
             self.ranks[here] = InjectionPriority.BUSY
         self._idle_roles = roles
+
+    def _note_failover(self, plane: ControlPlane, here: SchedulePoint) -> None:
+        now = current_leaders(plane)
+        if now != self._leaders and self._subject.is_disturbed and not self._is_recovering:
+            self.failovers.add(here)
+            self.ranks[here] = InjectionPriority.MAIN
+        self._leaders = now
 
     def _record_idle(self, here: SchedulePoint, is_down: bool) -> None:
         if self._last_change is not None:

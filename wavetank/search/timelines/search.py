@@ -63,6 +63,10 @@ _STAGE_TITLES = {
 }
 
 
+MAIN_PAIRS = SearchStage.VARIATIONS - 0.5
+"""The position among the stages of the pairs at the main places, if they are played early."""
+
+
 @define(eq=False)
 class _Task:
     """A ``timeline`` to play, or one of its slots with the disturbances that are ``left`` there.
@@ -185,6 +189,7 @@ class TimelineSearch:
       only singles are played.
     - ``is_shareable``: whether other processes may play its visits. Each slot then has its own
       random numbers, and a visit's cost does not depend on what ``known`` really holds.
+    - ``has_early_pairs``: whether the pairs at the main places come before the other timings.
     - ``known``: the step cache that all subjects must use.
     - ``timeline``: the one that is being played, or was played last.
     - ``spent``: the steps that have been charged to the limits.
@@ -198,7 +203,9 @@ class TimelineSearch:
         later_share: float = 1.0,
         *,
         is_shareable: bool = False,
+        has_early_pairs: bool = False,
     ) -> None:
+        self._has_early_pairs = has_early_pairs
         self.known, self.timeline = StepCache(), Timeline(assumptions=assumptions)
         self._explored = ExploredStates()
         self._limits = {
@@ -221,11 +228,11 @@ class TimelineSearch:
         self._spare_openings: deque[tuple[int, ...]] = deque()
         self.spent = 0.0
         self._pause_at = inf
-        self._last_stage = max(SearchStage)
+        self._last_stage: float = max(SearchStage)
         self._add_openings([()])
 
-    def continue_until(self, last_stage: SearchStage, steps: float = inf) -> Self:
-        """Let iteration pause after a stage, or after this number of further steps."""
+    def continue_until(self, last_stage: float, steps: float = inf) -> Self:
+        """Let iteration pause after a stage or ``MAIN_PAIRS``, or after this many further steps."""
         self._last_stage, self._pause_at = last_stage, self.spent + steps
         return self
 
@@ -242,7 +249,7 @@ class TimelineSearch:
         """Set aside the tasks of a stage that has reached its limit. Return whether any is left."""
         while self._queue and self._limits[self._queue[0][2].stage] <= 0:
             self._skipped.append(heappop(self._queue))
-        is_due = bool(self._queue) and self._queue[0][2].stage <= self._last_stage
+        is_due = bool(self._queue) and self._queue[0][0][0] <= self._last_stage
         return is_due and self.spent < self._pause_at
 
     def upcoming(self) -> Iterator[Visit]:
@@ -257,9 +264,9 @@ class TimelineSearch:
         # Walks the heap in order. Each item has an entry's index, and the visits of it so far.
         frontier = [(*queue[0][:2], 0, 0)]
         while frontier:
-            _, serial, index, ahead = heappop(frontier)
+            key, serial, index, ahead = heappop(frontier)
             task = queue[index][2]
-            if limits[task.stage] <= 0 or task.stage > self._last_stage:
+            if limits[task.stage] <= 0 or key[0] > self._last_stage:
                 return
             yield task.visit(ahead)
             cost, count = self._costs.get(task.stage, (0.0, 1))
@@ -277,7 +284,7 @@ class TimelineSearch:
     @property
     def stage(self) -> SearchStage | None:
         """The stage of the next timeline, or None if the search has ended or reached its limits."""
-        return SearchStage(int(self._queue[0][0][0])) if self._queue else None
+        return self._queue[0][2].stage if self._queue else None
 
     def lift_limit(self, stage: SearchStage) -> None:
         """Let a stage run to its end, for a caller that stops the search itself."""
@@ -385,7 +392,10 @@ class TimelineSearch:
             task.calls[each.rule] += 1
             if task.calls[each.rule] < MAX_CALLS_PER_RULE:
                 task.left.append(each)
-        if task.left:
+        if task.left and task.stage is SearchStage.PAIRS:
+            # It takes no new number, so the early pairs do not change the samples of later tasks.
+            heappush(self._queue, (self._priority(task, task.visits), task.number, task))
+        elif task.left:
             self._enqueue(self._priority(task, task.visits), task)
 
     def _add_extensions(self, parent: _Task, result: VisitResult) -> None:
@@ -451,12 +461,18 @@ class TimelineSearch:
             self._enqueue((task.stage, InjectionPriority.MAIN, -1), task)
 
     def _priority(self, task: _Task, visits: int) -> tuple[float, ...]:
-        """Within a stage and rank, the least visited slots and those before a timer come first."""
+        """Within a stage and rank, the least visited slots come first.
+
+        One before a timer or after a failover is a visit ahead of the others.
+        """
         assert task.slot is not None
         draw = 0.0
         if task.stage not in (SearchStage.SINGLES, SearchStage.INSIDE):
             draw = (self._random or Random(task.number << 32 | visits)).random()
-        return task.stage, task.slot.rank, visits + draw - bool(task.slot.due)
+        slot = task.slot
+        is_main_pair = task.stage is SearchStage.PAIRS and slot.rank is InjectionPriority.MAIN
+        position = MAIN_PAIRS if is_main_pair and self._has_early_pairs else task.stage
+        return position, slot.rank, visits + draw - bool(slot.due or slot.is_failover)
 
     def _enqueue(self, key: tuple[float, ...], task: _Task) -> None:
         self._serial += 1

@@ -29,6 +29,7 @@ from wavetank.search.timelines.disturbances import (
 from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.inside_rules import CallPlaces
 from wavetank.search.timelines.job_runs import JobRunPoints, RunningJob
+from wavetank.search.timelines.leader_targets import leader_rank
 from wavetank.search.timelines.node_order import MAX_UNRANKED_NODES, node_rank
 from wavetank.search.timelines.playback import (
     InjectionPoints,
@@ -74,6 +75,7 @@ class Slot:
 
     ``is_last`` says that no timeline will add another after it. A slot with a ``job`` is at the
     start or the end of its run, and takes only own rules and the disturbances that hit that Job.
+    ``is_failover`` says that a control plane's leaders have just changed.
     """
 
     point: SchedulePoint
@@ -82,6 +84,7 @@ class Slot:
     due: str = ""
     is_last: bool = False
     job: RunningJob | None = None
+    is_failover: bool = False
 
 
 @frozen
@@ -252,7 +255,8 @@ class VisitPlayer:
     ) -> list[Disturbance]:
         """Return the disturbances that are possible here, with their kinds in turn.
 
-        Before a timer, those that stop its process are first.
+        Before a timer, those that stop its process are first. Within a kind, those that hit a
+        control plane's leaders are.
         """
         run = subject.run
         if slot.point.small_steps is not None:
@@ -279,6 +283,8 @@ class VisitPlayer:
         elif len((plane := control_plane_of(run.state)).nodes) > MAX_UNRANKED_NODES:
             rank = node_rank(plane, subject.claimed_services())
             groups = [sorted(each, key=rank) for each in groups]
+        by_leaders = leader_rank(control_plane_of(run.state))
+        groups = [sorted(each, key=by_leaders) for each in groups]
         return sorted(
             interleave(map(iter, groups)), key=lambda e: process_stopped_by(e) != slot.due
         )
@@ -293,7 +299,13 @@ class VisitPlayer:
         settle_and_recover(subject, places=points)
         subject.finish(rank is InjectionPriority.MAIN)
         result.slots = [
-            Slot(point, max(rank, own_rank), points.actors.get(point), points.due.get(point, ""))
+            Slot(
+                point,
+                max(rank, own_rank),
+                points.actors.get(point),
+                points.due.get(point, ""),
+                is_failover=point in points.failovers,
+            )
             for point, own_rank in points.ranks.items()
             if may_be_disturbed
             if point.after <= points.repeats_after or own_rank is InjectionPriority.MAIN

@@ -17,10 +17,10 @@ from wavetank.search.assumptions.leaders import ETCD_LEADER, LEASE_HOLDER, Leade
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.support.side_effects import SharedState
 
-_POD_NAMES = "pod|endpoints|object|requests|machine|store$|kubectl|converge|claim|take$"
+_POD_NAMES = "pod|endpoints|object|requests|machine|^store$|kubectl|converge|claim|^take$"
 """Parts of the names by which code can read pods, or wait for them."""
 
-_HOST_NAMES = "host|etcd|member|leader|lease|server|process|plane|api_client|inject|take$"
+_HOST_NAMES = "host|etcd|member|leader|lease|server|process|plane|api_client|inject|^take$"
 """Parts of the names by which code can single out a host, or something that runs on one."""
 
 _LEASE_NAMES = "controller|lease|process|inject"

@@ -11,15 +11,16 @@ from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.errors import BadInput
-from wavetank.engine.client import Play, SearchBudget, TimelineOutcome
+from wavetank.engine.client import ETCD_SCALE, Play, SearchBudget, TimelineOutcome
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.climb.nearness import Measure
 from wavetank.search.timelines.search import TimelineSearch
-from wavetank.search.timelines.target import is_user_invariant
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.assumptions import has_claims_to_vary
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.relevance import Relevance
 from wavetank.stateful.options.setup import MachineSetup, generates_clusters
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.parallel_timelines import SharedSearch
@@ -65,9 +66,8 @@ def _max_disturbances(machine: ModelMachine[Any] | type[ModelMachine[Any]]) -> i
 def _measures_of(machine: type[ModelMachine[Any]], setup: MachineSetup) -> tuple[Measure, ...]:
     """Return what shows that a run is near a failure. Pods say nothing about the control plane."""
     own = definitions_of(machine)
-    if not own.claims_only_control_plane or any(
-        map(is_user_invariant, setup.start.checker.invariants)
-    ):
+    cluster = control_plane_of(setup.start.state).config
+    if not own.control_plane_claims or Relevance(machine, setup.start.model, cluster).has_pods:
         return tuple(Measure)
     return (Measure.DEADLINE,) if own.deadlines else ()
 
@@ -94,6 +94,7 @@ class MachineClient:
             reduces=bool(read_option(cls, "reduce")),
             wants_margins=self.test.wants_margins,
             measures=_measures_of(cls, execution.setup),
+            scale=1 if control_plane_of(machine.state).etcd is None else ETCD_SCALE,
             inside_steps=steps * (INSIDE_PROCEDURE_SHARE if has_procedure else INSIDE_RULE_SHARE),
         )
 
