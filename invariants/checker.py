@@ -177,6 +177,12 @@ class Checker(Generic[W]):
         """Return the time until which a fair run must go on to decide its deadlines; 0 for none."""
         return 0 if self._stopwatch is None else self._stopwatch.last_deadline(readings.monitors)
 
+    def steady_seconds(self, readings: CheckerState, state: W, limit: int) -> int:
+        """Return how far time may jump, up to ``limit``, so that its deadlines miss no second."""
+        if self._stopwatch is None:
+            return limit
+        return self._stopwatch.steady_seconds(readings.ghosts, state, limit)
+
     def read(
         self, readings: CheckerState, before: W, action: Action, transition: Transition[W]
     ) -> tuple[CheckerState, tuple[Finding, ...]]:

@@ -7,17 +7,19 @@ are part of the checker's state, so every driver, the shrinker and replay agree 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from wavetank.invariants.deadlines.fair_time import FairTimeTracker
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.deadlines.watched_clock import steady_seconds
 from wavetank.invariants.evaluation import (
     EvidenceList,
     NamedValues,
     evaluate_whole_view,
     unexcused_evidence,
 )
-from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.invariant import Invariant, is_user_declared
 from wavetank.model.interface import Action, Model
 from wavetank.model.values import frozen
 
@@ -80,13 +82,35 @@ class DeadlineTracker:
             tracker = FairTimeTracker()
         if (updated := tracker.after(self._model, before, action, after)) is not tracker:
             monitors = monitors.set(_FAIR_TIME_KEY, updated)
-        return self._update(
-            monitors,
-            ghosts,
-            after,
-            evidence,
-            lambda: tracker.fair_seconds(self._model, before, after),
-        )
+        fair_seconds = partial(tracker.fair_seconds, self._model, before, after)
+        timed = self._update(monitors, ghosts, after, evidence, fair_seconds)
+        if control_plane_of(after).clock > control_plane_of(before).clock:
+            for inv in self._limits:
+                if inv.name in monitors and inv.name not in timed:
+                    evidence += self._ended(inv, monitors[inv.name], ghosts, before, fair_seconds())
+        return timed
+
+    def steady_seconds(self, ghosts: NamedValues, state: Any, limit: int) -> int:
+        """Return the seconds, up to ``limit``, for which users' invariants keep their values."""
+        for inv in filter(is_user_declared, self._limits):
+            limit = steady_seconds(state, partial(self._evaluate, inv, ghosts), limit)
+        return limit
+
+    def _evaluate(self, inv: Invariant, ghosts: NamedValues, state: Any) -> EvidenceList:
+        evidence: EvidenceList = []
+        if inv.needs is None or inv.needs(self._components[inv.component](state)):
+            evaluate_whole_view(inv, self._view(inv, state), ghosts, evidence)
+        return evidence
+
+    def _ended(
+        self, inv: Invariant, timing: Any, ghosts: NamedValues, before: Any, elapsed: int
+    ) -> EvidenceList:
+        """Return the evidence if a violation was overdue before a jump of the clock ended it."""
+        evaluate = partial(self._evaluate, inv, ghosts)
+        seconds = timing.seconds + steady_seconds(before, evaluate, elapsed)
+        if seconds <= self._limits[inv] or not unexcused_evidence(said := evaluate(before), ghosts):
+            return []
+        return [*said, (inv, f"false for {seconds} s, and the limit is {self._limits[inv]} s")]
 
     def _applies_to(self, state: Any) -> bool:
         return any(

@@ -55,7 +55,7 @@ class RequestCache:
 def _routes_alike(one: ControlPlane, two: ControlPlane) -> bool:
     """Return whether every request certainly has the same outcome in both states."""
     if (
-        one.clock != two.clock
+        one.clock is not two.clock  # a deadline may watch what its clock is compared with
         or one.config is not two.config
         or one.machines is not two.machines
         or one.nodes != two.nodes

@@ -125,6 +125,9 @@ class FairSchedule:
     before_time_passes: Callable[[int], Action | int] | None = None
     """Is given the seconds that a wait is about to pass. Returns fewer, or a step to take first."""
 
+    limit_jump: Callable[[int], int] = int
+    """Is given the seconds of a jump. Returns fewer if a condition with a deadline may change."""
+
     pass_start: Any = None
     """The state in which the last pass began."""
 
@@ -350,7 +353,11 @@ class FairSchedule:
             is_past_deadlines = clock >= max(last_due, waits_until())
             is_quiet = not waits or (is_past_deadlines and not has_lease_traffic(self._plane))
             if is_quiet:
-                yield self._tick(max(FINAL_TIME_JUMP_SECONDS, waits_until() - clock))
+                seconds = max(FINAL_TIME_JUMP_SECONDS, waits_until() - clock)
+                tick = self._tick(seconds)
+                yield tick
+                if not has_lease_traffic(self._plane):
+                    yield from self.pass_time(seconds - tick.seconds)
                 return
             awaits_job = jobs.are_running(self._plane)
             has_many_changes = self._changes - changes > MAX_CHANGES
@@ -386,9 +393,9 @@ class FairSchedule:
         return self._last_plane is None or has_cluster_changed(self._last_plane, plane)
 
     def _tick(self, seconds: int) -> PassTime:
-        return PassTime(
-            min(seconds, *LEADER_ELECTION_TIME_STEPS) if has_lease_traffic(self._plane) else seconds
-        )
+        if has_lease_traffic(self._plane):
+            seconds = min(seconds, *LEADER_ELECTION_TIME_STEPS)
+        return PassTime(self.limit_jump(seconds) if seconds > 1 else seconds)
 
 
 @lru_cache(64)

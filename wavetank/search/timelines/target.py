@@ -79,6 +79,9 @@ class TimelineTarget:
         self._is_too_long = is_too_long
         self.rules = disturbance_rules(start)
         self.schedule = FairSchedule(start.model, lambda: self._run.state)
+        self.schedule.limit_jump = lambda seconds: self._run.checker.steady_seconds(
+            self._run.readings, self._run.state, seconds
+        )
 
     @property
     def run(self) -> Run[Any]:

@@ -213,6 +213,7 @@ class Execution(Generic[W]):
             self.definitions.invariants, self.definitions.deadlines, self._model_time
         )
         self._uninitialized = set(self.definitions.initializers)
+        self._invariants_act = False
         self._schedule = self._new_schedule()
         self.raft_schedule = self._new_raft_schedule()
         self.refusal: Refusal | None = None
@@ -246,6 +247,7 @@ class Execution(Generic[W]):
         schedule_class = RealProgramSchedule if is_real else FairSchedule
         schedule = schedule_class(self.run.model, lambda: self.run.state)
         schedule.observes_listening = True
+        schedule.limit_jump = self._limit_jump
         schedule.routes_before_ready = self.definitions.has_request_claim and not is_real
         schedule.outages.durations = self.setup.fault_seconds
         return schedule
@@ -294,6 +296,23 @@ class Execution(Generic[W]):
                 "@within_seconds needs KubeMachine, NetworkMachine or FullMachine"
             )
         return control_plane_of(self.run.state).clock
+
+    def _limit_jump(self, seconds: int) -> int:
+        """Return how many of these seconds may pass at once, so that a deadline sees each."""
+        own = self.own_invariants
+        seconds = self.run.checker.steady_seconds(self.run.readings, self.run.state, seconds)
+        is_checking = self._checks is not CheckStatus.PAUSED and self.phase > RunPhase.CONSTRUCTING
+        if not (own.has_deadlines and is_checking):
+            return seconds
+        self.check_last_action()
+        if self._invariants_act:  # they cannot be evaluated in advance
+            return max(seconds - 1, 1) if own.false_since else seconds
+        status = self._checks
+        self._checks = CheckStatus.PAUSED
+        try:
+            return own.limit_jump(self.machine, not self._uninitialized, seconds)
+        finally:
+            self._checks = status
 
     def steps_for(self, action: Action) -> Iterable[Action]:
         """Return the steps to take for an action. With fair time, work comes before waiting."""
@@ -514,6 +533,7 @@ class Execution(Generic[W]):
         finally:
             if status is not CheckStatus.PAUSED:
                 has_acted = len(self.run.actions) > steps
+                self._invariants_act |= has_acted
                 self._checks = CheckStatus.STALE if has_acted else CheckStatus.CHECKED
         self.running = running
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import nullcontext
 from functools import partial
 from inspect import isfunction, unwrap
@@ -12,9 +12,11 @@ from typing import Any, TypeVar
 from attrs import define, field, frozen
 from hypothesis.errors import InvalidDefinition
 
+from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.deadlines.watched_clock import steady_seconds
 from wavetank.invariants.feasibility.z3_checks import Z3Disagreement
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.validation import InvalidInvariantError
@@ -171,9 +173,14 @@ class UserInvariantChecker:
         self.false_since: dict[str, int] = {}
         self.has_failed = False
         self._last_false: dict[str, tuple[int, BaseException]] = {}
+        self._steady = range(0)
         self._ended: dict[str, tuple[int, int]] = {}
         self._progress: dict[str, _SubjectProgress] = {}
         self.deferred: list[SubjectFailure] = []
+
+    @property
+    def has_deadlines(self) -> bool:
+        return bool(self._deadlines)
 
     def unused_name(self, name: str) -> str:
         """Return the name, with a number if an invariant has it already."""
@@ -190,11 +197,10 @@ class UserInvariantChecker:
         """Raise the first failure. ``on_begin`` is called with each name before it is evaluated."""
         for each in self.invariants:
             on_begin(name := each.function.__name__)
-            applies = is_initialized or each.check_during_init
-            if not applies or not all(condition(machine) for condition in each.preconditions):
-                self.false_since.pop(name, None)
-                for subject in self._progress[name].false if name in self._progress else ():
-                    self.false_since.pop(deadline_key(name, subject), None)
+            if not _applies(each, machine, is_initialized):
+                subjects_false = self._progress[name].false if name in self._progress else ()
+                for subject in ("", *subjects_false):
+                    self._close_deadline(deadline_key(name, subject))
                 continue
             self.evaluated.add(name)
             if name in machine._wavetank_test.ignored_claims:
@@ -215,6 +221,52 @@ class UserInvariantChecker:
                 except AssertionError:
                     self.has_failed = True
                     raise
+
+    def limit_jump(self, machine: Any, is_initialized: bool, seconds: int) -> int:
+        """Return how many of these seconds can pass before one with a deadline may change.
+
+        This evaluates them once more, in a copy of the run, and records nothing.
+        """
+        execution = machine._wavetank
+        run = execution.run
+        recorded = self.false_since
+        changed: set[str] = set()
+
+        def evaluate(state: Any) -> None:
+            execution.run = Run.resume(run)
+            execution.run.reconfigure(run.config, state)
+            self.false_since = dict(recorded)
+            for key, check in self._timed_checks(machine, is_initialized):
+                if _is_false(check) != (key in recorded):
+                    changed.add(key)
+
+        try:
+            seconds = steady_seconds(run.state, evaluate, seconds)
+        finally:
+            execution.run = run
+            self.false_since = recorded
+        if changed:  # the user's code has changed what it reads, and the next check sees that
+            return 1
+        self._steady = range(self._clock(), self._clock() + seconds)
+        return seconds
+
+    def _timed_checks(
+        self, machine: Any, is_initialized: bool
+    ) -> Iterator[tuple[str, Callable[[], object]]]:
+        """Yield the key and the check of each deadline that time alone may open or close."""
+        for each in self.invariants:
+            name = each.function.__name__
+            # The claims about a control plane time their outages themselves.
+            is_timed = name in self._deadlines and name not in machine._wavetank.outage_timers
+            if not is_timed or name in machine._wavetank_test.ignored_claims:
+                continue
+            if not _applies(each, machine, is_initialized):
+                continue
+            if subjects_of(each.function) is None:
+                yield name, partial(each.function, machine)
+            elif progress := self._progress.get(name):
+                for subject in sorted(progress.false if progress.changes else progress.left):
+                    yield deadline_key(name, subject), partial(each.function, machine, subject)
 
     def _evaluate(self, name: str, key: str, function: Callable[..., Any], *args: Any) -> None:
         if name in self._deadlines:
@@ -312,13 +364,23 @@ class UserInvariantChecker:
             self._last_false[name] = now, error
             self._raise_if_overdue(name, now)
             return None
-        # Changes happen at whole seconds, so what was false a second ago has been false until now.
-        if name in self.false_since and self._last_false[name][0] == self._clock() - 1:
+        if name in self.false_since and self._was_false_until_now(name):
             self._raise_if_overdue(name, self._clock())
-        if name in self.false_since and self._last_false[name][0] >= self._clock() - 1:
             self._ended[name] = self.false_since[name], self._clock()
         self.false_since.pop(name, None)
         return result
+
+    def _close_deadline(self, key: str) -> None:
+        """End the count of an invariant that no longer applies. It still did a second ago."""
+        if key in self.false_since and self._was_false_until_now(key):
+            self._raise_if_overdue(key, self._clock() - 1)
+        self.false_since.pop(key, None)
+
+    def _was_false_until_now(self, key: str) -> bool:
+        """Changes happen at whole seconds, and none happens within the seconds that are steady."""
+        last_false = self._last_false[key][0]
+        previous = self._clock() - 1
+        return last_false >= previous or (last_false in self._steady and previous in self._steady)
 
     def _raise_if_overdue(self, name: str, until: int) -> None:
         seconds, limit = until - self.false_since[name], self._limit_of(name)
@@ -327,6 +389,22 @@ class UserInvariantChecker:
             error = self._last_false[name][1]
             overdue = AssertionError(f"false for {seconds} s, and the limit is {limit} s\n{error}")
             raise overdue.with_traceback(error.__traceback__) from None
+
+
+def _applies(invariant: Any, machine: Any, is_initialized: bool) -> bool:
+    is_due = is_initialized or invariant.check_during_init
+    return is_due and all(condition(machine) for condition in invariant.preconditions)
+
+
+def _is_false(check: Callable[[], object]) -> bool:
+    """Return whether a check raises. The next regular check reports an error that is no failure."""
+    try:
+        check()
+    except BaseException as error:
+        if not isinstance(error, Exception) and not is_failed_assertion(error):
+            raise
+        return True
+    return False
 
 
 def _with_subject(error: BaseException, subjects: Subjects, subject: str) -> BaseException:
