@@ -14,6 +14,7 @@ from wavetank.report.model_views.kube_lanes import is_kubelet
 from wavetank.report.model_views.objects import object_name
 
 _BUMP = "restore with a revision bump (--bump-revision and --mark-compacted)"
+_LARGER_BUMP = "bump the revision beyond any that the cluster has had, also after earlier restores"
 
 
 def _is_restore(step: Step) -> bool:
@@ -55,7 +56,8 @@ def explain_restore(history: History, names: set[str] | None) -> list[Cause]:
     is_stale = revisions > 0 and _has_stale_cache(history.plane)
     if not (is_stale or wanted or names is None):
         return []
-    how = "with" if getattr(step.action, "bump", 0) else "without"
+    has_bump = bool(getattr(step.action, "bump", 0))
+    how = "with" if has_bump else "without"
     text = f"etcd was restored{history.ago(index)}, {how} a revision bump"
     if lost:
         text += f", and lost the latest writes of {_list_objects([*wanted, *lost])}"
@@ -66,7 +68,7 @@ def explain_restore(history: History, names: set[str] | None) -> list[Cause]:
             f"watches resume {format_count(revisions, 'revision')} in the future, so caches keep "
             "lost objects and miss new changes"
         )
-        causes += control_plane_causes(CauseKind.RESTORE, text, _BUMP)
+        causes += control_plane_causes(CauseKind.RESTORE, text, _LARGER_BUMP if has_bump else _BUMP)
     return causes
 
 
