@@ -11,6 +11,9 @@ from typing import NamedTuple, TypeAlias
 from wavetank.core.traces.places import RESTART_CALL, Injection, When
 from wavetank.invariants.plurals import format_count
 
+_WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_")
+"""How the names of the calls that only wait begin."""
+
 
 class SourceLine(NamedTuple):
     """A line of the user's code."""
@@ -45,6 +48,8 @@ def describe_injection(injection: Injection, site: CallSite, *, is_second_run: b
     line = f"line {site[0].number}"
     if place.when is When.BEFORE:
         where = f"before {line} calls {place.call}"
+    elif place.when is When.AFTER and place.call.startswith(_WAITS):
+        where = f"after {line} has waited in {place.call}"
     elif place.when is When.AFTER:
         where = f"after {place.call} on {line} has taken effect"
     elif place.second:
