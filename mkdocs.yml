@@ -38,6 +38,7 @@ nav:
       - docs/control-plane.md
       - docs/reference/control-plane.md
   - More about tests:
+      - docs/runbooks.md
       - docs/api.md
       - docs/recipes.md
       - docs/outages.md
