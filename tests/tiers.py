@@ -23,8 +23,8 @@ from tests.durations import file_of, function_of
 GATE = "gate"
 SHARDS = ("long-1", "long-2", "long-3", "long-4")
 
-GATE_SECONDS = 1000
-"""For the slow tests, on one core. Lint, the site and the quick tests need about 500 s more."""
+GATE_SECONDS = 1150
+"""For the slow tests, on one core. The installation, lint and the quick tests take three more minutes."""
 
 MAX_SECONDS_OF_CHEAPEST = 8
 
