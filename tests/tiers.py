@@ -24,7 +24,7 @@ GATE = "gate"
 SHARDS = ("long-1", "long-2", "long-3", "long-4")
 
 GATE_SECONDS = 1150
-"""For the slow tests, on one core. The installation, lint and the quick tests take three more minutes."""
+"""For the slow tests, on one core. The installation, lint and quick tests add three minutes."""
 
 MAX_SECONDS_OF_CHEAPEST = 8
 
