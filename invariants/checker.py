@@ -316,7 +316,13 @@ class Checker(Generic[W]):
     def bounds(self, state: W) -> dict[str, int]:
         """Return the rounds that each ``eventually`` invariant gets if recovery starts here."""
         parts = self._component_states(state)
-        return {i.name: i.rounds(parts[i.component]) for i in self.of_kind(Kind.EVENTUALLY)}
+        extra = 0
+        if getattr(parts.get("kube"), "infrastructure", None) is not None:
+            from wavetank.invariants.kube.oracle.convergence import rounds_for_boots
+
+            extra = rounds_for_boots(parts["kube"])
+        liveness = self.of_kind(Kind.EVENTUALLY)
+        return {each.name: extra + each.rounds(parts[each.component]) for each in liveness}
 
     def reached(
         self, state: W, readings: CheckerState | None = None, only: Container[str] | None = None

@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
     is_process_up,
     last_delivered,
     process_clock,
+    stays_off,
 )
 from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
@@ -165,7 +166,7 @@ def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
     """
     for pod in plane.objects(Pod.kind):
         meta, machine = pod.metadata, plane.machines.get(pod.spec.node_name)
-        if meta.deletion_timestamp is None or machine is None or machine.gone:
+        if meta.deletion_timestamp is None or machine is None or stays_off(plane, machine.name):
             continue
         if plane.clock <= meta.deletion_timestamp + SECONDS_PER_ROUND:
             continue

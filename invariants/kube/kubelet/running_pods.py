@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.containers import (
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests
+from wavetank.invariants.kube.oracle.public_facts import stays_off
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -37,11 +38,11 @@ def kubelet_converges_to_bound_pods(plane: ControlPlane) -> Iterator[str]:
         if pod.spec.node_name in bound and is_active(pod):
             bound[pod.spec.node_name][pod.metadata.uid] = pod
     for name, machine in plane.machines.items():
-        if machine.gone and plane.object(Node.kind, name) is not None:
+        if stays_off(plane, name) and plane.object(Node.kind, name) is not None:
             continue
         running = {uid: each for uid, each in machine.pods.items() if each.state == "running"}
         static_uids = {key_of(pod): pod.metadata.uid for pod in machine.static}
-        for pod in () if machine.gone else machine.static:
+        for pod in () if stays_off(plane, name) else machine.static:
             sandbox = machine.pods.get(pod.metadata.uid)
             has_ended = sandbox and sandbox.containers and must_stop_pod(pod, sandbox, 0)
             allocatable = machine.node.status.allocatable
@@ -71,7 +72,7 @@ def static_pod_runs_and_has_mirror_pod(plane: ControlPlane) -> Iterator[str]:
         key, machine = f"{key_of(pod)}-{node}", plane.machines.get(node)
         if (
             machine is None
-            or machine.gone
+            or stays_off(plane, node)
             or not stays_healthy(plane, pod.spec, pod.metadata.namespace)
         ):
             continue

@@ -15,7 +15,7 @@ from wavetank.invariants.kube.oracle.node_taints import (
     CONDITION_TAINTS,
     condition_taints,
 )
-from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.public_facts import has_process, stays_off
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
@@ -120,8 +120,8 @@ def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
 @eventually("kube", source="Kubernetes documentation: Nodes", within=rounds_to_converge)
 def node_with_running_kubelet_becomes_ready(plane: ControlPlane) -> Iterator[str]:
     """A node whose kubelet runs is eventually registered, Ready, and not tainted as unready."""
-    for name, machine in plane.machines.items():
-        if machine.gone:
+    for name in plane.machines:
+        if stays_off(plane, name):
             continue
         node = plane.object(Node.kind, name)
         if node is None:

@@ -6,6 +6,8 @@ controller that makes no progress therefore always reaches it.
 
 from __future__ import annotations
 
+from math import ceil
+
 from wavetank.invariants.kube.oracle.container_times import (
     longest_stop_seconds,
     pod_like,
@@ -72,6 +74,13 @@ def rounds_to_converge(plane: ControlPlane) -> int:
         + (plane.config.endpoint_lag or 0) // SECONDS_PER_ROUND
         + rounds_for_slow_containers(plane)
     )
+
+
+def rounds_for_boots(plane: ControlPlane) -> int:
+    """Return the rounds until every host has booted. Recovery may depend on any of them."""
+    stops = plane.infrastructure.planned_stops.values() if plane.infrastructure else ()
+    waits = (each.boot_ends - plane.clock for each in stops if each.boot_ends is not None)
+    return ceil(max(waits, default=0) / SECONDS_PER_ROUND)
 
 
 @memoize_last_call

@@ -40,6 +40,13 @@ def is_process_up(plane: ControlPlane, name: str) -> bool:
 
 
 @mark_as_public
+def stays_off(plane: ControlPlane, node: str) -> bool:
+    """Return whether no repair starts a node, because it is gone or a user has shut it down."""
+    stop = plane.infrastructure and plane.infrastructure.planned_stops.get(node)
+    return plane.machines[node].gone or bool(stop and stop.boot_ends is None)
+
+
+@mark_as_public
 def started_processes(before: ControlPlane, after: ControlPlane) -> list[ProcessName]:
     """Return the processes that a step has started or restarted."""
     if before.processes is after.processes:

@@ -13,7 +13,7 @@ from operator import attrgetter
 from wavetank.invariants.invariant import always, eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
-from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.public_facts import has_process, stays_off
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.invariants.kube.storage.attachments import (
@@ -100,9 +100,8 @@ def mounted_volume_is_attached_and_in_use(plane: ControlPlane) -> Iterator[str]:
 def volumes_in_use_drops_unmounted_volume(plane: ControlPlane) -> Iterator[str]:
     """A volume that no pod on a node has leaves its volumesInUse, so that it can be detached."""
     for name, machine in plane.machines.items():
-        is_managed = (
-            machine.attaches and not machine.gone and has_process(plane, KUBELET_PREFIX + name)
-        )
+        has_kubelet = has_process(plane, KUBELET_PREFIX + name) and not stays_off(plane, name)
+        is_managed = machine.attaches and has_kubelet
         node = plane.object(Node.kind, name) if is_managed else None
         for volume in (
             sorted(volumes_in_use(node) - mounted_or_mounting_volumes(machine)) if node else ()

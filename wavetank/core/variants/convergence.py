@@ -47,15 +47,16 @@ class NotConverged(BadInput):
 def pending_work(state: Any) -> list[str]:
     """Return what keeps a state from being converged; empty if it is.
 
-    A cluster is converged when its workloads are rolled out and available and the proxies know
-    their endpoints, and a Raft group when it has a leader.
+    A cluster is converged when its workloads are rolled out and available, the proxies know their
+    endpoints and no host is booting. A Raft group is converged when it has a leader.
     """
     plane = getattr(state, "plane", state)
     if isinstance(plane, ControlPlane):
         pending = [line for _, line in pending_objects(plane)]
         if not pending and any(propagation_delays(plane)):
             return ["endpoint changes have not reached kube-proxy"]
-        return pending
+        stops = plane.infrastructure.planned_stops.items() if plane.infrastructure else ()
+        return pending + [f"host {host} is booting" for host, stop in stops if stop.boot_ends]
     group = getattr(state, "group", state)
     return [] if group.leaders() else ["no leader is elected"]
 
