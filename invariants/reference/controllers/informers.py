@@ -173,12 +173,12 @@ def informer_caches_converge(plane: ControlPlane) -> Iterator[str]:
 
 
 def _has_no_etcd_member(plane: ControlPlane, server: str) -> bool:
-    """Return whether a user has removed every member that an API server knows."""
+    """Return whether a user has removed or stopped every member that an API server knows."""
     if plane.etcd is None or plane.infrastructure is None:
         return False
     from wavetank.model.cluster.etcd_endpoints import endpoints_of  # Raft is slow to import
 
-    return not endpoints_of(plane, server)
+    return all(member in plane.etcd.group.stopped for member in endpoints_of(plane, server))
 
 
 def _has_pending_events(plane: ControlPlane, process: ProcessName, stream: str) -> bool:

@@ -34,3 +34,13 @@ def test_converge_waits_for_a_boot(full):
     cluster = full()
     assert cluster.hosts.reboot("cp3") and cluster.converge()
     assert cluster.hosts.is_ready("cp3")
+
+
+def test_recovery_does_not_need_an_api_server_whose_member_is_lost(tank_simulation):
+    options = {"durations": {"boot": 0}, "check_model": True}
+    cluster = tank_simulation(
+        machine=FullMachine, control_plane=ControlPlaneConfig(hosts=3), **options
+    )
+    assert cluster.hosts.remove("cp1") and cluster.hosts.add("cp1")
+    end_run(cluster._wavetank)
+    assert [each.is_ready for each in cluster.state.hosts()] == [False, True, True]
