@@ -66,7 +66,9 @@ def member_host_names(plane: ControlPlane) -> list[str]:
 def balanced_servers(plane: ControlPlane) -> tuple[str, ...]:
     """Return the API servers behind the balancer, including those that it has dropped."""
     joined = () if plane.infrastructure is None else plane.infrastructure.joined_servers
-    return (*api_server_names(plane.config.api_servers), *joined)
+    # An imported cluster has one API server, whatever its configuration says.
+    configured = min(plane.config.api_servers, len(plane.servers))
+    return (*api_server_names(configured), *joined)
 
 
 def planned_stop_of(plane: ControlPlane, host: str) -> PlannedStop | None:
