@@ -31,6 +31,9 @@ MAX_SHARING_LEADERS = 8
 INSIDE_PAIRS_SHARE = 0.25
 """The steps for a second disturbance beside one inside a rule, as a share of ``inside_steps``."""
 
+MAX_INSIDE_PAIRS = 1.5
+"""The most of those steps, in the unit of ``STAGE_SHARES``."""
+
 CLIMB_SHARE = 0.5
 """The most steps of the climb, in the unit of ``STAGE_SHARES``. The pairs give them up."""
 
@@ -64,11 +67,12 @@ def new_timeline_search(
 
 
 def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale: float) -> None:
-    steps = scale * client.budget.inside_steps
     if search.timeline.assumptions != LUCKIEST:
-        steps /= max(len(client.setups.space.alternatives()), 1)
-    search.set_limit(SearchStage.INSIDE, steps)
-    search.set_limit(SearchStage.INSIDE_PAIRS, INSIDE_PAIRS_SHARE * steps)
+        scale /= max(len(client.setups.space.alternatives()), 1)
+    budget = client.budget
+    pairs = min(INSIDE_PAIRS_SHARE * budget.inside_steps, MAX_INSIDE_PAIRS * budget.steps)
+    search.set_limit(SearchStage.INSIDE, scale * budget.inside_steps)
+    search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)
 
 
 def play_search(

@@ -44,6 +44,11 @@ INSIDE_RULE_SHARE = 2.0
 INSIDE_PROCEDURE_SHARE = 6.0
 """That multiple for a machine with a procedure, whose places are what it tests."""
 
+MIN_PROCEDURE_UNIT = 21_000
+"""The least limit that it multiplies: that of a default ``FullMachine``. Few random runs do not
+make a procedure shorter.
+"""
+
 
 def may_have_timelines(machine: type[ModelMachine[Any]]) -> bool:
     """Return whether the options of a class ask for timelines. Only an instance knows for sure."""
@@ -86,7 +91,10 @@ class MachineClient:
         has_own_code = has_changes or execution.setup.claims or execution.definitions.rules
         share = 1.0 if has_own_code else SHARE_WITHOUT_USER_CODE
         steps = int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
-        has_procedure = execution.definitions.has_procedure
+        scale = 1 if control_plane_of(machine.state).etcd is None else ETCD_SCALE
+        inside_steps = INSIDE_RULE_SHARE * steps
+        if execution.definitions.has_procedure:
+            inside_steps = INSIDE_PROCEDURE_SHARE * scale * max(steps, MIN_PROCEDURE_UNIT)
         self.budget = SearchBudget(
             steps,
             _max_disturbances(machine),
@@ -94,8 +102,8 @@ class MachineClient:
             reduces=bool(read_option(cls, "reduce")),
             wants_margins=self.test.wants_margins,
             measures=_measures_of(cls, execution.setup),
-            scale=1 if control_plane_of(machine.state).etcd is None else ETCD_SCALE,
-            inside_steps=steps * (INSIDE_PROCEDURE_SHARE if has_procedure else INSIDE_RULE_SHARE),
+            scale=scale,
+            inside_steps=inside_steps,
         )
 
     @property
