@@ -37,24 +37,29 @@ def with_injections(trace: Trace, failure: MachineFailure) -> Trace:
     records = [each for log in logs for each in log.injected]
     options = definitions_of(failure.machine).rule_options.get(failure.name)
     if options is not None and options.is_procedure and not failure.is_built_in and logs:
-        known = next((e.lines for e in trace.explanation if e.title == CAUSE_TITLE), ())
-        trace = with_section(trace, CAUSE_TITLE, _explain_procedure(failure, logs[-1], known))
+        trace = with_section(trace, CAUSE_TITLE, _explain_procedure(failure, logs[-1], trace))
     lines = (line for each in records for line in (each.text, *(f"  {e}" for e in each.source)))
     return with_section(trace, INSIDE_TITLE, lines)
 
 
-def _explain_procedure(
-    failure: MachineFailure, log: RuleLog, known: tuple[str, ...]
-) -> Iterator[str]:
-    """Yield its error, its last failed call, and the ``known`` state of the cluster."""
+def _explain_procedure(failure: MachineFailure, log: RuleLog, trace: Trace) -> Iterator[str]:
+    """Yield its error, its last failed call, and the trace's cause in the cluster.
+
+    The usual remedy is left out, because the procedure may have intended that state.
+    """
     error = original_error(failure.error)
     message = str(error).strip().partition("\n")[0][:MAX_MESSAGE_LENGTH]
     if not isinstance(error, AssertionError):
         message = f"{type(error).__name__}: {message}"
-    yield f"the procedure {failure.name} fails{message and f': {message}'}"
+    elif message.startswith("assert ") or not message:  # the source says more than its values
+        message = trace.evidence[0]
+    yield f"the procedure {failure.name} fails: {message}"
     if log.failed_call:
         yield f"its last failed call: {log.failed_call}"
-    yield from known
+    for line in next((e.lines for e in trace.explanation if e.title == CAUSE_TITLE), ()):
+        is_repeated = log.failed_call.endswith(line.rpartition(", which fails: ")[2])
+        if not is_repeated and not line.startswith("usual remedy: "):
+            yield line
     if log.faults_left:
         yield f"not healed yet (fault_seconds ends a fault): {'; '.join(log.faults_left)}"
 
