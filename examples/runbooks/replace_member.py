@@ -5,8 +5,6 @@ new host. Meanwhile etcd has two members and needs both, so one power loss stops
 lets the new member join first. Four members tolerate one failure, as three do.
 """
 
-from hypothesis import settings
-
 from wavetank import ControlPlaneConfig
 from wavetank.stateful import FullMachine, procedure, writes_succeed
 
@@ -41,4 +39,3 @@ class ReplaceMember(FullMachine):
 
 
 TestReplaceMember = ReplaceMember.TestCase
-TestReplaceMember.settings = settings(TestReplaceMember.settings, max_examples=20)
