@@ -11,7 +11,7 @@ Source: https://github.com/kubernetes-sigs/cluster-api/pull/3977
 from wavetank import ControlPlaneConfig
 from wavetank.stateful import FullMachine, procedure, writes_succeed
 
-OUTDATED_HOSTS = ("cp1",)  # to roll all three, also raise max_examples
+OUTDATED_HOSTS = ("cp1",)  # list all three for a whole roll, whose search takes longer
 
 
 class SurgeRoll(FullMachine):
