@@ -14,10 +14,14 @@ from wavetank.search.timelines.search import SearchStage, TimelineCoverage
 
 @define
 class Progress:
-    """How many runs of one kind were ``played``, and how many were ``left``."""
+    """How many runs of one kind were ``played``, and how many were ``left``.
+
+    ``is_sample`` says that further ones were not even listed.
+    """
 
     played: int = 0
     left: int = 0
+    is_sample: bool = False
 
     def __bool__(self) -> bool:
         return bool(self.played or self.left)
@@ -25,6 +29,8 @@ class Progress:
     def __str__(self) -> str:
         if self.left:
             return f"{self.played:,} of {self.played + self.left:,}"
+        if self.is_sample:
+            return f"{self.played:,}"
         return f"all {self.played:,}" if self.played > 1 else "1 of 1"
 
 
@@ -38,7 +44,8 @@ class InsideCoverage:
     - ``random``: those that repeat a random run, with one injection.
     - ``rules``: the rules that got an injection in a timeline.
     - ``sampled_rules``: those that got one in a repeated random run.
-    - ``tried_from_start``: those whose places such runs have listed in the initial state.
+    - ``tried_from_start``: for each rule, the arguments with which such runs call it in the initial
+      state, and whether that has passed.
     """
 
     first: Progress = field(factory=Progress)
@@ -48,17 +55,19 @@ class InsideCoverage:
     random: int = 0
     rules: set[str] = field(factory=set)
     sampled_rules: set[str] = field(factory=set)
-    tried_from_start: set[str] = field(factory=set)
+    tried_from_start: dict[str, dict[str, bool]] = field(factory=dict)
 
     @classmethod
     def of_timelines(cls, played: Mapping[Assumptions, TimelineCoverage]) -> InsideCoverage:
         """Return the sum of the searches under each of the assumptions."""
         others = [each for key, each in played.items() if key != LUCKIEST]
+        first = played[LUCKIEST]
         return cls(
-            _progress([played[LUCKIEST]], SearchStage.INSIDE),
-            played[LUCKIEST].injections,
-            _progress(others, SearchStage.INSIDE),
-            _progress(played.values(), SearchStage.INSIDE_PAIRS),
+            _progress([first], SearchStage.INSIDE, is_sample=first.left[SearchStage.SINGLES] > 0),
+            first.injections,
+            # The further corners get no injection, and a second disturbance only some moments.
+            _progress(others, SearchStage.INSIDE, is_sample=True),
+            _progress(played.values(), SearchStage.INSIDE_PAIRS, is_sample=True),
             rules={rule for each in played.values() for rule in each.opened_rules},
         )
 
@@ -73,7 +82,8 @@ class InsideCoverage:
         """Return a phrase such as ``all 54 faults at 18 places of reboot``, or ""."""
         phrases = []
         if self.first:
-            phrases.append(f"{self.first} {self.counts.describe()}")
+            start = ", called in the initial state" if self.tried_from_start else ""
+            phrases.append(f"{self.first} {self.counts.describe()}{start}")
         if self.other_assumptions:
             phrases.append(f"{self.other_assumptions} with other durations or placements")
         if self.pairs:
@@ -85,8 +95,10 @@ class InsideCoverage:
         return "; ".join(phrases)
 
 
-def _progress(searches: Iterable[TimelineCoverage], stage: SearchStage) -> Progress:
-    total = Progress()
+def _progress(
+    searches: Iterable[TimelineCoverage], stage: SearchStage, *, is_sample: bool
+) -> Progress:
+    total = Progress(is_sample=is_sample)
     for each in searches:
         total.played += each.played[stage]
         total.left += each.left[stage]

@@ -13,12 +13,15 @@ def describe_inside_rules(
     rules: Mapping[str, RuleOptions],
     *,
     has_faults: bool,
+    has_request_faults: bool,
     has_operations: bool,
 ) -> Iterator[str]:
     """Yield the lines for these rules, of a machine that may allow faults and user operations."""
     if text := covered.describe():
         yield f"inside rules: {text}"
     gaps = [gap for name in rules for gap in _gaps(covered, name, rules[name], has_faults)]
+    if has_request_faults and rules:
+        gaps.append("faults of single requests that components send during a wait")
     if has_operations and rules:
         gaps.append("user operations")
     if gaps:

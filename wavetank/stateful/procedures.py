@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial, wraps
-from inspect import isfunction
+from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
 from typing import Any, TypeVar, overload
 
 from hypothesis.errors import InvalidDefinition
@@ -59,8 +59,8 @@ def procedure(
     - ``restart_after``: it is also killed at each place, and run again from the start after this
       many seconds. Attributes of ``self`` survive the kill, and local variables do not.
     - ``lost_replies``: one call may also take effect, and yet return a timeout.
-    - ``within``: it fails if it takes more simulated seconds. With None, it fails if it has run
-      for an hour, and has made one call more than 50 times.
+    - ``within``: it fails if it takes more simulated seconds. With None, it fails if it only
+      repeats its calls: one of them over 1,000 times, or over 50 times for more than an hour.
     - Other keywords are strategies for its arguments, as in ``@rule``.
     """
     if method is not None and not isfunction(method):
@@ -91,6 +91,10 @@ def _check_seconds(option: str, seconds: object) -> None:
 
 def _declare_procedure(options: RuleOptions, arguments: dict[str, Any], method: Any) -> Any:
     name = method.__name__
+    if isgeneratorfunction(method) or iscoroutinefunction(method):
+        raise InvalidDefinition(
+            f"@procedure {name} would never run: remove yield and async, since each call is a step"
+        )
 
     @wraps(method)
     def run(machine: Any, *args: Any, **kwargs: Any) -> Any:

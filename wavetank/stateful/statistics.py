@@ -25,6 +25,7 @@ from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
+from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.leaders import describe_leaders
@@ -127,6 +128,7 @@ class MachineTotals(Coverage):
     - ``confirms_with_z3``: whether the class has asked z3 to confirm the answers.
     - ``rule_options``: those of the user's rules.
     - ``has_faults``, ``has_operations``: whether its limits allow any faults, and user operations.
+    - ``has_request_faults``: whether one of those faults hits a single request.
     """
 
     machine: str
@@ -169,6 +171,7 @@ class MachineTotals(Coverage):
     confirms_with_z3: bool = False
     rule_options: dict[str, RuleOptions] = field(factory=dict)
     has_faults: bool = False
+    has_request_faults: bool = False
     has_operations: bool = False
 
     def end_timelines(self, coverage: TimelineCoverage) -> None:
@@ -238,7 +241,11 @@ class MachineTotals(Coverage):
             yield from self._describe_search()
         called = {name: each for name, each in self.rule_options.items() if self.calls[name]}
         yield from describe_inside_rules(
-            self.inside, called, has_faults=self.has_faults, has_operations=self.has_operations
+            self.inside,
+            called,
+            has_faults=self.has_faults,
+            has_request_faults=self.has_request_faults,
+            has_operations=self.has_operations,
         )
         yield from (text for key, text in self.gaps.items() if text and key.startswith(PREVENTED))
         yield from describe_questions(self.placement_questions)
@@ -451,6 +458,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             confirms_with_z3=confirms_with_z3(machine),
             rule_options=own.rule_options,
             has_faults=bool(setup.faults),
+            has_request_faults=any(issubclass(each.action, OfProgram) for each in setup.faults),
             has_operations=bool(setup.user_operations),
             defers_built_ins=setup.defers_built_ins,
             warnings=causes_of(machine),

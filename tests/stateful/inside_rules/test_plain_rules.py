@@ -209,6 +209,68 @@ def test_records_are_updated_before_the_invariants_see_a_fault(base):
     assert "inside rules: all 6 faults at 2 places" in run_test(Shop)
 
 
+def test_a_record_may_be_updated_before_its_call(base):
+    class Shop(base):
+        faults = {"crash_node": 1}
+        is_done = False
+
+        @invariant()
+        def matches_the_record(self):
+            assert self.state.get("Deployment", "web").spec.replicas == 3 + self.is_done
+
+        @once
+        def grow(self):
+            self.is_done = True
+            self.kubectl.scale("web", 4)
+
+    assert "inside rules: all 3 faults at 1 place" in run_test(Shop)
+
+
+def test_a_rule_whose_argument_has_no_value_has_no_places(base):
+    class Shop(base):
+        faults = {"crash_node": 1}
+
+        @rule(seconds=st.integers(0, 5).filter(lambda each: each > 9))
+        def never(self, seconds):
+            self.run_for(seconds)
+
+        @rule()
+        def wait(self):
+            self.run_for(1)
+
+    with pytest.warns(WeakPassWarning):
+        assert "at 1 place of wait" in run_test(Shop)
+
+
+def test_converge_gets_faults_without_fair_time(shrinking):
+    class Shop(shrinking):
+        fair_time = False
+
+        @once
+        def save_money(self):
+            self.is_done = True
+            if self.serving() == 3:
+                with self.unchecked():
+                    self.kubectl.scale("web", 1)
+                self.converge()
+                self.kubectl.scale("web", 3)
+                self.run_for(0)
+
+    assert "waits, at the start of converge()" in section(counterexample(Shop))
+
+
+def test_a_pass_names_the_faults_of_requests_as_not_tried(base):
+    class Shop(base):
+        faults = {"crash_node": 1, "lose_answer": 1}
+
+        @rule()
+        def wait(self):
+            self.run_for(1)
+            assert self.serving()
+
+    assert "not tried inside rules: faults of single requests" in run_test(Shop)
+
+
 @pytest.mark.parametrize("machine", [RaftMachine, EtcdMachine])
 def test_models_without_timelines_get_faults_inside_rules(machine):
     class Reboot(machine):
@@ -248,8 +310,24 @@ def test_a_pass_without_timelines_says_what_it_injected():
 
     summary = run_test(Wait, examples=20)
     assert "inside rules: all " in summary
-    assert "places of wait; " in summary
+    assert "places of wait, called in the initial state; " in summary
     assert "samples in random runs" in summary
+
+
+def test_a_model_without_timelines_tries_several_arguments():
+    class Wait(RaftMachine):
+        start_converged = True
+        faults = {"crash": 1}
+
+        @rule(is_long=st.booleans())
+        def wait(self, is_long):
+            self.run_for(1)
+            if is_long:
+                self.heal()
+
+    summary = run_test(Wait, examples=8)
+    assert "at 3 places of wait, called in the initial state" in summary
+    assert "inside rules: all" not in summary
 
 
 def test_a_procedure_cannot_be_atomic(base):

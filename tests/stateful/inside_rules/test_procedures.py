@@ -1,5 +1,7 @@
 """A procedure runs once, its assertions count, and it may be killed or lose a reply."""
 
+import re
+
 import pytest
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
@@ -10,6 +12,8 @@ from tests.stateful.apps import cause_of, counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import line_of, section
 from wavetank import ControlPlaneConfig
 from wavetank.stateful import FullMachine, procedure
+from wavetank.stateful.execution.endless_loops import LoopDetector
+from wavetank.stateful.options.rule_options import RuleOptions
 
 slow = pytest.mark.slow
 
@@ -217,6 +221,45 @@ def test_a_loop_that_takes_hours_may_still_finish(base, tank_simulation):
 
 
 @slow
+def test_a_short_poll_after_a_long_wait_is_no_endless_loop(base, tank_simulation):
+    class Shop(base):
+        @procedure
+        def soak(self):
+            self.run_for(4000)
+            for _ in range(60):
+                self.run_for(1)
+
+    cluster = tank_simulation(machine=Shop)
+    began = cluster.state.clock
+    cluster.soak()
+    assert cluster.state.clock == began + 4060
+
+
+@pytest.mark.parametrize(
+    ("call_number", "calls"),
+    [
+        (lambda n: ("run_for(1)", n), 1001),
+        (lambda n: ("run_for(100)", 100 * n), 51),
+        (lambda n: (f"run_for({2**n})", 2**n), 18),
+        (lambda n: (f"kubectl.delete('web-{n}')", 100 * n), 550),
+        (lambda n: (f"hosts.is_ready('cp{n // 40}')", 10 * n), None),
+    ],
+)
+def test_only_repetitions_without_a_new_target_are_an_endless_loop(call_number, calls):
+    loops = LoopDetector(RuleOptions(is_procedure=True))
+    made = enumerate(map(call_number, range(2000)), 1)
+    assert next((n for n, (name, at) in made if loops.note_call(name, (), at)), None) == calls
+
+
+def test_a_generator_is_no_procedure():
+    def steps(self):
+        yield
+
+    with pytest.raises(InvalidDefinition, match="steps would never run"):
+        procedure(steps)
+
+
+@slow
 @pytest.mark.parametrize(
     ("seconds", "message"), [(0, "no time passes"), (10, "takes 40 s or more, and within=30")]
 )
@@ -273,7 +316,7 @@ def test_workers_cover_the_same_places(base, monkeypatch):
     alone = run_test(Shop)
     monkeypatch.setenv("WAVETANK_JOBS", "2")
     monkeypatch.setattr("wavetank.stateful.phases.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
-    assert "with a second disturbance" in alone
+    assert re.search(r"; [\d,]+ with a second disturbance", alone)  # never "all"
     assert run_test(Shop) == alone
 
 

@@ -28,6 +28,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
 from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.model.api.field_hints import add_field_hint
+from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter, ControlPlaneMeter
 from wavetank.stateful.execution.rule_run import RuleRun
@@ -316,7 +317,11 @@ class Execution(Generic[W]):
 
     def steps_for(self, action: Action) -> Iterable[Action]:
         """Return the steps to take for an action. With fair time, work comes before waiting."""
-        return self.schedule.fairly(action) if self.fair_time and self._schedule else (action,)
+        if self.fair_time and self._schedule:
+            return self.schedule.fairly(action)
+        if self.rule_run is not None and isinstance(action, PassTime):
+            return self.rule_run.pass_time(action.seconds)
+        return (action,)
 
     # Steps.
 
@@ -478,9 +483,13 @@ class Execution(Generic[W]):
 
     def take_injected_fault(self, fault: Action) -> None:
         """Take a fault between two calls of a rule, whose records may not be up to date yet."""
-        if self._checks is CheckStatus.DUE:
+        status = self._checks
+        if status is CheckStatus.DUE:
             self._checks = CheckStatus.STALE
         self.advance(fault, as_is=True)
+        # The fault adds no check: the rule may have recorded what its next call is about to do.
+        self._checks = status
+        self._mark_stale()
 
     def users_attributes(self) -> dict[str, Any]:
         """Return what the user's code has stored on the machine."""

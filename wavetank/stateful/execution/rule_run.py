@@ -23,7 +23,9 @@ from wavetank.core.traces.places import (
     Place,
     When,
 )
+from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
+from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.execution.rule_places import PlaceList
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
@@ -44,13 +46,6 @@ if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
 
 T = TypeVar("T")
-
-MAX_LOOP_SECONDS = 3600
-MAX_REPEATS = 50
-"""A rule that has run for that long, and repeats one call more often, is taken never to finish."""
-
-MAX_REPEATS_WITHOUT_TIME = 1000
-"""The repetitions of one line within one simulated second that mean the same."""
 
 
 class _Unwind(BaseException):
@@ -97,8 +92,7 @@ class RuleRun:
         self._first_step = len(execution.run.actions)
         self._call: _Call | None = None
         self._calls_by_name: Counter[str] = Counter()
-        self._calls_by_site: Counter[CallSite] = Counter()
-        self._repeats: Counter[tuple[CallSite, int]] = Counter()
+        self._loops = LoopDetector(options)
         self._unwind: _Unwind | None = None
         self._attributes_at_kill: dict[str, tuple[Any, Any]] = {}
         self._list: PlaceList | None = None
@@ -171,7 +165,7 @@ class RuleRun:
         if self._unwind is not None:
             raise self._unwind
         site = call_site(caller, self._code)
-        self._check_progress(site)
+        self._check_progress(name, site)
         try:
             with self._in_call(name, site) as call:
                 place = call.place(When.BEFORE)
@@ -237,6 +231,15 @@ class RuleRun:
         places = (each.place for each in self._pending)
         later = (each.second for each in places if each == call.place(When.DURING, each.second))
         return min((seconds, *(second - waited for second in later if second > waited)))
+
+    def pass_time(self, seconds: int) -> Iterator[Action]:
+        """Yield the steps of a wait that does not follow the fair schedule, with its faults."""
+        while seconds > 0:
+            step = self.before_time_passes(seconds)
+            if not isinstance(step, Action):
+                seconds -= step
+                step = PassTime(step)
+            yield step
 
     # Injections.
 
@@ -305,24 +308,14 @@ class RuleRun:
         if limit is not None and seconds > limit:
             self._stop(AssertionError(f"it takes {seconds:,} s or more, and within={limit}"))
 
-    def _check_progress(self, site: CallSite) -> None:
+    def _check_progress(self, name: str, site: CallSite) -> None:
         """End a procedure that loops forever, or a plain rule that an injection makes do so."""
         __tracebackhide__ = True
         if not (self._options.is_procedure or self.log.injected):
             return
         self._check_deadline()
-        clock = self._execution.clock
-        self._repeats[site, clock] += 1
-        if self._repeats[site, clock] > MAX_REPEATS_WITHOUT_TIME:
-            self._stop(
-                AssertionError("it never finishes: it repeats this call, and no time passes")
-            )
-        self._calls_by_site[site] += 1
-        count = self._calls_by_site[site]
-        seconds = clock - self._began
-        if self._options.within is None and seconds > MAX_LOOP_SECONDS and count > MAX_REPEATS:
-            message = f"it never finishes: it has made this call {count:,} times in {seconds:,} s"
-            self._stop(AssertionError(message))
+        if problem := self._loops.note_call(name, site, self._execution.clock):
+            self._stop(AssertionError(f"it never finishes: {problem}"))
 
     def _is_violation(self, error: BaseException) -> bool:
         """Return whether an error comes from a claim or an invariant."""

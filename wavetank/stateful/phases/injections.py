@@ -33,6 +33,9 @@ SAMPLES_PER_CLUSTER_RUN = 1
 MAX_FROM_START = 300
 """Most injections in a rule that is called in the initial state."""
 
+MAX_ARGUMENTS_FROM_START = 4
+"""Most combinations of arguments with which a rule is called there."""
+
 
 def inject_inside_rules(machine: ModelMachine[Any]) -> MachineFailure | None:
     """Repeat a run that has passed, with an injection in one of its calls. Return a failure."""
@@ -80,12 +83,16 @@ def _calls_to_open(machine: ModelMachine[Any]) -> list[int]:
 def _inject_from_start(
     machine: ModelMachine[Any], script: MachineScript, index: int
 ) -> MachineFailure | None:
-    """Once for each rule, try all its places, with nothing before it but the initializers."""
+    """Once for a rule and its arguments, try all its places, with only initializers before it."""
     execution = machine._wavetank
     call = script.entries[index]
     assert isinstance(call, RuleInvocation)
     inside = totals_of(type(machine), execution.setup).inside
-    if call.rule in inside.tried_from_start:
+    has_passed = inside.tried_from_start.setdefault(call.rule, {})
+    arguments = repr(call.arguments)
+    if len(has_passed) < MAX_ARGUMENTS_FROM_START:
+        has_passed.setdefault(arguments, False)
+    if has_passed.get(arguments, True):
         return None
     initializers = execution.definitions.initializers
     first = (each for each in script.entries if getattr(each, "rule", "") in initializers)
@@ -98,7 +105,8 @@ def _inject_from_start(
         inside.counts.add(call.rule, each)
         inside.sampled_rules.add(call.rule)
     inside.first.left += len(injections[MAX_FROM_START:])
-    inside.tried_from_start.add(call.rule)
+    inside.first.is_sample |= bool(call.arguments)
+    has_passed[arguments] = True
     return None
 
 

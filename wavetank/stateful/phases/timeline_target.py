@@ -89,7 +89,7 @@ class MachineTimelineTarget(TimelineTarget):
         self._machine, self._execution = machine, machine._wavetank
         self._definitions, setup = self._execution.definitions, self._execution.setup
         self._bundles: dict[str, list[Any]] = {}
-        self._last_choice: RuleChoice | None = None
+        self._last_call: tuple[RuleChoice, int] | None = None
         self._claims, self.rules = setup.claims, disturbance_rules(setup.start)
         self.schedule, self._execution.step_cache = self._execution.schedule, known
 
@@ -125,7 +125,7 @@ class MachineTimelineTarget(TimelineTarget):
         if RuleChoice(choice.rule) not in self.rule_choices():
             return None
         picker, before = _ArgumentPicker(choice.picks), self._snapshot()
-        self._last_choice = choice
+        self._last_call = choice, len(self._execution.spans)
         try:
             self._call(choice.rule, picker, choice.inside)
             self.is_abandoned = is_same_snapshot(before, self._snapshot())
@@ -141,9 +141,11 @@ class MachineTimelineTarget(TimelineTarget):
         self._execution.on_last_injection = on_last_injection
 
     def places_of_last_call(self) -> CallPlaces | None:
-        choice = self._last_choice
-        log = self._execution.spans[-1].log
-        if choice is None or log is None:
+        assert self._last_call is not None
+        choice, position = self._last_call
+        # It has no span if an argument had no value. The steps of invariants add further ones.
+        log = next((each.log for each in self._execution.spans[position:]), None)
+        if log is None:
             return None
         choices = [
             [RuleChoice(choice.rule, choice.picks, (*choice.inside, each)) for each in place]

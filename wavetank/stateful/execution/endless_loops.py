@@ -1,0 +1,51 @@
+"""Decides when a user's rule is taken never to finish.
+
+A rule makes progress with each call from a new line, or with a new target such as the next node of
+a roll. Only the repetitions since then count.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.support.call_sites import CallSite
+
+MAX_REPEATS = 1000
+"""Most repetitions of one call. With ``within``, only those in one simulated second count."""
+
+MAX_REPEATS_AFTER_SECONDS = {3600: 50, 86_400: 15}
+"""The lower limits after an hour, and after a day, which a growing backoff reaches first."""
+
+MAX_DISTINCT_CALLS = 500
+"""Most calls that count as progress. A loop that deletes pods has a new target each time."""
+
+
+class LoopDetector:
+    """Watches the calls that a rule with these ``options`` makes in one run."""
+
+    def __init__(self, options: RuleOptions) -> None:
+        self._options = options
+        self._known: set[tuple[CallSite, tuple[str, ...]]] = set()
+        self._repeats: Counter[CallSite] = Counter()
+        self._progress_at = 0
+
+    def note_call(self, name: str, site: CallSite, clock: int) -> str:
+        """Count a call such as ``kubectl.drain('n1')``. Return why it is one too many, or ""."""
+        targets = tuple(name.split("'")[1::2])
+        is_new = (site, targets) not in self._known and len(self._known) < MAX_DISTINCT_CALLS
+        if is_new:
+            self._known.add((site, targets))
+        if is_new or (self._options.within is not None and clock > self._progress_at):
+            self._repeats.clear()
+            self._progress_at = clock
+        self._repeats[site] += 1
+        count = self._repeats[site]
+        seconds = clock - self._progress_at
+        lower = (limit for after, limit in MAX_REPEATS_AFTER_SECONDS.items() if seconds > after)
+        if count <= min(lower, default=MAX_REPEATS):
+            return ""
+        if not seconds:
+            return "it repeats this call, and no time passes"
+        advice = " (if it does finish later, set within)" if self._options.is_procedure else ""
+        return f"it has made this call {count:,} times in {seconds:,} s{advice}"
