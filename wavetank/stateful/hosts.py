@@ -139,7 +139,11 @@ class Hosts:
 
     def is_ready(self, host: str) -> bool:
         """Return whether a host's etcd member, API server and controllers all work now."""
-        return host_status(self._plane, self._known(host)).is_ready
+        is_ready = host_status(self._plane, self._known(host)).is_ready
+        if not is_ready:
+            state = self._execution.run.state
+            report_failed_call(FAILED_HOST_CALL, state, f"host {host} is not ready", host)
+        return is_ready
 
     def names(self, role: str = "control-plane") -> tuple[str, ...]:
         """Return the hosts that are not removed, oldest first; with ``"etcd"``, external etcd's."""

@@ -11,6 +11,7 @@ from hypothesis.stateful import invariant
 from tests.stateful.apps import cause_of, counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import line_of, section
 from wavetank import ControlPlaneConfig
+from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, procedure
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
@@ -204,6 +205,32 @@ def test_an_endless_wait_fails_with_its_cause(base):
     assert "it never finishes: it has made this call 51 times in " in cause_of(trace)
     assert "loses power" in cause_of(trace)
     assert trace.evidence[0].endswith("self.run_for(100)")
+
+
+@slow
+def test_a_poll_of_a_host_says_why_it_is_not_ready(monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 3)
+    monkeypatch.setattr("wavetank.stateful.traces.machine_traces.MAX_DIGESTED_ACTIONS", 3)
+
+    class Poll(FullMachine):
+        control_plane = ControlPlaneConfig(hosts=1)
+        start_converged = True
+        faults = {}
+        user_operations = []
+        vary = ()
+        check_model = False
+
+        @procedure
+        def wait(self):
+            self.hosts.shut_down("cp1")
+            while not self.hosts.is_ready("cp1"):
+                self.run_for(1)
+
+    trace = counterexample(Poll)
+    assert "host cp1 is shut down" in cause_of(trace)
+    assert not trace.digests
+    loaded = load_trace(dump_trace(trace), "trace.json", to_view=True)
+    assert Poll.replay_trace(loaded).outcome == "same"
 
 
 @slow

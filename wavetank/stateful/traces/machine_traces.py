@@ -66,6 +66,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
 from wavetank.stateful.options.claims import INSTANCE_CLAIM_PREFIX
+from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.own_invariants import deadline_key, failed_subject, original_error
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
@@ -84,6 +85,9 @@ from wavetank.stateful.traces.rule_arguments import (
 )
 
 T = TypeVar("T")
+
+MAX_DIGESTED_ACTIONS = 1000
+"""A procedure's longer trace has no digests, which would take most of an endless loop's report."""
 
 MAX_EVIDENCE_LINES = 4
 MAX_EVIDENCE_LENGTH = 200
@@ -192,6 +196,8 @@ def _build_trace(
     )
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
+    has_procedure = definitions_of(failure.machine).has_procedure
+    is_long = has_procedure and len(actions) > MAX_DIGESTED_ACTIONS
     trace = Trace(
         model=run.model.name,
         config=run.config,
@@ -202,7 +208,7 @@ def _build_trace(
         verdict="violated"
         if run.recovery is None or not failure.is_built_in
         else run.recovery.verdict,
-        digests=state_digests(run.model, run.config, actions),
+        digests=() if is_long else state_digests(run.model, run.config, actions),
         driver="Hypothesis machine",
         made_by=describe_provenance(needed),
         machine=record,
