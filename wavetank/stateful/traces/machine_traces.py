@@ -87,7 +87,7 @@ from wavetank.stateful.traces.rule_arguments import (
 T = TypeVar("T")
 
 MAX_DIGESTED_ACTIONS = 1000
-"""A procedure's longer trace has no digests, which would take most of an endless loop's report."""
+"""A procedure's own failure has no digests beyond that: in an endless loop they take minutes."""
 
 MAX_EVIDENCE_LINES = 4
 MAX_EVIDENCE_LENGTH = 200
@@ -196,8 +196,8 @@ def _build_trace(
     )
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
-    has_procedure = definitions_of(failure.machine).has_procedure
-    is_long = has_procedure and len(actions) > MAX_DIGESTED_ACTIONS
+    options = definitions_of(failure.machine).rule_options.get(failure.name)
+    is_long = options is not None and options.is_procedure and len(actions) > MAX_DIGESTED_ACTIONS
     trace = Trace(
         model=run.model.name,
         config=run.config,
