@@ -1,6 +1,7 @@
 """A procedure runs once, its assertions count, and it may be killed or lose a reply."""
 
 import re
+from collections import deque
 
 import pytest
 from hypothesis import strategies as st
@@ -104,12 +105,27 @@ def test_attributes_survive_a_kill(base):
     assert "inside rules: all 4 kills at 4 places of grow" in run_test(Shop)
 
 
+class Locks:
+    def __init__(self):
+        self.held = deque()
+
+    def __len__(self):
+        return len(self.held)
+
+    def append(self, name):
+        self.held.append(name)
+
+    def clear(self):
+        self.held.clear()
+
+
 @slow
-def test_a_killed_procedure_cleans_nothing_up(base):
+@pytest.mark.parametrize("locks", [list, Locks])
+def test_a_killed_procedure_cleans_nothing_up(base, locks):
     class Shop(base):
         def __init__(self):
             super().__init__()
-            self.locks = []
+            self.locks = locks()
 
         @procedure(restart_after=0)
         def maintain(self):

@@ -41,6 +41,7 @@ from wavetank.stateful.support.call_sites import (
     describe_error,
     describe_injection,
 )
+from wavetank.stateful.support.snapshots import restore_point
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
@@ -94,7 +95,7 @@ class RuleRun:
         self._calls_by_name: Counter[str] = Counter()
         self._loops = LoopDetector(options)
         self._unwind: _Unwind | None = None
-        self._attributes_at_kill: dict[str, tuple[Any, Any]] = {}
+        self._undo_cleanup: Callable[[], None] = lambda: None
         self._list: PlaceList | None = None
         self.log = RuleLog()
 
@@ -137,11 +138,7 @@ class RuleRun:
     def _wait_for_restart(self) -> None:
         """Undo what ``finally`` blocks have stored, since a killed process runs none."""
         execution = self._execution
-        attributes = vars(execution.machine)
-        for name in execution.users_attributes():
-            del attributes[name]
-        for name, (value, copy) in self._attributes_at_kill.items():
-            attributes[name] = value if copy is value or copy == value else copy
+        self._undo_cleanup()
         if seconds := self._options.restart_after:
             with self._in_call(RESTART_CALL, ()):
                 execution.take_fair_steps(execution.timing.run_for(seconds))
@@ -262,8 +259,7 @@ class RuleRun:
         for each in (each for each in self._pending if each.place == place):
             if each.event is Interruption.KILL and self._may_kill:
                 self._record(each)
-                attributes = self._execution.users_attributes().items()
-                self._attributes_at_kill = {k: (v, copy_containers(v)) for k, v in attributes}
+                self._undo_cleanup = restore_point(self._execution.machine)
                 self._stop(None)
             if isinstance(each.event, Interruption):
                 continue

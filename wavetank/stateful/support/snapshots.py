@@ -1,9 +1,14 @@
-"""Compares two copies of what a user's rule can change."""
+"""Compares and restores what a user's rule can change."""
 
 from __future__ import annotations
 
+from collections import deque
+from collections.abc import Callable
+from copy import copy
 from types import NoneType
 from typing import Any
+
+from wavetank.stateful.support.user_source import is_library_class
 
 
 def is_same_snapshot(before: Any, after: Any) -> bool:
@@ -16,3 +21,30 @@ def is_same_snapshot(before: Any, after: Any) -> bool:
     if type(before) in (list, tuple):
         return len(before) == len(after) and all(map(is_same_snapshot, before, after))
     return type(before) in (int, str, bool, float, set, frozenset, NoneType) and before == after
+
+
+def restore_point(root: object) -> Callable[[], None]:
+    """Return a function that undoes later changes to an object and to what it contains.
+
+    It restores containers and the attributes of the user's objects in place.
+    """
+    saved: dict[int, tuple[Any, Any]] = {}
+    pending = [root]
+    while pending:
+        value = pending.pop()
+        if isinstance(value, tuple):
+            pending += value
+        elif not isinstance(value, dict | list | set | deque):
+            if hasattr(value, "__dict__") and not is_library_class(type(value)):
+                pending.append(vars(value))
+        elif id(value) not in saved:
+            saved[id(value)] = value, copy(value)
+            pending += value.values() if isinstance(value, dict) else value
+
+    def restore() -> None:
+        for container, contents in saved.values():
+            container.clear()
+            add = container.update if isinstance(container, dict | set) else container.extend
+            add(contents)
+
+    return restore

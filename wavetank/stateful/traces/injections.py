@@ -45,7 +45,7 @@ def with_injections(trace: Trace, failure: MachineFailure) -> Trace:
 def _explain_procedure(failure: MachineFailure, log: RuleLog, trace: Trace) -> Iterator[str]:
     """Yield its error, its last failed call, and the trace's cause in the cluster.
 
-    The usual remedy is left out, because the procedure may have intended that state.
+    After a kill or a lost reply, the usual remedy for that cause would undo the procedure's work.
     """
     error = original_error(failure.error)
     message = str(error).strip().partition("\n")[0][:MAX_MESSAGE_LENGTH]
@@ -56,9 +56,11 @@ def _explain_procedure(failure: MachineFailure, log: RuleLog, trace: Trace) -> I
     yield f"the procedure {failure.name} fails: {message}"
     if log.failed_call:
         yield f"its last failed call: {log.failed_call}"
+    is_interrupted = any(each.interruption for each in log.injected)
     for line in next((e.lines for e in trace.explanation if e.title == CAUSE_TITLE), ()):
         is_repeated = log.failed_call.endswith(line.rpartition(", which fails: ")[2])
-        if not is_repeated and not line.startswith("usual remedy: "):
+        is_harmful = is_interrupted and line.startswith("usual remedy: ")
+        if not is_repeated and not is_harmful:
             yield line
     if log.faults_left:
         yield f"not healed yet (fault_seconds ends a fault): {'; '.join(log.faults_left)}"
