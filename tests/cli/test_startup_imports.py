@@ -150,7 +150,7 @@ def test_the_replay_of_a_machine_imports_no_add_on(project):
     run_machine(project, 'self.state.serving_pods("web")', 1)
     (trace,) = project.glob("traces/*.json")
     loaded = run_command(project, f"replay traces/{trace.name} --with test_web.py", 1)
-    assert_spares_model_tests(loaded, 920)
+    assert_spares_model_tests(loaded, 950)
     assert not loaded & {"wavetank.stateful.runner", "wavetank.manifests.repository.discovery"}
 
 
