@@ -13,7 +13,7 @@ from tests.stateful.apps import cause_of, counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import line_of, section
 from wavetank import ControlPlaneConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.stateful import FullMachine, procedure
+from wavetank.stateful import FullMachine, WeakPassWarning, procedure
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
 
@@ -35,6 +35,18 @@ def test_it_runs_once_in_a_run(base):
     summary = run_test(Shop, examples=5, stateful_step_count=10)
     assert "faults in grow, because the machine allows none" in summary
     assert "killing grow (set restart_after); lost replies in grow (set lost_replies)" in summary
+
+
+@slow
+def test_a_pass_warns_if_it_always_gives_up(base):
+    class Shop(base):
+        @procedure
+        def grow(self):
+            if self.serving() == 30:
+                self.kubectl.scale("web", 31)
+
+    with pytest.warns(WeakPassWarning, match="grow always returned before it changed anything"):
+        run_test(Shop, examples=5, stateful_step_count=10)
 
 
 @slow

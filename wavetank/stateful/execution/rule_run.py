@@ -41,6 +41,7 @@ from wavetank.stateful.support.call_sites import (
     describe_error,
     describe_injection,
 )
+from wavetank.stateful.support.pass_warnings import note_gap
 from wavetank.stateful.support.snapshots import restore_point
 
 if TYPE_CHECKING:
@@ -113,8 +114,16 @@ class RuleRun:
             if self._is_own_error(error):
                 self._handle_own_error(error)
             raise
+        if self._options.is_procedure and not self.log.injected:
+            self._note_effect()
         self.log.places = [] if self._list is None else self._list.injections()
         return result
+
+    def _note_effect(self) -> None:
+        """A procedure that gives up at its first check is safe, but that shows nothing."""
+        has_acted = len(self._execution.run.actions) > self._first_step
+        gap = f"the procedure {self._name} always returned before it changed anything or waited"
+        note_gap(self._execution.gaps, f"procedure {self._name}", "" if has_acted else gap)
 
     def _run_to_end(self, function: Callable[..., T], arguments: dict[str, Any]) -> T:
         __tracebackhide__ = True
