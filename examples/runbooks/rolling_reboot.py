@@ -15,7 +15,7 @@ class RollingReboot(FullMachine):
     faults = {}
     user_operations = []
     check_model = False
-    vary = ["durations"]
+    vary = ["boot"]
 
     writes_resume = writes_succeed(within=10)
 

@@ -50,6 +50,38 @@ def test_a_pass_warns_if_it_always_gives_up(base):
 
 
 @slow
+def test_a_failure_without_an_injection_names_the_last_change(base):
+    class Shop(base):
+        @invariant()
+        def one_serves(self):
+            assert self.serving()
+
+        @procedure
+        def stop(self):
+            self.kubectl.cordon("n1")
+            self.kubectl.scale("web", 0)
+            self.run_for(10)
+
+    text, source = section(counterexample(Shop)).splitlines()
+    assert text.endswith("its last change to the cluster was kubectl.scale('web', 0)")
+    assert source.endswith('self.kubectl.scale("web", 0)')
+
+
+@slow
+@pytest.mark.filterwarnings("error::wavetank.stateful.WeakPassWarning")
+def test_stopping_a_drained_node_gives_no_warning(base):
+    class Shop(base):
+        @procedure
+        def reboot(self):
+            self.kubectl.drain("n1")
+            self.run_for(10)
+            self.inject("crash_node", "n1")
+            assert self.serving() == 3
+
+    assert "the one disturbance" in run_test(Shop)
+
+
+@slow
 def test_a_short_fault_in_the_last_second_of_a_wait_is_found(base):
     class Shop(base):
         faults = {"crash_node": 1}

@@ -92,7 +92,7 @@ def inject_extra_fault(
                 _reject_spare_member(run.state, action)
             execution.run = granted
             note_call(execution.gaps, "")
-            if fault in ("crash_node", "cut_node"):
+            if fault in ("crash_node", "cut_node") and not _is_cordoned(run.state, action):
                 note_disturbed_node(execution, getattr(action, "node", ""))
             return execution.advance_if_enabled(action, as_is=True)
     if row.action is Crash and target:
@@ -131,6 +131,12 @@ def note_disturbed_node(execution: Execution[Any], node: str) -> None:
     is_empty = bool(pods) and all(pod.spec.node_name != node for pod in pods)
     gap = f"node {node} had no pods to disturb" if is_empty else ""
     note_call(execution.gaps, gap, is_returned=False)
+
+
+def _is_cordoned(state: Any, action: Any) -> bool:
+    """A runbook drains a node before it stops it, so that node is meant to be empty."""
+    node = control_plane_of(state).object("Node", action.node)
+    return node is not None and bool(node.spec.unschedulable)
 
 
 def _note_target(execution: Execution[Any], fault: str, target: tuple[Any, ...]) -> None:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
 
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.places import (
     RESTART_CALL,
     Injection,
@@ -195,6 +196,10 @@ class RuleRun:
             yield call
         finally:
             self._call = None
+            if self._options.is_procedure and not self.log.injected:
+                run = execution.run
+                if any(is_disturbance(run.model, each) for each in run.actions[steps:]):
+                    self.log.last_change = name, site
             if self._list is not None:
                 self._list.note_end_of_call(execution.clock - call.clock)
 

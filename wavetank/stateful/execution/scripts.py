@@ -26,6 +26,7 @@ from wavetank.core.traces.places import Injection, InjectionRecord
 from wavetank.engine.acceptance.outages import RunOutages
 from wavetank.model.interface import Action
 from wavetank.stateful.options.own_invariants import is_failed_assertion, is_invalid_invariant
+from wavetank.stateful.support.call_sites import CallSite
 from wavetank.stateful.support.strategy_values import sampled_from_values
 
 
@@ -158,6 +159,7 @@ class RuleLog:
     - ``calls``: the names of the calls that it made, in order.
     - ``injected``: the injections that took place.
     - ``failed_call``: the last call of a procedure that returned an error, as a sentence.
+    - ``last_change``: the last call of a procedure that changed the cluster, and its site.
     - ``faults_left``: the faults that were in place when a procedure failed, as sentences.
     - ``places``: for each place after the last injection, the further ones that are possible there.
       They are listed only on request (``Execution.lists_places``).
@@ -166,6 +168,7 @@ class RuleLog:
     calls: list[str] = field(factory=list)
     injected: list[InjectionRecord] = field(factory=list)
     failed_call: str = ""
+    last_change: tuple[str, CallSite] | None = None
     faults_left: tuple[str, ...] = ()
     places: list[list[Injection]] = field(factory=list)
 

@@ -32,13 +32,18 @@ MAX_MESSAGE_LENGTH = 200
 
 
 def with_injections(trace: Trace, failure: MachineFailure) -> Trace:
-    """Add the places of a failure's injections, and the cause of a procedure's own failure."""
+    """Add the lines of a rule that a failure depends on, and the cause of a procedure's own."""
     logs = [span.log for span in failure.spans if span.log is not None]
     records = [each for log in logs for each in log.injected]
     options = definitions_of(failure.machine).rule_options.get(failure.name)
     if options is not None and options.is_procedure and not failure.is_built_in and logs:
         trace = with_section(trace, CAUSE_TITLE, _explain_procedure(failure, logs[-1], trace))
-    lines = (line for each in records for line in (each.text, *(f"  {e}" for e in each.source)))
+    places = [(each.text, each.source) for each in records]
+    if not places and logs and logs[-1].last_change is not None:
+        call, site = logs[-1].last_change
+        text = f"nothing was injected; its last change to the cluster was {call}"
+        places = [(text, tuple(map(str, site)))]
+    lines = (line for text, source in places for line in (text, *(f"  {e}" for e in source)))
     return with_section(trace, INSIDE_TITLE, lines)
 
 
