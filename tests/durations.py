@@ -27,6 +27,9 @@ DURATIONS = Path("tests/durations.txt")
 HEADER = "# Seconds of each slow test. `make durations` updates this file; see CONTRIBUTING.md."
 MIN_SECONDS = 0.01
 
+WAITING_FACTOR = 3
+"""Wall time counts only above this multiple of the CPU time, since the load average is rough."""
+
 
 def file_of(test):
     return test.partition("::")[0]
@@ -86,7 +89,8 @@ def merge(recorded, measured):
 
 def duration(cpu_seconds, wall_seconds, load_per_core):
     """Return the CPU time, or for a test that mostly waits, its wall time on an idle computer."""
-    return max(cpu_seconds, wall_seconds / max(1, load_per_core))
+    idle_seconds = wall_seconds / max(1, load_per_core)
+    return idle_seconds if idle_seconds > WAITING_FACTOR * cpu_seconds else cpu_seconds
 
 
 class Recorder:

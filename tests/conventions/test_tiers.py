@@ -138,3 +138,4 @@ def test_the_newest_log_wins(tmp_path):
 def test_waiting_counts_but_load_does_not():
     assert duration(cpu_seconds=0.1, wall_seconds=30, load_per_core=0.2) == 30
     assert duration(cpu_seconds=10, wall_seconds=30, load_per_core=4) == 10
+    assert duration(cpu_seconds=10, wall_seconds=80, load_per_core=4) == 10
