@@ -13,6 +13,7 @@ from wavetank.search.assumptions.leaders import ROLE_TITLES, LeaderSpace
 from wavetank.stateful import FullMachine, KubeMachine
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.context import cluster_of_trace
+from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 
 ZONES = {"a": "zone-a", "b": "zone-b", "c": "zone-c"}
 REORDERED = {"b": "zone-b", "c": "zone-c", "a": "zone-a"}
@@ -191,3 +192,24 @@ def test_a_pass_counts_the_placements():
     summary = run_test(machine, stateful_step_count=100)
     assert "from all 3 distinct placements of the Leases" in summary
     assert "if c holds the Leases at the start: the one disturbance" in summary
+
+
+@pytest.mark.slow
+def test_a_random_run_makes_the_draws_that_earlier_cases_have_stored():
+    """Durations cannot matter here, but 0.6.0 drew them before the rules."""
+
+    def draws_of(**members):
+        strategies = []
+
+        def draw(strategy):
+            strategies.append(repr(strategy))
+            return "" if "sampled_from" in repr(strategy) else 3
+
+        compact = rule()(lambda self: self.etcdctl.compact())
+        space = space_of(writes=writes_succeed(within=5), compact=compact, **members)
+        return draw_assumptions(space, draw, is_preferred=True), strategies[1:]
+
+    drawn, strategies = draws_of()
+    varied, former_strategies = draws_of(vary=("durations", "placement"))
+    assert strategies == former_strategies
+    assert varied.chosen and not drawn.chosen

@@ -141,6 +141,8 @@ class AssumptionSpace:
     - ``is_plain``: the cluster is that of a plain test.
     - ``startups``: the longest start-ups in a dump, for a cluster that does not start from it.
     - ``leaders``: who can lead etcd and hold the Leases. By default, only the first host does.
+    - ``drawn_from``: a wider space whose values a random run draws and ignores, because the cases
+      that 0.6.0 stored for the test begin with those draws.
     - ``boots_hosts``: the test's code may boot a host of the control plane.
     """
 
@@ -172,6 +174,7 @@ class AssumptionSpace:
             cluster, durations, longest, is_plain=is_plain, boots_hosts=boots_hosts
         )
         self._has_precise_kubelet = True
+        self.drawn_from: AssumptionSpace | None = None
 
     def use_old_timing(self) -> None:
         """Leave out the precise kubelet, and a load balancer's delay unless it is declared."""

@@ -379,7 +379,8 @@ def _assumption_space(
         if durations and cluster is not None and not cluster.real_components:
             raise BadInput("durations: needs manifests or config, since it names their workloads")
         return None
-    warm_ups, vary = WarmUps(model), read_option(machine, "vary", ())
+    warm_ups = WarmUps(model)
+    vary = wanted = read_option(machine, "vary", ())
     is_plain = is_plain_test(machine)
     leaders = None
     boots_hosts = False
@@ -392,17 +393,13 @@ def _assumption_space(
         if not relevance.has_pods and not _asks_to_vary(machine):
             vary = (LEADERS, BOOT)
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
-    return AssumptionSpace(
-        model,
-        config,
-        restrict,
-        durations,
-        vary,
-        warm_ups,
-        is_plain=is_plain,
-        leaders=leaders,
-        boots_hosts=boots_hosts,
+    new_space = partial(
+        AssumptionSpace, model, config, restrict, durations, warm_ups=warm_ups, leaders=leaders
     )
+    space = new_space(vary, is_plain=is_plain, boots_hosts=boots_hosts)
+    if vary is not wanted and definitions_of(machine).has_assertions and not boots_hosts:
+        space.drawn_from = new_space(wanted)
+    return space
 
 
 def _asks_to_vary(machine: Any) -> bool:

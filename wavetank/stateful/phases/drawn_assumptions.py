@@ -27,13 +27,17 @@ def draw_assumptions(
     start, kind = divmod(draw(st.integers(0, 4 * len(starts) - 1)), 4)
     if kind < (1 if is_preferred else 2):
         return LUCKIEST
+    drawn = _draw_durations_and_placement(space.drawn_from or space, draw)
+    return evolve(LUCKIEST if space.drawn_from else drawn, leaders=starts[start].leaders)
+
+
+def _draw_durations_and_placement(space: AssumptionSpace, draw: DrawFunction) -> Assumptions:
     seconds = {
         f"{name} {key}": (draw(st.integers(each.least, each.most)), each.least)
         for key, name, each in space.variables()
     }
     chosen = {name: drawn for name, (drawn, least) in seconds.items() if drawn != least}
-    placement = _draw_placement(space, draw)
-    return Assumptions(placement=placement, chosen=FrozenMap(chosen), leaders=starts[start].leaders)
+    return Assumptions(placement=_draw_placement(space, draw), chosen=FrozenMap(chosen))
 
 
 def _draw_placement(space: AssumptionSpace, draw: DrawFunction) -> str:
