@@ -5,9 +5,10 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant
 
 from tests.docs.output import assert_documented
-from tests.stateful.apps import counterexample, run_test
+from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.test_assumptions import PROBE, released, web
 from wavetank.report.terminal import format_explanation
+from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import requests_succeed, within_seconds
 
 pytestmark = pytest.mark.usefixtures("whole_search")
@@ -109,3 +110,22 @@ def test_a_margin_does_not_hold_if_another_corner_fails_below_it(app):
 
     (margin,) = sections(counterexample(Both))["Margin"]
     assert margin.startswith("this timeline passes if web starts in under")
+
+
+@pytest.mark.slow
+def test_a_failure_that_only_the_climb_finds_gets_no_confirmed_margin(app, monkeypatch):
+    monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
+    monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
+
+    class Twice(app(deployment(replicas=1))):
+        user_operations = ["delete_pod"]
+        max_user_operations = 2
+
+        @invariant()
+        @within_seconds(60)
+        def serves(self):
+            assert self.state.serving_pods("web")
+
+    margins = sections(counterexample(Twice, examples=20, stateful_step_count=20))["Margin"]
+    assert margins[0].startswith("this timeline passes if web starts in under")
+    assert margins[0].endswith("others were not tried")

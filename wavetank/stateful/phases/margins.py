@@ -46,7 +46,9 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
         return
     try:
         if outcome is not None and outcome.failure is failure.found:
-            lines = failure_thresholds(MachineClient(failure.machine, wanted), outcome)
+            client = MachineClient(failure.machine, wanted)
+            has_passed_pairs = client.totals.timelines is not None
+            lines = failure_thresholds(client, outcome, has_passed_pairs)
             add_section(shrunk.error, "Margin", lines)
     finally:  # the assumptions belong to the failure, even if the margins are interrupted
         add_assumed(test, shrunk)
