@@ -165,3 +165,21 @@ def test_the_claims_need_no_manifests_and_no_hosts():
 
     summary = run_test(Bare, stateful_step_count=8)
     assert "cluster: the built-in example" in summary and "faults injected: crash" in summary
+
+
+@pytest.mark.slow
+def test_a_second_fault_begins_in_the_second_in_which_the_first_ends():
+    class BackToBack(FullMachine):
+        control_plane = ControlPlaneConfig(
+            hosts=3, etcd="external", etcd_hosts=3, lease_duration=30, renew_deadline=20
+        )
+        start_converged = True
+        faults = {"cut_host": 2}
+        fault_seconds = {"cut_host": 5}
+        user_operations = []
+        check_model = False
+        vary = ()
+        reconciles = controllers_reconcile(within=9)
+
+    trace = counterexample(BackToBack, examples=15, stateful_step_count=20)
+    assert "false for 10 s" in "\n".join(trace.evidence)

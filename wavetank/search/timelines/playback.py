@@ -104,7 +104,7 @@ class InjectionPoints:
         self._timer: SchedulePoint | None = None  # the last step of time, until it has an effect
         self._last_idle: SchedulePoint | None = None
         self._is_recovering = self._has_waited = False
-        self._idle_roles = control_plane_roles(control_plane_of(run.state))
+        self._idle_roles = self._roles_in(control_plane_of(run.state))
 
     def take(self, action: Action) -> None:
         """Take the next step of the fair schedule, and record the places around it."""
@@ -153,9 +153,12 @@ class InjectionPoints:
         if not self._subject.is_disturbed and self._periods.repeats(plane, seconds):
             self.repeats_after = min(self.repeats_after, here.after)
 
+    def _roles_in(self, plane: ControlPlane) -> object:
+        return control_plane_roles(plane), self._subject.schedule.outages.ends_in(0)
+
     def _note_roles(self, plane: ControlPlane, here: SchedulePoint) -> None:
-        """Count a failover or a change of etcd as a change of the cluster, once it is idle."""
-        roles = control_plane_roles(plane)
+        """Count a failover, a change of etcd or the end of a timed fault as a change, once idle."""
+        roles = self._roles_in(plane)
         if roles != self._idle_roles and self._last_change is None:
             self._last_change = here
             self.ranks[here] = InjectionPriority.BUSY
