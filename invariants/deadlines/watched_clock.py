@@ -19,7 +19,10 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.evolve import evolve
 
 _COMPARISONS = "lt le eq ne gt ge"
-_OTHER_ARITHMETIC = "abs and divmod float hash int mul neg pow rmul round truediv rtruediv"
+_OTHER_ARITHMETIC = (
+    "abs and ceil divmod float floor hash int mul neg pow rfloordiv rmod rmul round rtruediv "
+    "truediv trunc"
+)
 
 
 def steady_seconds(state: Any, evaluate: Callable[[Any], object], limit: int) -> int:

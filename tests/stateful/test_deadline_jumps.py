@@ -1,5 +1,7 @@
 """A deadline sees every second: one long wait gives the verdict of many short ones."""
 
+from math import floor
+
 import pytest
 from hypothesis.stateful import invariant, precondition, rule
 
@@ -21,6 +23,8 @@ CONDITIONS = {
     "quotient": (lambda t: t // 7 != 9, 7),
     "time left": (lambda t: not 0 < 69 - t <= 5, 5),
     "other arithmetic": (lambda t: abs(t - 64) * 2 > 5, 5),
+    "rounded": (lambda t: not 61 <= floor(t) < 68, 7),
+    "divisor": (lambda t: 600 // (t + 1) != 9, 6),
     "set": (lambda t: t not in {62, 63, 64}, 3),
 }
 
