@@ -2,10 +2,20 @@
 
 import pytest
 from attrs import evolve
-from hypothesis.stateful import rule
+from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import counterexample, run_test
-from wavetank import ControlPlaneConfig, controllers_reconcile, requests_succeed, writes_succeed
+from wavetank import (
+    Action,
+    ControlPlaneConfig,
+    CrashHost,
+    add_rule,
+    controllers_reconcile,
+    fault_rule,
+    frozen,
+    requests_succeed,
+    writes_succeed,
+)
 from wavetank.core.support.errors import BadInput
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import Assumptions
@@ -213,3 +223,45 @@ def test_a_random_run_makes_the_draws_that_earlier_cases_have_stored():
     varied, former_strategies = draws_of(vary=("durations", "placement"))
     assert strategies == former_strategies
     assert varied.chosen and not drawn.chosen
+
+
+@frozen
+class SmallRackOutage(Action):
+    def sentence(self):
+        return "the rack of c loses power"
+
+
+def add_rack_fault():
+    def outage(state, action):
+        yield CrashHost("c")
+
+    add_rule("full", fault_rule("small_rack_outage", SmallRackOutage, outage, lambda state: ()))
+
+
+@pytest.mark.slow
+def test_a_custom_fault_hits_the_leader_too():
+    add_rack_fault()
+
+    class Racks(Plane):
+        faults = {"small_rack_outage": 1}
+        writes = writes_succeed(within=0)
+
+    trace = counterexample(Racks, examples=5, stateful_step_count=50)
+    assert trace.machine.assumptions == ("etcd_leader=c",)
+    assert len(space_of(**WRITES).leader_starts()) == 1, "this machine does not allow the fault"
+
+
+@pytest.mark.slow
+def test_asking_for_the_power_of_a_host_singles_it_out():
+    @invariant()
+    def serves_without_c(self):
+        assert self.state.has_power("c") or self.state.serving_pods("web")
+
+    assert len(space_of(serves=serves_without_c).leader_starts()) == 9
+
+
+@pytest.mark.slow
+def test_a_host_that_is_a_node_differs_from_those_that_are_not():
+    topology = ControlPlaneConfig(hosts=["a", "b", "n1"])
+    space = space_of(control_plane=topology, faults={"crash_node": 1}, **WRITES)
+    assert [dict(each.leaders) for each in space.leader_starts()] == [{}, {"etcd_leader": "n1"}]

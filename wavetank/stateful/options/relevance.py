@@ -20,7 +20,7 @@ from wavetank.stateful.support.side_effects import SharedState
 _POD_NAMES = "pod|endpoints|object|requests|machine|^store$|kubectl|converge|claim|^take$"
 """Parts of the names by which code can read pods, or wait for them."""
 
-_HOST_NAMES = "host|etcd|member|leader|lease|server|process|plane|api_client|inject|^take$"
+_HOST_NAMES = "host|etcd|member|leader|lease|server|process|plane|power|api_client|inject|^take$"
 """Parts of the names by which code can single out a host, or something that runs on one."""
 
 _LEASE_NAMES = "controller|lease|process|inject"
@@ -63,13 +63,15 @@ class Relevance:
         names = self._code.names
         return "hosts" in names and any(each in names for each in ("add", "reboot", "power_on"))
 
-    def leader_space(self, *, loses_zones: bool) -> LeaderSpace:
-        """Return the leaders that are worth trying."""
+    def leader_space(self, *, loses_zones: bool, has_custom_faults: bool = False) -> LeaderSpace:
+        """Return the leaders that are worth trying. A custom fault may hit only certain hosts."""
         topology = self._cluster.control_plane or ControlPlaneConfig()
         claims = {each.function for each in self._definitions.control_plane_claims}
         has_leases = self.has_pods or CONTROLLERS_RECONCILE in claims or self._uses(_LEASE_NAMES)
         named = {each.name for each in topology.all_hosts}
-        if not self._uses(_HOST_NAMES):
-            named &= {each.metadata.name for each in self._cluster.nodes if self.has_pods}
+        if not (has_custom_faults or self._uses(_HOST_NAMES)):
+            nodes = named & {each.metadata.name for each in self._cluster.nodes}
+            # The faults of nodes hit only the hosts that are Nodes.
+            named = nodes if self.has_pods or nodes != named else set()
         roles = (ETCD_LEADER, LEASE_HOLDER) if has_leases else (ETCD_LEADER,)
         return LeaderSpace(topology, roles, frozenset(named), loses_zones, self.has_pods)

@@ -340,9 +340,19 @@ def _objects_of(cluster: KubeConfig | None) -> tuple[Any, ...]:
     return (*cluster.objects, *cluster.edits, *(cluster.running or ())) if cluster else ()
 
 
-def _may_lose_zone(machine: Any, model: Model[Any], config: Any) -> bool:
+def _fault_limits(machine: Any, model: Model[Any], config: Any) -> Mapping[str, int]:
     cluster = cluster_config(Restrictions(faults=machine.faults).apply(model, config))
-    return cluster is not None and may_stop(model.rules, cluster.faults, "zone")
+    return {} if cluster is None else cluster.faults
+
+
+def _may_lose_zone(machine: Any, model: Model[Any], config: Any) -> bool:
+    return may_stop(model.rules, _fault_limits(machine, model, config), "zone")
+
+
+def _allows_custom_faults(machine: Any, model: Model[Any], config: Any) -> bool:
+    limits = _fault_limits(machine, model, config)
+    allowed = (row for row in model.rules if limits.get(row.fault or ""))
+    return not all(is_library_class(row.action) for row in allowed)
 
 
 def _with_cascades(machine: Any, config: Any, has_generated_nodes: bool) -> Any:
@@ -388,7 +398,10 @@ def _assumption_space(
         leaders = LeaderSpace(cluster.control_plane)
     elif not is_plain and (cluster.control_plane or definitions_of(machine).control_plane_claims):
         relevance = Relevance(machine, model, cluster)
-        leaders = relevance.leader_space(loses_zones=_may_lose_zone(machine, model, config))
+        leaders = relevance.leader_space(
+            loses_zones=_may_lose_zone(machine, model, config),
+            has_custom_faults=_allows_custom_faults(machine, model, config),
+        )
         boots_hosts = relevance.boots_hosts
         if not relevance.has_pods and not _asks_to_vary(machine):
             vary = (LEADERS, BOOT)
