@@ -104,7 +104,9 @@ def cron_job():
 
 
 @pytest.mark.slow
-def test_a_job_that_hangs():
+def test_a_job_that_hangs(monkeypatch):
+    # Each timeline simulates 21 minutes, and the fixed manifest is searched twice.
+    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 8_000)
     tested = machine(
         schedule_goes_on, cron_job(), behaviours={"sync:v1": Behaviour(ends_after=86_400)}
     )
