@@ -113,8 +113,10 @@ def _add_leaders(
     if not space.leaders.others:
         return
     total = 1 + len(space.leaders.others)
+    singles = SearchStage.SINGLES
     others = [each for key, each in played.items() if key.leaders]
-    done = is_usual_done + sum(not each.left[SearchStage.SINGLES] for each in others)
+    done = is_usual_done + sum(not each.left[singles] for each in others)
+    begun = sum(bool(each.singles and each.left[singles]) for each in (played[LUCKIEST], *others))
     placements = f"distinct placements of {space.leaders.title}"
     if done:
         count = f"all {total:,}" if done == total else f"{done:,} of {total:,}"
@@ -122,9 +124,9 @@ def _add_leaders(
         scope.complete.append(
             f"the single disturbances in an idle cluster from {count} {placements}{durations}"
         )
-    if begun := 1 + len(others) - done:
+    if begun:
         scope.sampled.append(f"single disturbances from {begun:,} of {total:,} {placements}")
-    if left := total - 1 - len(others):
+    if left := total - done - begun:
         scope.not_tried.append(f"{left:,} of {total:,} {placements}")
     scope.is_cut_short |= done < total
 

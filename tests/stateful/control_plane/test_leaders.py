@@ -205,6 +205,16 @@ def test_a_pass_counts_the_placements():
 
 
 @pytest.mark.slow
+def test_a_placement_from_which_nothing_was_played_is_not_sampled(monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 1)
+    machine = rebooting(list("abc"), reconciles=controllers_reconcile(within=30))
+    lines = run_test(machine).splitlines()
+    (about_leaders,) = (each for each in lines if "distinct placements" in each)
+    assert about_leaders.startswith("  not tried: ")
+    assert "3 of 3 distinct placements of the Leases" in about_leaders
+
+
+@pytest.mark.slow
 def test_a_random_run_makes_the_draws_that_earlier_cases_have_stored():
     """Durations cannot matter here, but 0.6.0 drew them before the rules."""
 
