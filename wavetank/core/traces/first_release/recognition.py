@@ -62,7 +62,8 @@ _OLD_CONFIG_FIELDS = {
 
 _ADDED_FIELDS = {
     *(("Member", "saved"), ("Member", "application"), ("Node", "panic")),
-    *(("RaftGroup", "paused"), ("RaftGroup", "slow_disks"), ("Network", "isolated")),
+    *(("RaftGroup", "paused"), ("RaftGroup", "slow_disks"), ("RaftGroup", "stopped")),
+    ("Network", "isolated"),
 }
 """Fields that the state of a Raft group has gained since."""
 
