@@ -5,8 +5,10 @@
 ``node_modules``. With ``WAVETANK_REQUIRE_PROGRAMS``, as in CI, a missing binary fails the test.
 """
 
+import json
 import os
 import shutil
+import subprocess
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -44,6 +46,14 @@ def find_program(name):
 def require_program(name):
     """Return the path of a binary, such as ``helm`` or ``kubectl``, or skip the test."""
     return find_program(name) or _missing_binary(name)
+
+
+def require_kubectl(minor):
+    """Return the path of kubectl 1.``minor`` or later, or skip the test."""
+    kubectl = require_program("kubectl")
+    printed = subprocess.check_output([kubectl, "version", "--client", "-o", "json"])
+    found = json.loads(printed)["clientVersion"]["gitVersion"].split(".")[1]
+    return kubectl if int(found) >= minor else _missing_binary(f"kubectl 1.{minor} or later")
 
 
 def require_control_plane():

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from tests.real_programs import require_program
+from tests.real_programs import require_kubectl, require_program
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
 
@@ -93,6 +93,8 @@ def canonical(value):
 
 @pytest.mark.parametrize("name", FILES)
 def test_a_file_is_read_as_kubectl_reads_it(name, tmp_path):
+    if name == "json and yaml":
+        require_kubectl(34)  # 1.32 refuses this file
     path = tmp_path / "input.yaml"
     path.write_bytes(FILES[name])
     assert canonical(read_by_wavetank(path)) == canonical(read_by_kubectl(path))

@@ -207,6 +207,17 @@ def test_entries_for_a_remote_base_leave_the_rest_checked(kustomize, entry):
     assert set(unread(found).values()) == {"excluded"}
 
 
+@pytest.mark.slow
+def test_an_error_that_kubectl_logs_in_quotes_is_understood(tmp_path, monkeypatch):
+    kubectl = tmp_path / "kubectl"
+    logged = r'E1231 10:13:21.187418 7 run.go:72] "command failed" err="no \"a\" in C:\\b"'
+    kubectl.write_text(f"#!/bin/sh\nprintf '%s\\n' '{logged}' >&2\nexit 1\n")
+    kubectl.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    (failure,) = failures(read(BASE))
+    assert failure.endswith(r'kubectl failed: no "a" in C:\b')
+
+
 def test_replicas_of_an_absent_object_fail_without_a_remote_base(kustomize):
     text = "resources: [shop.yaml]\nreplicas: [{name: proxy, count: 1}]"
     assert failures(read(BASE | {"base/kustomization.yaml": text}, skip_remote=True))

@@ -14,7 +14,7 @@ from tests.programs.operators.support import (
     write_fault,
     write_operator_file,
 )
-from tests.real_programs import require_program
+from tests.real_programs import require_kubectl
 from wavetank import mock_exec, mock_http
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
@@ -256,7 +256,7 @@ def run_command(tmp_path, *command):
 @pytest.mark.slow
 @pytest.mark.parametrize("websockets", ["true", "false"])
 def test_client_go_runs_a_command_over_websocket_and_spdy(tmp_path, monkeypatch, websockets):
-    kubectl = require_program("kubectl")
+    kubectl = require_kubectl(34)  # 1.32 logs its requests in another format
     mock_exec("db-*")(database_mock)
     monkeypatch.setenv("KUBECTL_REMOTE_COMMAND_WEBSOCKETS", websockets)
     script = f"echo input | {kubectl} exec -v=6 -i db-0 -- a b"

@@ -272,15 +272,25 @@ class Renderer:
             fix = "use the repository's URL on its server"
             raise NotRendered("it names a local Git repository, which is outside this one", fix)
         if process.returncode:
-            failure = NotRendered(f"{tool} failed: {_summarize_stderr(process.stderr, folder)}")
-            failure.stderr = process.stderr.decode(errors="replace")
+            stderr = _unquote_logged_error(process.stderr.decode(errors="replace"))
+            failure = NotRendered(f"{tool} failed: {_summarize_stderr(stderr, folder)}")
+            failure.stderr = stderr
             raise failure
         return process.stdout.decode(errors="replace")
 
 
-def _summarize_stderr(stderr: bytes, temp_dir: str) -> str:
+def _unquote_logged_error(stderr: str) -> str:
+    """Some builds of kubectl log their error as a quoted string. Spell it as kustomize does."""
+
+    def unquote(line: re.Match[str]) -> str:
+        return "Error: " + re.sub(r'\\(["\\])', r"\1", line[1])
+
+    return re.sub(r'(?m)^E\d{4} .*?\] "command failed" err="(.*)"$', unquote, stderr)
+
+
+def _summarize_stderr(stderr: str, temp_dir: str) -> str:
     """Return a tool's error on one line. Both tools put the cause last."""
-    text = stderr.decode(errors="replace").replace(temp_dir, "").replace(os.getcwd() + "/", "")
+    text = stderr.replace(temp_dir, "").replace(os.getcwd() + "/", "")
     text = re.sub(r"(?m)^# Warning: .*", "", text)  # about deprecated fields of a kustomization
     text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
     text = _CREDENTIALS.sub("***", " ".join(text.split()))
