@@ -1,4 +1,4 @@
-"""The default of a count, which a machine can tell from the same number when a test states it."""
+"""The default of a count, which is distinct from the same number when a test states it."""
 
 
 class UnsetCount(int):

@@ -1,7 +1,7 @@
 """The placements of a control plane's leaders: who leads etcd, and who holds the Leases.
 
 A real control plane has a past, so either can be any host. Placements that differ only in hosts
-which a test cannot tell apart count as one.
+which a test cannot distinguish count as one.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ Leaders = FrozenMap[str, str]
 
 @frozen(slots=False)
 class LeaderSpace:
-    """The possible leaders of a ``topology``, and what a test can tell about its hosts.
+    """The possible leaders of a ``topology``, and what a test can observe of its hosts.
 
     - ``roles``: those that may be varied. One that the topology declares never is.
     - ``named``: the hosts that differ from all others.
@@ -98,7 +98,7 @@ class LeaderSpace:
             }
 
     def _signature(self, placement: dict[str, Host]) -> Hashable:
-        """Return what a test can tell about a placement."""
+        """Return what a test can observe of a placement."""
         hosts = list(placement.values())
         zones = [each.zone for each in hosts] if self.loses_zones else []
         return (

@@ -168,7 +168,7 @@ class MovePlayer:
         return [*(_kind_of(each) for each in subject.rule_choices()), *names, *kinds]
 
     def _choices(self, subject: TimelineTarget, move: Move) -> Sequence[Disturbance]:
-        if move.kind == WAIT:  # there is nothing to heal, but the run plays out anew
+        if move.kind == WAIT:  # there is nothing to heal, but the run plays out again
             return [HealFaults()]
         if move.kind == HEAL:
             return [HealFaults()] if subject.schedule.outages.held else []
