@@ -257,6 +257,8 @@ class KubeConfig:
     - ``has_scripted_quorums``: ``quorums`` also apply to containers with a behaviour or durations.
     - ``crashes_stand_ins``: on a sole host, a crash of a controller or of the scheduler also stops
       the replica that stands for its restarted process.
+    - ``precise_outages``: clients, kubelets and the control plane's own processes meet an outage of
+      the control plane as the recorded ones do. Traces before format 11 lack this field.
     """
 
     nodes: tuple[Node, ...] = (
@@ -343,6 +345,7 @@ class KubeConfig:
     )
     has_scripted_quorums: bool = field(default=False, kw_only=True, metadata={"digest": False})
     crashes_stand_ins: bool = field(default=False, kw_only=True, metadata={"digest": False})
+    precise_outages: bool = field(default=False, kw_only=True, metadata={"digest": False})
 
     @property
     def scripts_containers(self) -> bool:

@@ -63,7 +63,7 @@ def test_a_trace_of_format_9_keeps_its_three_nodes(path_of):
         manifests = path_of(TIED_TO_A_ZONE["provisioned volume"])
 
     assert len(load_machine_setup(Wiki).start.config.nodes) == 6
-    assert len(load_machine_setup(Wiki, for_format_9=True).start.config.nodes) == 3
+    assert len(load_machine_setup(Wiki, trace_format=9).start.config.nodes) == 3
 
 
 @pytest.mark.parametrize(

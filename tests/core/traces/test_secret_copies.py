@@ -356,6 +356,7 @@ def test_a_trace_of_format_9_keeps_the_names_of_its_pods(machine, tmp_path, tank
     path = saved_by(machine, tmp_path)
     data = json.loads(path.read_text()) | {"version": 9, "digests": []}
     del data["config"]["crashes_stand_ins"]
+    del data["config"]["precise_outages"]
     path.write_text(json.dumps(data))
     assert any(first_pod(f"MARKER-{number}") != former for number in range(9))
     assert_still_violated(path, tmp_path)

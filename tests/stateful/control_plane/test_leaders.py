@@ -189,7 +189,9 @@ def test_without_variation_the_start_is_stated_and_the_same_in_any_order(hosts):
 def test_a_trace_of_format_9_starts_at_the_first_host():
     trace = counterexample(rebooting(list("cde")), stateful_step_count=50)
     assert not trace.machine.assumptions
-    trace = evolve(trace, config=evolve(trace.config, crashes_stand_ins=False))
+    trace = evolve(
+        trace, config=evolve(trace.config, crashes_stand_ins=False, precise_outages=False)
+    )
     machine = rebooting(list("cab"))
     assert leaders_of(machine().state) == {"a"}
     with cluster_of_trace(machine, trace):

@@ -94,7 +94,9 @@ def test_a_trace_of_format_9_keeps_the_cluster_of_its_time():
     shipped = read_trace(shipped_traces("full-K6")[0])
     present = current_test(Three).setup().start.config
     assert config_for(evolve(shipped, config=present)).raft.members == 3
-    former = evolve(present, kube=evolve(present.kube, crashes_stand_ins=False))
+    former = evolve(
+        present, kube=evolve(present.kube, crashes_stand_ins=False, precise_outages=False)
+    )
     replayed = config_for(evolve(shipped, config=former))
     assert replayed.raft.members == 1
     assert not replayed.kube.crashes_stand_ins

@@ -16,11 +16,12 @@ from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
-TRACE_VERSION = 10
+TRACE_VERSION = 11
 """The format of new traces.
 
-Format 9 lacks the faults and interruptions inside a rule, hosts that join, boot and leave, and the
-placement of leaders.
+Format 10 lacks the routes of clients, and the back-off of the control plane's processes.
+Format 9 also lacks the faults and interruptions inside a rule, hosts that join, boot and leave, and
+the placement of leaders.
 Format 8 also lacks the hosts and the timing of a control plane, and the operations on etcd.
 Format 6 also lacks durations, the lag of endpoints, node pool operations, plain tests, and a
 failure's assumptions and explanation.

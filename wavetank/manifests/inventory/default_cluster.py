@@ -29,6 +29,7 @@ CONTAINER_RULES: dict[str, Any] = {
     "graceful_node_shutdown": True,
     "has_scripted_quorums": True,
     "crashes_stand_ins": True,
+    "precise_outages": True,
 }
 """The fields that every new run sets. A trace without them replays by the rules of its time."""
 

@@ -23,7 +23,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.fix_limit import fix_seconds_given
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.jobs import jobs_given
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace import TRACE_VERSION, Trace
 from wavetank.core.variants.control_plane import describe_control_plane, with_control_plane
 from wavetank.core.variants.convergence import MAX_ROUNDS, NotConverged, pending_work
 from wavetank.core.variants.restrictions import (
@@ -173,7 +173,7 @@ def load_machine_setup(
     for_old_trace: bool = False,
     is_untimed: bool = False,
     has_old_containers: bool = False,
-    for_format_9: bool = False,
+    trace_format: int = TRACE_VERSION,
     names_from: Trace | None = None,
 ) -> MachineSetup:
     """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
@@ -181,16 +181,16 @@ def load_machine_setup(
     ``for_old_trace`` leaves out what trace format 8 added: the default cluster, the precise kubelet
     and the default delay of load balancers. ``is_untimed`` leaves out the default control plane,
     and ``has_old_containers`` the rules for containers and the further nodes of a zone, which
-    format 9 added. ``for_format_9`` leaves out what format 10 added: ``config`` outranks the
-    manifests, a sole host has no standby, the order of the hosts does not choose the leaders, and a
-    zone that a pod cannot leave gets a second node.
+    format 9 added. ``trace_format`` leaves out what later formats added. In format 10, ``config``
+    outranks the manifests, a sole host has no standby, the order of the hosts does not choose the
+    leaders, and a zone that a pod cannot leave gets a second node. Format 11 has precise outages.
     Pods get the names that they have in the trace ``names_from``.
     """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
         return _build_machine_setup(
-            machine, for_old_trace, is_untimed, has_old_containers, for_format_9, names_from
+            machine, for_old_trace, is_untimed, has_old_containers, trace_format, names_from
         )
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
@@ -208,9 +208,10 @@ def _build_machine_setup(
     for_old_trace: bool,
     is_untimed: bool,
     has_old_containers: bool,
-    for_format_9: bool,
+    trace_format: int,
     names_from: Trace | None,
 ) -> MachineSetup:
+    for_format_9 = trace_format <= 9
     load_extensions()
     own = definitions_of(machine)
     has_checks = bool(own.invariants) or own.has_assertions or is_plain_test(machine)
@@ -278,6 +279,8 @@ def _build_machine_setup(
     if topology is not None or not (is_untimed or is_prepared or generates_clusters(machine)):
         with listen_for_warnings(partial(warn_if_test_passes, machine)):
             config = with_control_plane(config, topology, for_format_9=for_format_9)
+    if has_cluster and trace_format <= 10:
+        config = with_cluster_config(config, precise_outages=False)
     restrictions = Restrictions(
         cluster is not None and (machine.start_converged or cluster.adopts_running),
         machine.faults,

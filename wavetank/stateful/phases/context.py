@@ -16,11 +16,12 @@ from hypothesis.control import current_build_context, currently_in_test_context
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace import TRACE_VERSION, Trace
 from wavetank.core.variants.control_plane import has_failover
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.engine.setups import Setups
 from wavetank.engine.slices import Reduction, Scope
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.scripts import MachineFailure
@@ -103,14 +104,14 @@ class MachineTest:
         for_old_trace: bool = False,
         is_untimed: bool = False,
         has_old_containers: bool = False,
-        for_format_9: bool = False,
+        trace_format: int = TRACE_VERSION,
         names_from: Trace | None = None,
     ) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
         self._for_old_trace = for_old_trace
         self._is_untimed = is_untimed
         self._has_old_containers = has_old_containers
-        self._for_format_9 = for_format_9
+        self._trace_format = trace_format
         self._names_from = names_from
         self.timelines: MachineOutcome | None = None
         self.failed_timeline: MachineOutcome | None = None
@@ -153,7 +154,7 @@ class MachineTest:
                     for_old_trace=self._for_old_trace,
                     is_untimed=self._is_untimed,
                     has_old_containers=self._has_old_containers,
-                    for_format_9=self._for_format_9,
+                    trace_format=self._trace_format,
                     names_from=self._names_from,
                 )
             except BadInput as error:
@@ -237,8 +238,8 @@ def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> Abstract
     is_old = cluster is not None and not (cluster.default_cluster or cluster.precise_kubelet)
     is_untimed = cluster is not None and not cluster.control_plane and has_failover(trace.config)
     has_old_containers = cluster is not None and not cluster.fails_interrupted_runs
-    for_format_9 = cluster is not None and not cluster.crashes_stand_ins
-    if not (is_old or is_untimed or has_old_containers or for_format_9):
+    trace_format = _format_of_rules(cluster)
+    if not (is_old or is_untimed or has_old_containers or trace_format < TRACE_VERSION):
         return running(current_test(machine))
     return running(
         MachineTest(
@@ -246,10 +247,17 @@ def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> Abstract
             for_old_trace=is_old,
             is_untimed=is_untimed,
             has_old_containers=has_old_containers,
-            for_format_9=for_format_9,
-            names_from=trace if for_format_9 else None,
+            trace_format=trace_format,
+            names_from=trace if trace_format <= 9 else None,
         )
     )
+
+
+def _format_of_rules(cluster: KubeConfig | None) -> int:
+    """Return the format, from 9 on, whose rules a trace follows. Saving it again keeps them."""
+    if cluster is None or cluster.precise_outages:
+        return TRACE_VERSION
+    return 10 if cluster.crashes_stand_ins else 9
 
 
 def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:
