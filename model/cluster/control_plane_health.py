@@ -1,8 +1,8 @@
 """Whether a control plane can store a write now, and whether its controllers can reconcile.
 
-Each query returns the obstacle in words, or "" if there is none. It needs no pending request or
-work, so it also answers for an idle cluster. A client is assumed to retry: one working API server
-in the rotation is enough, and so is one working etcd member behind it.
+Each query returns what is in the way, as an ``Obstacle``. It needs no pending request or work, so
+it also answers for an idle cluster. A client is assumed to retry: one working API server in the
+rotation is enough, and so is one working etcd member behind it.
 """
 
 from __future__ import annotations
@@ -16,8 +16,9 @@ from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
 )
+from wavetank.model.apiserver.admission.webhook_requests import webhook_named_in
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_until_next_write
-from wavetank.model.apiserver.requests import Create
+from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.server import start_handler
 from wavetank.model.apiserver.watch_cache import WatchCache, init_watch_cache
 from wavetank.model.cluster.api_client import API_CLIENT_PREFIX
@@ -32,9 +33,11 @@ from wavetank.model.cluster.hosts import (
     topology_of,
     why_host_not_running,
 )
+from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind, describe_obstacles
 from wavetank.model.cluster.request_deadlines import MAX_WRITE_SECONDS
 from wavetank.model.cluster.webhook_delays import admission_seconds, with_hanging_webhooks
 from wavetank.model.etcd.mvcc import Store
+from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.program import FinishedProgram
@@ -53,46 +56,66 @@ CONTROLLER_WRITE = Create(
 _OTHER_PROCESS_PREFIXES = (KUBELET_PREFIX, API_CLIENT_PREFIX, *LAGGING_PROCESS_PREFIXES)
 _WEBHOOK_KINDS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
 
+_NO_LEASE_HOLDER = Obstacle(ObstacleKind.NO_LEASE_HOLDER, "no replica holds the Lease")
+_PROCESS_DOWN = Obstacle(ObstacleKind.PROCESS_DOWN, "the process is down")
+
+
+def why_writes_fail(plane: ControlPlane) -> str:
+    """Return :func:`write_obstacles` in words, or ""."""
+    return describe_obstacles(write_obstacles(plane))
+
+
+def why_controllers_stall(plane: ControlPlane) -> str:
+    """Return :func:`controller_obstacles` in words, or ""."""
+    return describe_obstacles(controller_obstacles(plane))
+
+
+def is_outage_response(response: Response) -> bool:
+    """Return whether an error is that of an impaired API server or etcd, and not of a webhook."""
+    return response.code >= 500 and not webhook_named_in(str(response.message))
+
 
 @memoize_last_call
-def why_writes_fail(plane: ControlPlane) -> str:
-    """Return why no API server in the balancer's rotation can store a new ConfigMap, or ""."""
+def write_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
+    """Return why no API server in the balancer's rotation can store a new ConfigMap, or ()."""
     balanced = balanced_servers(plane)
     # A balancer that has dropped every server tries them all.
     rotation = (servers_in_rotation(plane) if is_timed(plane) else ()) or balanced
-    reasons = []
+    obstacles = []
     for server in rotation:
-        if not (reason := _why_server_cannot_write(plane, server, CLIENT_WRITE)):
-            return ""
-        reasons.append(reason)
+        if (obstacle := server_obstacle(plane, server, CLIENT_WRITE)) is None:
+            return ()
+        obstacles.append(obstacle)
     for server in balanced:
         if server not in rotation and not is_removed(plane, plane.host_of(server)):
-            reasons.append(f"the balancer has dropped {server}")
-    return "; ".join(dict.fromkeys(reasons))
+            text = f"the balancer has dropped {server}"
+            obstacles.append(Obstacle(ObstacleKind.OUT_OF_ROTATION, text, server=server))
+    return tuple(dict.fromkeys(obstacles))
 
 
 @memoize_last_call
-def why_controllers_stall(plane: ControlPlane) -> str:
-    """Return which controllers have no leader that can read fresh state and write, or ""."""
-    write_obstacles: dict[str, str] = {}
+def controller_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
+    """Return why controllers have no leader that can read fresh state and write, or ()."""
+    by_server: dict[str, Obstacle | None] = {}
 
-    def obstacle(process: ProcessName) -> str:
+    def obstacle(process: ProcessName) -> Obstacle | None:
         server = plane.connections[process]
-        if server not in write_obstacles:
-            write_obstacles[server] = _why_server_cannot_write(plane, server, CONTROLLER_WRITE)
-        return write_obstacles[server] or _why_stale(plane, process)
+        if server not in by_server:
+            by_server[server] = server_obstacle(plane, server)
+        return by_server[server] or watch_obstacle(plane, process)
 
-    stalled = []
+    stalled: list[tuple[Obstacle, str]] = []
     for component, replicas in group_by(_controller_processes(plane), component_name_of).items():
         leaders = [ProcessName(each) for each in plane.controller_leaders(component)]
-        reasons = [obstacle(each) for each in leaders]
+        obstacles = list(filter(None, map(obstacle, leaders)))
         if not leaders:
             has_election = plane.processes[replicas[0]].candidacy is not None
-            reason = "no replica holds the Lease" if has_election else "the process is down"
-            stalled.append((reason, component))
-        elif all(reasons):
-            stalled.append((reasons[0], component))
-    return "; ".join(f"{why} ({', '.join(names)})" for why, names in group_pairs(stalled).items())
+            stalled.append((_NO_LEASE_HOLDER if has_election else _PROCESS_DOWN, component))
+        elif len(obstacles) == len(leaders):
+            stalled.append((obstacles[0], component))
+    return tuple(
+        evolve(each, components=tuple(names)) for each, names in group_pairs(stalled).items()
+    )
 
 
 def _controller_processes(plane: ControlPlane) -> Iterator[ProcessName]:
@@ -102,59 +125,73 @@ def _controller_processes(plane: ControlPlane) -> Iterator[ProcessName]:
             yield name
 
 
-def _why_server_cannot_write(plane: ControlPlane, server: str, request: Create) -> str:
+def server_obstacle(
+    plane: ControlPlane, server: str, request: Create = CONTROLLER_WRITE
+) -> Obstacle | None:
+    """Return why an API server cannot store a write, or None."""
     cache = plane.servers[server].cache
-    if reason := why_host_not_running(plane, plane.host_of(server)):
-        return reason
+    host = plane.host_of(server)
+    if reason := why_host_not_running(plane, host):
+        return Obstacle(ObstacleKind.HOST_DOWN, reason, server=server, host=host)
     if plane.etcd is not None:
-        from wavetank.model.cluster.etcd_health import why_etcd_cannot_store  # slow to import
+        from wavetank.model.cluster.etcd_health import storage_obstacle  # slow to import
 
         # An API server cannot start without etcd, so that obstacle comes first.
-        if reason := why_etcd_cannot_store(plane, server, request.obj):
-            return reason
+        if obstacle := storage_obstacle(plane, server, request.obj):
+            return obstacle
     if cache is None:
-        return f"API server {server} is down"
-    return _why_webhooks_block(plane, cache, request)
+        return Obstacle(ObstacleKind.SERVER_DOWN, f"API server {server} is down", server=server)
+    return _webhook_obstacle(plane, cache, request)
 
 
-def _why_webhooks_block(plane: ControlPlane, cache: WatchCache, request: Create) -> str:
+def _webhook_obstacle(plane: ControlPlane, cache: WatchCache, request: Create) -> Obstacle | None:
     """Try the request as far as its write. A policy or a quota that rejects it is no outage."""
     if not any(map(cache.objects.get, _WEBHOOK_KINDS)):
-        return ""
+        return None
     handler = with_hanging_webhooks(plane, start_handler(request, plane.clock, cache))
     trial = run_until_next_write(plane.store, cache, HandlerProgress(handler, plane.mint)).running
-    if isinstance(trial, FinishedProgram) and 'webhook "' in trial.result.message:
-        return f"a new {request.obj.kind} is rejected: {trial.result.message}"
+    if isinstance(trial, FinishedProgram) and webhook_named_in(str(trial.result.message)):
+        text = f"a new {request.obj.kind} is rejected: {trial.result.message}"
+        return Obstacle(ObstacleKind.WEBHOOK, text)
     if not is_timed(plane):
-        return ""
+        return None
     seconds = admission_seconds(plane, cache, handler)
     if seconds < min(topology_of(plane).request_timeout, MAX_WRITE_SECONDS):
-        return ""
-    return f"a new {request.obj.kind} times out, because its webhooks take {seconds} s"
+        return None
+    text = f"a new {request.obj.kind} times out, because its webhooks take {seconds} s"
+    return Obstacle(ObstacleKind.WEBHOOK, text)
 
 
-def _why_stale(plane: ControlPlane, process: ProcessName) -> str:
-    """Return why a process's informers will not show etcd's state. Being behind is no obstacle."""
-    server, revision = plane.server_of(process), plane.store.revision
+def watch_obstacle(plane: ControlPlane, process: ProcessName) -> Obstacle | None:
+    """Return why a process's informers will not show etcd's state. Being behind is no obstacle.
+
+    The process's API server must be up.
+    """
+    server = plane.server_of(process)
+    revision = plane.store.revision
     assert server.cache is not None
     if server.name in plane.stalled or server.is_initializing:
-        return f"API server {server.name} gets no events from etcd"
+        text = f"API server {server.name} gets no events from etcd"
+        return Obstacle(ObstacleKind.STALLED_SERVER, text, server=server.name)
     if plane.etcd is not None:
         from wavetank.model.cluster.etcd_endpoints import working_endpoints  # slow to import
 
         if server.member not in working_endpoints(plane, server.name):
-            return f"API server {server.name} watches etcd member {server.member}, which is silent"
+            text = f"API server {server.name} watches etcd member {server.member}, which is silent"
+            return Obstacle(ObstacleKind.SILENT_MEMBER, text, server.name, member=server.member)
     for stream, informers in plane.informers.items():
         if (informer := informers.get(process)) is None:
             continue
         if max(informer.position, server.cache.revision) > revision:
-            return f"the caches are ahead of etcd, which is at revision {revision}"
+            text = f"the caches are ahead of etcd, which is at revision {revision}"
+            return Obstacle(ObstacleKind.STALE_CACHE, text)
         if not plane.is_watching(process, stream):
-            return f"the watch of {stream} is closed"
+            return Obstacle(ObstacleKind.CLOSED_WATCH, f"the watch of {stream} is closed")
         is_synced = plane.synced(process, stream) == revision
         if is_synced and informer.objects.objects != _fresh_cache(plane.store).list(stream):
-            return f"the cache of {stream} differs from etcd, and no event will correct it"
-    return ""
+            text = f"the cache of {stream} differs from etcd, and no event will correct it"
+            return Obstacle(ObstacleKind.STALE_CACHE, text)
+    return None
 
 
 @memoize_last_call

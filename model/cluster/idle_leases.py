@@ -96,12 +96,13 @@ def _stores_leases_at_once(plane: ControlPlane, server: str) -> bool:
     if plane.etcd is None:
         return True
     from wavetank.model.cluster.etcd_endpoints import connected_endpoints, working_endpoints
+    from wavetank.model.cluster.etcd_health import delays_writes
     from wavetank.model.etcd.backend import db_size
 
     working = working_endpoints(plane, server)
     if working != connected_endpoints(plane, server):
         return False
-    if plane.store.alarms or plane.etcd.group.slow_disks:
+    if plane.store.alarms or delays_writes(plane):
         return False
     quota = topology_of(plane).quota
     members = map(plane.etcd.running_server, working) if quota else ()

@@ -32,6 +32,7 @@ from wavetank.model.apiserver.requests import Evict, Get, Response
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.behaviour_change import SetBehaviour
 from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.control_plane_health import is_outage_response
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.hosts import topology_of
@@ -461,8 +462,7 @@ class Kubectl:
 
     def _is_outage(self, response: Response) -> bool:
         """Return whether an error is that of an impaired control plane, and not of the request."""
-        is_timed = self._plane.infrastructure is not None
-        return is_timed and response.code >= 500 and "webhook" not in response.message
+        return self._plane.infrastructure is not None and is_outage_response(response)
 
     def _wait_for_responses(self, earlier_programs: set[int]) -> list[Response]:
         """Take steps until the control plane has answered a new operation. Return its errors."""

@@ -6,6 +6,7 @@ the webhooks.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -189,6 +190,12 @@ def webhook_denial_response(name: str, verdict: WebhookVerdict) -> Response:
     text = f'admission webhook "{name}" denied the request'
     message = f"{text}: {explanation}" if explanation else f"{text} without explanation"
     return VerbatimErrorResponse(max(verdict.code, 400), verdict.reason, message)
+
+
+def webhook_named_in(message: str) -> str:
+    """Return the webhook that has denied or failed a request with this error message, or ""."""
+    found = re.search(r'webhook "([^"]+)"', message)
+    return found[1] if found else ""
 
 
 def patch_on_delete_error(name: str) -> Response:

@@ -16,6 +16,7 @@ from wavetank.core.traces.objects_read import (
 )
 from wavetank.model.cluster.balancer import servers_in_rotation
 from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.control_plane_health import is_outage_response
 from wavetank.report.explanation.causes import Cause
 from wavetank.report.explanation.control_plane import (
     dated,
@@ -59,7 +60,7 @@ def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
     if query.name == REJECTED_CALL and history.plane.infrastructure is not None:
         action, response = query.args
         index = history.last_step(lambda step: step.action == action)
-        if index is not None and response.code >= 500 and "webhook" not in response.message:
+        if index is not None and is_outage_response(response):
             then = history.steps[index].before
             causes = _explain_slow_call(
                 history, then.connections[KUBECTL], then.clock, query.state.clock

@@ -17,6 +17,12 @@ from wavetank.model.cluster.etcd_endpoints import (
     replicated_etcd_of,
     working_endpoints,
 )
+from wavetank.model.cluster.etcd_health import (
+    commits_without,
+    delays_writes,
+    disks_that_risk_leadership,
+    has_quorum,
+)
 from wavetank.model.cluster.etcdctl import AddMember, MoveEtcdLeader, RemoveMember
 from wavetank.model.cluster.host_operations import HostOperation, RemoveHost
 from wavetank.model.cluster.hosts import topology_of
@@ -26,10 +32,11 @@ from wavetank.model.etcd.ticks import effective_leader
 from wavetank.model.fault_impact import stops
 from wavetank.model.interface import Action
 from wavetank.model.raft.group.observed import BecameLeader, Committed
+from wavetank.model.raft.quorum import quorum_size
 from wavetank.model.semantic_types import MemberId
 from wavetank.report.explanation.causes import Cause, CauseKind, control_plane_causes
 from wavetank.report.explanation.history import History
-from wavetank.report.model_views.etcd_health import describe_member_fault, has_quorum
+from wavetank.report.model_views.etcd_health import describe_member_fault
 from wavetank.report.model_views.hosts import describe_host
 
 _LEARNER_FIRST = "add a member as a learner, and promote it once it has caught up"
@@ -56,23 +63,14 @@ def can_serve(plane: ControlPlane, server: str) -> bool:
     working = working_endpoints(plane, server)
     if not working or working != connected_endpoints(plane, server) or plane.store.alarms:
         return False
-    return _harmful_disks(plane).isdisjoint(working) and not _waits_for_slow_disk(plane)
-
-
-def _harmful_disks(plane: ControlPlane) -> set[MemberId]:
-    """Return the members whose syncs outlast an election timeout, or half a Lease request's."""
-    topology, disks = topology_of(plane), replicated_etcd_of(plane).group.slow_disks
-    harmless = min(topology.election_timeout, topology.renew_deadline // 4)
-    return {member for member, disk in disks.items() if disk.seconds > harmless}
+    return disks_that_risk_leadership(plane).isdisjoint(working) and not _waits_for_slow_disk(plane)
 
 
 def _waits_for_slow_disk(plane: ControlPlane) -> bool:
     """Return whether the leader has a slow disk, or every quorum has one."""
-    group, voters = replicated_etcd_of(plane).group, etcd_voters(plane)
-    slow = _harmful_disks(plane)
-    fast = [each for each in voters if group.node(each) and each not in slow]
-    is_needed = bool(slow) and 2 * len(fast) <= len(voters)
-    return is_needed or group.leader() in slow
+    if not (slow := disks_that_risk_leadership(plane)):
+        return False
+    return replicated_etcd_of(plane).group.leader() in slow or not commits_without(plane, slow)
 
 
 def explain_etcd(history: History) -> list[Cause]:
@@ -102,7 +100,7 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     former_voters = {each for step in history.steps for each in etcd_voters(step.before)}
     removed = [each for each in plane.store.membership.removed if each in former_voters]
     faulty = [each for each in voters if describe_member_fault(plane, each)]
-    text = f"etcd has no quorum, which needs {len(voters) // 2 + 1} of "
+    text = f"etcd has no quorum, which needs {quorum_size(len(voters))} of "
     text += format_count(len(voters), "member")
     advice = "bring a member back, or restore a snapshot"
     if len(faulty) < len(voters) or len(voters) == 1:
@@ -148,14 +146,14 @@ def explain_unusable_member(history: History, server: str, name: str) -> list[Ca
         removal = history.last_disturbance(lambda each: isinstance(each, RemoveMember))
         advice = "stop a host's API server and controllers before you remove its etcd member"
         return control_plane_causes(kind, f"{name} has no etcd member any more", advice, removal)
-    working = set(working_endpoints(plane, server)) - _harmful_disks(plane)
+    working = set(working_endpoints(plane, server)) - disks_that_risk_leadership(plane)
     failing = [
         each for each in connected_endpoints(plane, server) or endpoints if each not in working
     ]
     if not failing:
         return []
     member, fault = failing[0], describe_member_fault(plane, failing[0])
-    if member in _harmful_disks(plane):
+    if member in disks_that_risk_leadership(plane):
         text = f"{name} waits for a slow disk of etcd"
         return _with_member_faults(history, CauseKind.SLOW_DISK, text, _FASTER_DISKS, failing)
     node = group.node(member)
@@ -190,7 +188,7 @@ def explain_last_election(history: History) -> list[Cause]:
     for index, elected in history.observations(BecameLeader):
         then = history.until(index)
         text = f"etcd elected member {elected.member} in term {elected.term}{history.ago(index)}"
-        advice = _FASTER_DISKS if replicated_etcd_of(then.plane).group.slow_disks else ""
+        advice = _FASTER_DISKS if delays_writes(then.plane) else ""
         last = then.last_disturbance(bool)
         move = last if isinstance(last, MoveEtcdLeader | RemoveMember) else None
         return _with_member_faults(then, CauseKind.ETCD_ELECTION, text, advice, operation=move)

@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.apiserver.admission.webhook_requests import webhook_named_in
 from wavetank.model.apiserver.requests import Create, Patch, Response, Update, request_target
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -111,17 +112,17 @@ def stored_webhooks(plane: ControlPlane) -> Iterator[tuple[Any, int, Any]]:
 
 def find_webhook(plane: ControlPlane, message: str, rejected: Any) -> _Rejecter:
     """Return the webhook that an error message names, or None."""
-    if not (found := re.search(r'webhook "([^"]+)"', message)):
+    if not (named := webhook_named_in(message)):
         return None
     for obj, index, webhook in stored_webhooks(plane):
-        if webhook.get("name") != found[1]:
+        if webhook.get("name") != named:
             continue
         if "failed calling" not in message:
             return obj, f"webhooks[{index}].name", message
         name = nested_object(webhook, "clientConfig", "service").get("name")
         error = message.rpartition('": ')[2]
         why = (
-            f"webhook {found[1]} has failurePolicy Fail, and calling "
+            f"webhook {named} has failurePolicy Fail, and calling "
             f"{f'Service {name}' if name else 'it'} fails: {error}"
         )
         if _is_backend(rejected, _service_of(plane, webhook)):

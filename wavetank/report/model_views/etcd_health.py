@@ -4,21 +4,11 @@ from __future__ import annotations
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.etcd_endpoints import etcd_voters, replicated_etcd_of
+from wavetank.model.cluster.etcd_health import has_quorum
 from wavetank.model.cluster.hosts import has_outage, planned_stop_of
 from wavetank.model.cluster.infrastructure import POWER_LOSS
-from wavetank.model.etcd.raft_adapter import is_reachable
 from wavetank.model.etcd.ticks import effective_leader
 from wavetank.model.semantic_types import MemberId
-
-
-def has_quorum(plane: ControlPlane) -> bool:
-    """Return whether a running voter exchanges messages with a majority of the voters."""
-    group, voters = replicated_etcd_of(plane).group, etcd_voters(plane)
-    return any(
-        2 * sum(is_reachable(group, member, peer) for peer in voters) > len(voters)
-        for member in voters
-        if is_reachable(group, member, member)
-    )
 
 
 def describe_leadership(plane: ControlPlane) -> str:
