@@ -11,6 +11,8 @@ from tests.docs.output import assert_documented
 from wavetank.checks.answer_table import AnswerTable, Cell, ServiceRow
 from wavetank.cli import main
 from wavetank.engine.answers import NO_ZONES, Answer, Answers, Question
+from wavetank.engine.question_conditions import ON_ONE_NODE, Condition
+from wavetank.engine.questions import answer_questions
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.service_roles import ServiceRole
 from wavetank.manifests.read import read_manifests_text
@@ -79,6 +81,45 @@ def compared(old, new, question=Question.DRAIN):
 )
 def test_a_cell_is_worse_only_by_more_than_noise(old, new, text, is_regression):
     cell = compared(old, new)
+    assert (cell.text, cell.is_regression) == (text, is_regression)
+
+
+def down(*outages):
+    return {"down_seconds": max(n for _, n in outages), "seconds_by_condition": dict(outages)}
+
+
+CERTAIN, SCALED, PACKED = Condition(), Condition(is_at_minimum=True), Condition(ON_ONE_NODE)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "text", "is_regression"),
+    [
+        ([(PACKED, 40)], [(PACKED, 40)], "down 40 s if on one node", False),
+        ([(PACKED, 45)], [(CERTAIN, 40)], "down 45 s if on one node → down 40 s", True),
+        ([(SCALED, 40)], [(CERTAIN, 40)], "down 40 s if at HPA minimum → down 40 s", True),
+        (
+            [(PACKED, 40)],
+            [(PACKED, 45), (SCALED, 40)],
+            "down 40 s if on one node → down 45 s if at HPA minimum",
+            True,
+        ),
+        ([(CERTAIN, 34)], [(PACKED, 94)], "down 34 s → down 94 s if on one node", False),
+        (
+            [(PACKED, inf)],
+            [(PACKED, inf), (CERTAIN, 40)],
+            "stays down if on one node → down 40 s; stays down if on one node",
+            True,
+        ),
+        (
+            [(PACKED, 40)],
+            [(PACKED, 420)],
+            "down 40 s if on one node → down 7 min if on one node",
+            True,
+        ),
+    ],
+)
+def test_an_outage_is_worse_if_it_needs_less_bad_luck(old, new, text, is_regression):
+    cell = compared(down(*old), down(*new))
     assert (cell.text, cell.is_regression) == (text, is_regression)
 
 
@@ -169,6 +210,30 @@ def test_a_regression_fails_only_a_strict_gate_and_is_accepted_by_question(gate)
     assert cell["regression"] and cell["base"]["answer"] == "survives"
     code, out = gate(old, new, "--strict", "--accept", finding["stable_id"])
     assert code == 0 and "1 accepted" in out and "survives → drops requests" in out
+
+
+@pytest.mark.slow
+def test_an_outage_that_becomes_certain_fails_a_strict_gate(gate):
+    code, out = gate(app(replicas=4), app(replicas=1), "--strict", "--format=json")
+    cell = json.loads(out)["answers"][0]["node_loss"]
+    assert (code, cell["regression"]) == (1, True)
+    assert cell["answer"] == cell["base"]["answer"] == "down 7 min"
+    assert (cell["certain"], cell["condition"]) == (True, None)
+    assert (cell["base"]["certain"], cell["base"]["condition"]) == (False, "on one node")
+
+
+@pytest.mark.slow
+def test_fewer_replicas_that_now_fit_on_one_generated_node_are_no_regression():
+    def table(replicas):
+        objects = app(replicas=replicas, fields=GRACEFUL | {"cpu": "450m"})
+        manifests = read_manifests_text([("app.yaml", as_text(objects))])
+        answers = answer_questions(manifests, questions=[Question.NODE_LOSS])
+        return AnswerTable.of(answers, (), manifests)
+
+    base = table(5)
+    assert "only the generated nodes' size keeps the pods apart: web" in base.describe_scope()
+    (cell,) = table(4).compared_with(base, {}).rows[0].cells
+    assert (cell.text, cell.is_regression) == ("survives → down 7 min if on one node", False)
 
 
 @pytest.mark.slow

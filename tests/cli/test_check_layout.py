@@ -12,6 +12,7 @@ from wavetank.checks.answer_table import AnswerTable, Cell, ServiceRow
 from wavetank.cli import main
 from wavetank.cli.check_table import print_answer_table
 from wavetank.engine.answers import Answer, Question
+from wavetank.engine.question_conditions import ON_ONE_NODE, Condition
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.service_roles import ServiceRole
 
@@ -59,6 +60,21 @@ def test_the_table_fits_a_terminal_and_has_colours(terminal, capsys, width):
     out = capsys.readouterr().out
     assert max(map(len, STYLE.sub("", out).splitlines())) <= width
     assert "\x1b[31msurvives" in out and out.count("min") == len(Question)
+
+
+def test_a_condition_has_its_own_colour_and_fits_80_columns(terminal, capsys):
+    def cell(question):
+        seconds = {Condition("" if question is Question.ROLLOUT else ON_ONE_NODE): 420}
+        return Cell(Answer(name, question, 420, seconds_by_condition=seconds), Manifests(()))
+
+    name = "Service default/checkout"
+    terminal(80, 25)
+    row = ServiceRow(name, ServiceRole.EXPOSED, tuple(map(cell, Question)))
+    print_answer_table(AnswerTable((row,)), 80)
+    out = capsys.readouterr().out
+    assert max(map(len, STYLE.sub("", out).splitlines())) <= 80
+    assert (out.count("\x1b[31mdown"), out.count("\x1b[35mdown")) == (1, 4)
+    assert out.count("if on") == 5
 
 
 def test_a_log_keeps_each_cell_on_one_line(capsys):

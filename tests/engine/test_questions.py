@@ -11,6 +11,7 @@ from tests.stateful.traffic_apps import ingress
 from wavetank.cli import main
 from wavetank.engine.question_clusters import QuestionClusters
 from wavetank.engine.questions import Question, ServiceSurvey, answer_questions
+from wavetank.engine.setups import Setups
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
@@ -165,6 +166,55 @@ def test_a_lost_neighbour_can_preempt_the_last_pod():
 @pytest.mark.parametrize(("least", "cell"), [(1, "down 7 min"), (2, "survives")])
 def test_an_autoscaled_workload_is_tried_at_its_minimum(least, cell):
     assert cells([*app(pod=apart(ZONE)), autoscaler(least)], Question.NODE_LOSS) == [cell]
+
+
+def beside_web(strength):
+    term = {"topologyKey": HOST, "labelSelector": {"matchLabels": {"app": "web"}}}
+    rule = term if strength == "required" else {"weight": 100, "podAffinityTerm": term}
+    return {"podAffinity": {f"{strength}DuringSchedulingIgnoredDuringExecution": [rule]}}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("objects", "text"),
+    [
+        (app(replicas=1), "down 7 min"),
+        (app(), "down 7 min if on one node"),
+        (app(pod={"affinity": beside_web("preferred")}), "down 7 min if on one node"),
+        (app(pod={"affinity": beside_web("required")}), "stays down"),
+        (app(pod={"nodeSelector": {HOST: "n1"}}), "stays down"),
+        ([*app(), autoscaler(1)], "down 7 min if at HPA minimum"),
+        ([*app(replicas=1), autoscaler(1)], "down 7 min if at HPA minimum"),
+    ],
+)
+def test_a_cell_has_the_condition_of_its_outage(objects, text):
+    (answer,) = answer_questions(read(objects), questions=[Question.NODE_LOSS])
+    assert answer.describe() == text
+
+
+@pytest.mark.slow
+def test_the_likelier_condition_explains_a_cell_and_a_zone_has_its_own():
+    questions = Question.NODE_LOSS, Question.ZONE_LOSS
+    zone_loss = answer_questions(read(app()), questions=questions).answers[1]
+    assert zone_loss.describe() == "down 7 min if in one zone"
+    (answer,) = answer_questions(read([*app(), autoscaler(1)]), questions=questions[:1])
+    assert answer.worst.is_at_minimum and answer.counterexample.placement
+
+
+@pytest.mark.slow
+def test_a_minimum_that_does_not_start_is_down_or_undecided():
+    term = {"topologyKey": HOST, "labelSelector": {"matchLabels": {"app": "cache"}}}
+    one_per_node = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    pod = {"affinity": beside_web("required") | one_per_node}
+    cache = workload(container("cache"), name="cache", replicas=2, pod=pod)
+    objects = [*app(pod=apart(ZONE)), autoscaler(1), cache]
+    assert cells(objects, Question.BAD_RELEASE, Question.NODE_LOSS) == ["undecided", "down 7 min"]
+
+
+@pytest.mark.slow
+def test_a_placement_that_does_not_start_leaves_its_cell_undecided(monkeypatch):
+    monkeypatch.setattr(Setups, "can_start", lambda _, assumptions: not assumptions.placement)
+    assert cells(app(), Question.NODE_LOSS) == ["undecided"]
 
 
 @pytest.mark.slow

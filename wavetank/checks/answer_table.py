@@ -17,13 +17,28 @@ from wavetank.checks.rules.cold_start import COLD_START_FINDINGS
 from wavetank.checks.rules.node_count import ROLLOUT_NEEDS_SPARE_NODE
 from wavetank.checks.rules.operations import DRAIN_BLOCKED, DRAIN_STUCK, ROLLOUT_STUCK
 from wavetank.checks.scripted_pods import declared_behaviours
-from wavetank.engine.answers import NO_ZONES, Answer, Answers, Counterexample, Question
+from wavetank.engine.answers import (
+    NO_ZONES,
+    NOT_AT_MINIMUM,
+    Answer,
+    Answers,
+    Counterexample,
+    Question,
+    is_longer,
+)
+from wavetank.engine.question_conditions import Likelihood
+from wavetank.engine.question_runs import NODE_QUESTIONS
 from wavetank.engine.questions import LIMIT_REACHED
+from wavetank.invariants.feasibility.problem import (
+    anti_affinity_of,
+    hard_spread_constraints,
+    host_ports_of,
+)
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
-from wavetank.manifests.inventory.workloads import Workload
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of
 from wavetank.manifests.inventory.zone_nodes import required_zones
 from wavetank.model.api.meta import key_of
 from wavetank.model.grouping import group_pairs
@@ -32,10 +47,6 @@ from wavetank.search.assumptions.durations import short_name
 
 MAX_ROWS = 12
 """The most rows that are printed without ``--verbose``."""
-
-NOISE_SECONDS = 30
-NOISE_SHARE = 0.25
-"""An outage is longer than the base's only if it exceeds that by both of these margins."""
 
 ARROW = "→"
 
@@ -74,6 +85,7 @@ class Health(StrEnum):
 
     GOOD = "good"
     DEGRADED = "degraded"
+    CONDITIONAL = "conditional"
     DOWN = "down"
     NEUTRAL = "neutral"
 
@@ -81,18 +93,23 @@ class Health(StrEnum):
 class Cell(NamedTuple):
     """The ``answer`` for a Service of some ``manifests``.
 
-    ``finding`` says that its operation never ends. ``before`` is the answer in the base revision.
+    ``finding`` says that its operation never ends. ``before`` is the answer in the base revision,
+    and ``was_fortunate`` says that it survived there only because of the generated nodes' size.
     """
 
     answer: Answer
     manifests: Manifests
     finding: ManifestFinding | None = None
     before: Answer | None = None
+    was_fortunate: bool = False
 
     @property
     def text(self) -> str:
-        """Such as ``down 7 min``, or ``survives → down 7 min`` if that has changed."""
-        return f"{self.before} {ARROW} {self.answer}" if self.is_changed else str(self.answer)
+        """Such as ``down 7 min if on one node``, or ``survives → down 7 min`` after a change."""
+        text = self.answer.describe()
+        return (
+            f"{self.before.describe()} {ARROW} {text}" if self.before and self.is_changed else text
+        )
 
     @property
     def counterexample(self) -> Counterexample | None:
@@ -102,7 +119,7 @@ class Cell(NamedTuple):
     @property
     def is_changed(self) -> bool:
         """Whether it reads differently in the base."""
-        return self.before is not None and str(self.before) != str(self.answer)
+        return self.before is not None and self.before.describe() != self.answer.describe()
 
     @property
     def is_in_one_zone(self) -> bool:
@@ -114,24 +131,44 @@ class Cell(NamedTuple):
         return len(zones) == 1 and len(zones.pop()) == 1
 
     @property
+    def depends_on_node_size(self) -> bool:
+        """Whether it survives only because its pods do not all fit on one generated node."""
+        question, selections = self.answer.question, selections_of(self.manifests)
+        if question not in NODE_QUESTIONS or self.manifests.of_kind("Node"):
+            return False
+        backends = selections.get(self.answer.service, ())
+        if not self.answer.survives or len(backends) != 1 or _may_be_kept_apart(backends[0]):
+            return False
+        budgets = map(kind_and_key_of, self.manifests.of_kind("PodDisruptionBudget"))
+        has_budget = any(each in backends for name in budgets for each in selections[name])
+        return not (question is Question.DRAIN and has_budget)
+
+    @property
     def is_regression(self) -> bool:
         """Whether it is worse than a decided answer of the base, by more than noise."""
         old, new = self.before, self.answer
-        if old is None or old.undecided:
+        if old is None or old.undecided not in ("", NOT_AT_MINIMUM):
             return False
         if self.is_in_one_zone:
             return _flaw(old) < _Flaw.STAYS_DOWN
-        seconds = old.down_seconds or inf
-        margin = max(NOISE_SECONDS, NOISE_SHARE * seconds)
-        is_longer = (new.down_seconds or 0) > seconds + margin
-        return is_longer or _flaw(new) > _flaw(old)
+        if new.is_likelier_than(old):
+            return True
+        if new.likelihood is Likelihood.UNLUCKY and self.was_fortunate:
+            return False
+        if old.likelihood is not None and new.likelihood is not None:
+            if new.likelihood < old.likelihood:
+                return False
+            if is_longer(new.down_seconds, old.down_seconds):
+                return True
+        return _flaw(new) > _flaw(old)
 
     @property
     def health(self) -> Health:
         """The colour of its answer."""
         flaw = _flaw(self.answer)
         if flaw >= _Flaw.DOWN:
-            return Health.DOWN
+            is_certain = self.answer.likelihood is Likelihood.CERTAIN
+            return Health.DOWN if is_certain else Health.CONDITIONAL
         if flaw or self.is_regression:
             return Health.DEGRADED
         return Health.GOOD if self.answer.survives else Health.NEUTRAL
@@ -233,13 +270,15 @@ class AnswerTable(NamedTuple):
     def compared_with(self, base: AnswerTable, renamed: Mapping[str, str]) -> AnswerTable:
         """Return the table with the base's answers in its cells. ``renamed`` has the new names."""
         earlier = {
-            (renamed.get(row.service, row.service), each.question): each
+            (renamed.get(row.service, row.service), each.answer.question): each
             for row in base.rows
-            for each in row.answers
+            for each in row.cells
         }
 
         def compared(cell: Cell) -> Cell:
-            return cell._replace(before=earlier.get((cell.answer.service, cell.answer.question)))
+            if (old := earlier.get((cell.answer.service, cell.answer.question))) is None:
+                return cell._replace(before=None)
+            return cell._replace(before=old.answer, was_fortunate=old.depends_on_node_size)
 
         rows = (row._replace(cells=tuple(map(compared, row.cells))) for row in self.rows)
         return self._replace(rows=tuple(rows))
@@ -270,6 +309,7 @@ class AnswerTable(NamedTuple):
         for reason, names in undecided.items():
             fix = "; raise --steps or --timeout" if reason == LIMIT_REACHED else ""
             yield f"undecided for {abbreviate_names(names)}: {reason}{fix}"
+        yield from self._describe_weak_passes()
         if self.assumed:
             yield (
                 "each cell is the worst of single disturbances, with slow containers and unlucky "
@@ -284,6 +324,21 @@ class AnswerTable(NamedTuple):
                     "accepts_after_sigterm beside stops_in"
                 )
             yield from describe_startups(self.startups)
+
+    def _describe_weak_passes(self) -> Iterator[str]:
+        """Yield why a Service that survives may not do so in a real cluster."""
+        reasons: list[tuple[str, str]] = []
+        for row in self.rows:
+            for cell in (each for each in row.cells if each.answer.survives):
+                reasons += (
+                    (f"not all placements were tried ({e})", row.name) for e in cell.answer.untried
+                )
+                if cell.depends_on_node_size:
+                    reasons.append(
+                        ("only the generated nodes' size keeps the pods apart", row.name)
+                    )
+        for reason, names in group_pairs(dict.fromkeys(reasons)).items():
+            yield f"{reason}: {abbreviate_names(names)}"
 
     def as_json(self) -> list[dict[str, Any]]:
         """Return an entry for each Service."""
@@ -304,6 +359,13 @@ def _assumed_to_accept(workloads: Iterable[Workload]) -> Iterator[str]:
             yield short_name(key_of(workload.template_of))
 
 
+def _may_be_kept_apart(workload: Workload) -> bool:
+    """Return whether a hard constraint, or a volume of each pod, may limit its pods on one node."""
+    spec = workload.spec
+    constraints = anti_affinity_of(spec) or hard_spread_constraints(spec) or host_ports_of(spec)
+    return workload.kind != "Deployment" or bool(constraints)
+
+
 def _flaw(answer: Answer) -> _Flaw:
     """Return the worst flaw of an answer. The recovery from a cold start is none."""
     stays_down, is_down, drops_requests = answer.harm
@@ -318,7 +380,7 @@ def _flaw(answer: Answer) -> _Flaw:
 def _badness(cell: Cell) -> tuple[Any, ...]:
     answer = cell.answer
     outcome = answer.harm, answer.unfinished, answer.down_seconds or 0, bool(answer.undecided)
-    return cell.is_regression, *outcome, cell.is_changed
+    return cell.is_regression, *outcome, answer.likelihood or 0, cell.is_changed
 
 
 def _rank_by_change(row: ServiceRow) -> tuple[bool, bool]:
@@ -334,8 +396,12 @@ def _encode_cell(cell: Cell) -> dict[str, Any]:
 
 
 def _encode_answer(answer: Answer) -> dict[str, Any]:
-    return {
+    data = {
         "answer": str(answer),
         "survives": None if answer.undecided and answer.down_seconds is None else answer.survives,
         "down_seconds": None if answer.down_seconds == inf else answer.down_seconds,
     }
+    if outages := answer.outages:
+        data["condition"] = str(outages[-1][0]) or None
+        data["certain"] = answer.likelihood is Likelihood.CERTAIN
+    return data

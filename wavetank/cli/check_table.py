@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest
@@ -19,7 +20,13 @@ MIN_COLUMN_WIDTH = len("survives")
 
 GAP = "  "
 
-STYLES = {Health.GOOD: "green", Health.DEGRADED: "yellow", Health.DOWN: "red", Health.NEUTRAL: ""}
+STYLES = {
+    Health.GOOD: "green",
+    Health.DEGRADED: "yellow",
+    Health.CONDITIONAL: "magenta",
+    Health.DOWN: "red",
+    Health.NEUTRAL: "",
+}
 
 Line: TypeAlias = list[tuple[str, str]]
 """Pieces of text, each with its style."""
@@ -63,13 +70,25 @@ def layout_lines(
 
 
 def _column_widths(rows: Sequence[Line], width: int) -> list[int]:
-    """Narrow the names, and in a terminal then the widest columns. A log keeps each cell whole."""
-    widths = [max(len(text) for text, _ in column) for column in zip(*rows, strict=True)]
-    room = width - len(GAP) * (len(widths) - 1)
+    """Move conditions to the next line, and narrow the names. A terminal narrows all columns."""
+    names, *columns = ([text for text, _ in each] for each in zip(*rows, strict=True))
+    room = width - len(GAP) * len(columns)
+    widths = [max(map(len, each)) for each in (names, *columns)]
+    if sum(widths) > room:
+        widths[1:] = (max(map(_width_with_condition_below, each)) for each in columns)
     widths[0] = min(widths[0], max(room - sum(widths[1:]), MIN_NAME_WIDTH))
     while sys.stdout.isatty() and sum(widths) > room and max(widths) > MIN_COLUMN_WIDTH:
         widths[widths.index(max(widths))] -= 1
     return widths
+
+
+def _width_with_condition_below(text: str) -> int:
+    return max(map(len, _phrases(text))) if " if " in text else len(text)
+
+
+def _phrases(text: str) -> list[str]:
+    """Split a cell after its arrow, between its outages, and before each condition."""
+    return re.split(f"(?<=[{ARROW};]) | (?=if )", text)
 
 
 def _wrap_names(names: str, width: int) -> list[str]:
@@ -81,6 +100,6 @@ def _wrap_names(names: str, width: int) -> list[str]:
 
 
 def _wrap_cell(text: str, width: int) -> list[str]:
-    """Break a changed cell after its arrow, before anywhere else."""
-    parts = text.replace(f"{ARROW} ", f"{ARROW}\n").splitlines() if len(text) > width else [text]
+    """Break a cell between its phrases, before anywhere else."""
+    parts = _phrases(text) if len(text) > width else [text]
     return [line for part in parts for line in wrap(part, width)]

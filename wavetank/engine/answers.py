@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from enum import Enum
 from functools import cached_property
 from math import inf
 from typing import Any
 
-from attrs import astuple, field, frozen
+from attrs import astuple, evolve, field, frozen
 
 from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run, remember_initial_state
+from wavetank.engine.question_conditions import Condition, Likelihood
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.services.outcome import FailingRequest
@@ -22,6 +23,11 @@ from wavetank.search.timelines.timeline import Timeline
 
 NO_ZONES = "the nodes are not in several zones"
 ON_DELETE = "with updateStrategy OnDelete, a rollout replaces no pod"
+NOT_AT_MINIMUM = "the pods do not become ready when its autoscaler is at minReplicas"
+
+NOISE_SECONDS = 30
+NOISE_SHARE = 0.25
+"""An outage is longer than another only if it exceeds that by both of these margins."""
 
 
 class Question(Enum):
@@ -33,6 +39,13 @@ class Question(Enum):
     NODE_LOSS = "node loss"
     ZONE_LOSS = "zone loss"
     COLD_START = "cold start"
+
+
+def is_longer(seconds: float | None, other: float | None) -> bool:
+    """Return whether an outage exceeds another by more than noise. None stands for no outage."""
+    if seconds is None or other is None:
+        return seconds is not None
+    return seconds > other + max(NOISE_SECONDS, NOISE_SHARE * other)
 
 
 @frozen(slots=False, eq=False)
@@ -108,8 +121,10 @@ class Answer:
       of another Service of the same shape.
     - ``failed_requests``: in rollouts, the first request that failed for each port, path and
       reason, with the workload that was rolled out. These too may be those of another Service.
-    - ``worst``: the timeline of its longest outage, or else of its failed requests. A
+    - ``worst``: the timeline of the last of its ``outages``, or else of its failed requests. A
       ``counterexample`` may be shorter, and need less bad luck.
+    - ``seconds_by_condition``: the longest outage under each condition that has one.
+    - ``untried``: the placements that their search has left out.
     """
 
     service: str
@@ -121,6 +136,49 @@ class Answer:
     counterexample: Counterexample | None = None
     failed_requests: tuple[tuple[str, FailingRequest], ...] = ()
     worst: Counterexample | None = None
+    seconds_by_condition: Mapping[Condition, float] = field(factory=dict, hash=False)
+    untried: tuple[str, ...] = ()
+
+    def with_outage(self, condition: Condition, seconds: float) -> Answer:
+        """Return it with an outage in ``seconds_by_condition``, unless that has a longer one."""
+        longest = max(seconds, self.seconds_by_condition.get(condition, 0))
+        return evolve(self, seconds_by_condition={**self.seconds_by_condition, condition: longest})
+
+    def with_conditions(self, change: Callable[[Condition], Condition]) -> Answer:
+        """Return it with each condition changed."""
+        answer = evolve(self, seconds_by_condition={})
+        for condition, seconds in self.seconds_by_condition.items():
+            answer = answer.with_outage(change(condition), seconds)
+        return answer
+
+    def longest_outage(self, least: Likelihood) -> float | None:
+        """Return the seconds of the longest outage that is at least this likely, or None."""
+        found = self.seconds_by_condition.items()
+        if not found:
+            return self.down_seconds
+        return max((n for condition, n in found if condition.likelihood >= least), default=None)
+
+    @property
+    def outages(self) -> list[tuple[Condition, float]]:
+        """The likeliest outage, and each less likely one that is longer by more than noise."""
+        if self.down_seconds is None:
+            return []
+        found = self.seconds_by_condition or {Condition(): self.down_seconds}
+        kept: list[tuple[Condition, float]] = []
+        for condition in sorted(found, key=lambda each: (-each.likelihood, each.is_at_minimum)):
+            if not kept or is_longer(found[condition], kept[-1][1]):
+                kept.append((condition, found[condition]))
+        return [*kept[:-1], (kept[-1][0], self.down_seconds)]
+
+    @property
+    def likelihood(self) -> Likelihood | None:
+        """That of its likeliest outage, or None if it has none."""
+        return next((condition.likelihood for condition, _ in self.outages), None)
+
+    def is_likelier_than(self, old: Answer) -> bool:
+        """Return whether an outage that needs no unlucky placement is new, or longer."""
+        levels = Likelihood.CERTAIN, Likelihood.SCALED_DOWN
+        return any(is_longer(self.longest_outage(e), old.longest_outage(e)) for e in levels)
 
     @property
     def survives(self) -> bool:
@@ -146,8 +204,18 @@ class Answer:
             f"{seconds / 60:.0f} min" if seconds >= 120 else f"{seconds:.0f} s"
         )
 
+    def describe(self) -> str:
+        """Return the text of a table's cell, such as ``down 7 min if on one node``."""
+        if self.question is Question.COLD_START and self.unfinished:
+            return str(self)
+        phrases = []
+        for condition, seconds in self.outages:
+            outage = evolve(self, down_seconds=seconds)
+            phrases.append(f"{outage} if {condition}" if str(condition) else str(outage))
+        return "; ".join(phrases) or str(self)
+
     def __str__(self) -> str:
-        """Return the text of a table's cell, such as ``down 64 s``."""
+        """Return the worst outcome without its condition, such as ``down 64 s``."""
         is_cold = self.question is Question.COLD_START and self.unfinished
         if self.down_seconds is not None and not is_cold:
             return self.describe_outage().removeprefix("is ").replace(" for", "")

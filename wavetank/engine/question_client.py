@@ -18,6 +18,14 @@ from wavetank.core.support.errors import BadInput
 from wavetank.engine.answers import Answer, Counterexample, Question
 from wavetank.engine.client import Play, SearchBudget
 from wavetank.engine.cluster_client import RunFailure
+from wavetank.engine.question_conditions import (
+    BADLY_PLACED,
+    IN_ONE_ZONE,
+    ON_ONE_NODE,
+    Condition,
+    are_together,
+    separated_placement,
+)
 from wavetank.engine.question_runs import NODE_QUESTIONS, Outage, OutageMeter, is_movable
 from wavetank.engine.setup import Setup
 from wavetank.engine.setups import Setups
@@ -28,6 +36,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import ENDPOINTS, MAX_SECONDS, STARTUP
+from wavetank.search.assumptions.placement import WorstPlacements
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.search.timelines.target import Violated
 
@@ -42,6 +51,7 @@ class ServiceSlice(NamedTuple):
     - ``has_rivals``: other workloads may affect their backends, as by a preemption.
     - ``is_contended``: some that compete for its room are left out.
     - ``is_at_minimum``: the autoscaled workloads have their fewest replicas.
+    - ``is_partial``: it lacks workloads that kept it from starting, so it shows only outages.
     """
 
     setups: Setups[Setup]
@@ -49,18 +59,24 @@ class ServiceSlice(NamedTuple):
     has_rivals: bool
     is_contended: bool = False
     is_at_minimum: bool = False
+    is_partial: bool = False
+
+    def search_placements(self) -> WorstPlacements:
+        """Return the unlucky placements. Their search reuses the latest warm-up."""
+        pods = self.setups.under().start.state.objects("Pod")
+        return self.setups.space.worst if sum(map(is_movable, pods)) > 1 else WorstPlacements()
 
     def find_placements(self) -> list[str]:
-        """Return the labels of the unlucky placements. Their search reuses the latest warm-up."""
-        pods = self.setups.under().start.state.objects("Pod")
-        return list(self.setups.space.placements) if sum(map(is_movable, pods)) > 1 else []
+        """Return the labels of the unlucky placements."""
+        return [each.label for each in self.search_placements().placements]
 
 
 class QuestionClient:
     """The :class:`~wavetank.engine.client.Client` for a question about the Services of a slice.
 
     It makes the ``answers``, by Service, worse as it plays. A timeline raises ``Unfinished`` once
-    ``is_spent`` says so. ``timelines`` counts those that had a disturbance.
+    ``is_spent`` says so. ``timelines`` counts those that had a disturbance. ``has_failed_start``
+    says that the cluster did not start under some assumptions.
     """
 
     input_errors: tuple[type[Exception], ...] = (BadInput,)
@@ -80,7 +96,9 @@ class QuestionClient:
             UNLIMITED_STEPS, 1, reduces=False, only_singles_under=self._until_worst
         )
         self.timelines = 0
+        self.has_failed_start = False
         self._part = part
+        self._luckiest_placement = ""
         self._depends_on_placement = question in NODE_QUESTIONS or part.has_rivals
         self._backends = backends
         self._question = question
@@ -88,11 +106,21 @@ class QuestionClient:
         self._is_spent = is_spent
 
     def _until_worst(self, space: AssumptionSpace) -> Iterator[Assumptions]:
-        """Yield the assumptions until every Service stays down."""
+        """Yield the assumptions, except those under which every Service is known to stay down."""
         for each in self._assumptions(space):
-            yield each
-            if all(answer.down_seconds == inf for answer in self._answers.values()):
-                return
+            is_lucky = each.placement == self._luckiest_placement
+            least = Condition("" if is_lucky else BADLY_PLACED, self._part.is_at_minimum).likelihood
+            if all(answer.longest_outage(least) == inf for answer in self._answers.values()):
+                continue
+            if self.setups.can_start(each):
+                yield each
+            else:
+                self.has_failed_start = True
+
+    @property
+    def untried(self) -> tuple[str, ...]:
+        """The limits that the search for placements has reached."""
+        return self._part.search_placements().gaps if self._depends_on_placement else ()
 
     def _assumptions(self, space: AssumptionSpace) -> Iterator[Assumptions]:
         """Yield those of a test's corners and placements that can make the answer worse."""
@@ -105,12 +133,37 @@ class QuestionClient:
             timings = timings[:1]
         if question in (Question.ROLLOUT, Question.DRAIN):
             timings += self._unprobed_corners(space, timings[0])
+        if separated := self._separated_placement(timings[0]):
+            self._luckiest_placement = separated
+            placements.insert(0, separated)
         yield from timings
         # If slow containers keep an operation from advancing, quick ones may still lose requests.
         if question is Question.ROLLOUT and any(e.unfinished for e in self._answers.values()):
             yield Assumptions((ENDPOINTS,))
         for label in placements:
             yield from (evolve(each, placement=label) for each in timings)
+
+    def _separated_placement(self, timing: Assumptions) -> str:
+        """Return a luckier placement if the scheduler's own has all pods together, or else ""."""
+        if not self._shared_domain(LUCKIEST):
+            return ""
+        moves = self._part.search_placements().moves
+        is_zonal = self._question is Question.ZONE_LOSS
+        label = separated_placement(moves, self._backends, is_zonal) if moves else ""
+        return label if label and self.setups.can_start(evolve(timing, placement=label)) else ""
+
+    def _shared_domain(self, assumptions: Assumptions) -> str:
+        """Return a phrase if the question's disturbance can hit all pods at once, or else ""."""
+        is_zonal = self._question is Question.ZONE_LOSS
+        plane = self.setups.under(assumptions).start.state
+        if self._question in NODE_QUESTIONS and are_together(plane, self._backends, is_zonal):
+            return IN_ONE_ZONE if is_zonal else ON_ONE_NODE
+        return ""
+
+    def _condition(self, assumptions: Assumptions) -> Condition:
+        is_lucky = assumptions.placement == self._luckiest_placement
+        placement = "" if is_lucky else self._shared_domain(assumptions) or BADLY_PLACED
+        return Condition(placement, self._part.is_at_minimum)
 
     def _unprobed_corners(self, space: AssumptionSpace, slow: Assumptions) -> Iterator[Assumptions]:
         """Yield the corner in which a pod is ready before its unprobed containers listen."""
@@ -166,14 +219,20 @@ class QuestionClient:
         is_longer = outage.is_total and outage.seconds > (answer.down_seconds or 0)
         is_first = answer.counterexample is None or (is_longer and answer.down_seconds is None)
         failed = ((meter.rolled_out, each) for each in outage.failed.values())
-        return evolve(
+        answer = evolve(
             answer,
             down_seconds=outage.seconds if is_longer else answer.down_seconds,
             drops_requests=True,
             counterexample=found if is_first else answer.counterexample,
-            worst=found if is_first or is_longer else answer.worst,
+            worst=found if is_first else answer.worst,
             failed_requests=(*answer.failed_requests, *failed),
         )
+        condition = self._condition(assumptions)
+        if not outage.is_total or outage.seconds <= answer.seconds_by_condition.get(condition, 0):
+            return answer
+        answer = answer.with_outage(condition, outage.seconds)
+        last_shown, _ = answer.outages[-1]
+        return evolve(answer, worst=found) if condition == last_shown else answer
 
     def workers(
         self, search: TimelineSearch, is_counted: bool

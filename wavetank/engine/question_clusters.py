@@ -29,6 +29,8 @@ from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.startup_times import longest_startups
 from wavetank.manifests.inventory.workloads import (
     Workload,
+    all_pod_sources,
+    autoscaler_of,
     fewest_replicas,
     kind_and_key_of,
     with_capped_replicas,
@@ -89,7 +91,11 @@ class QuestionClusters:
         return ServiceSlice(whole, whole.space.config, has_rivals)
 
     def at_minimum(self, part: ServiceSlice, service: str) -> ServiceSlice | None:
-        """Return the slice after a Service's autoscalers have scaled down, if they can."""
+        """Return the slice after a Service's autoscalers have scaled down, or None if it fails.
+
+        If they cannot scale down, that is the given slice. If other workloads keep it from
+        starting, as when they must run beside each pod, it is a partial slice without them.
+        """
         fewest = {
             e.kind_and_key: fewest_replicas(self._manifests, e) for e in self._needed(service)
         }
@@ -99,7 +105,21 @@ class QuestionClusters:
             return with_capped_replicas(obj, least) if least else obj
 
         config = evolve(part.config, objects=tuple(map(lowered, part.config.objects)))
-        return self._variant(part._replace(is_at_minimum=True), config)
+        if config == part.config:
+            return part
+        part = part._replace(is_at_minimum=True)
+        if variant := self._variant(part, config):
+            return variant
+        others = {each.kind_and_key for each in all_pod_sources(self._manifests)} - fewest.keys()
+        own = tuple(each for each in config.objects if kind_and_key_of(each) not in others)
+        return self._variant(part._replace(is_partial=True), evolve(config, objects=own))
+
+    def is_one_autoscaled_pod(self, service: str) -> bool:
+        """Return whether a Service needs only one pod, to which an autoscaler can add others."""
+        workload, *others = self._needed(service)
+        if others or workload.replicas > 1 or not workload.scaled_by:
+            return False
+        return autoscaler_of(self._manifests, workload).spec.max_replicas > 1
 
     def with_zone_nodes(self, part: ServiceSlice, service: str) -> ServiceSlice | None:
         """Return the slice in which a zone has nodes for a Service's pods, or None if it fails."""

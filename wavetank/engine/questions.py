@@ -18,13 +18,14 @@ from attrs import evolve
 
 from wavetank.core.runs.step_failures import hang_watchdog, small_step_limit, small_steps_checked
 from wavetank.core.support.forking import forked_map
-from wavetank.engine.answers import NO_ZONES, ON_DELETE
+from wavetank.engine.answers import NO_ZONES, NOT_AT_MINIMUM, ON_DELETE
 from wavetank.engine.answers import Answer as Answer
 from wavetank.engine.answers import Answers as Answers
 from wavetank.engine.answers import Question as Question
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.question_client import QuestionClient, ServiceSlice
 from wavetank.engine.question_clusters import QuestionClusters
+from wavetank.engine.question_conditions import IN_ONE_ZONE, ON_ONE_NODE, Condition
 from wavetank.engine.question_runs import NODE_QUESTIONS, key_in
 from wavetank.engine.search import search
 from wavetank.manifests import Manifests
@@ -54,6 +55,7 @@ SERVER_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")
 NOT_STARTED, LIMIT_REACHED = "its pods do not become ready", "the limit was reached"
 NO_ANSWER = "requests fail without any disturbance"
 NOT_PLAYED = "its disturbance cannot be simulated"
+FAILED_START = "its pods do not become ready under some durations or placements"
 
 _RELEASES = (Question.ROLLOUT, Question.BAD_RELEASE)
 
@@ -172,11 +174,15 @@ class ServiceSurvey:
             if part is None:
                 self._set_undecided(names, self._questions, NOT_STARTED)
             elif answering := self._answering(names, part):
-                parts = [part, *filter(None, [self._clusters.at_minimum(part, names[0])])]
+                smallest = self._clusters.at_minimum(part, names[0])
+                parts = [part] if smallest is None or smallest is part else [part, smallest]
                 if not NODE_QUESTIONS.keys().isdisjoint(self._questions):
                     part.find_placements()  # before a rollout takes another warm-up
                 for question in self._questions:
                     self._ask(question, answering, parts, is_spent)
+                    if smallest is None or smallest.is_partial:
+                        decided = [e for e in answering if not self._found[e][question].undecided]
+                        self._set_undecided(decided, [question], NOT_AT_MINIMUM)
         rows = {name: self._found[name] for name in names}
         return _Outcome(rows, self._assumed, small_steps_checked() - first)
 
@@ -212,7 +218,8 @@ class ServiceSurvey:
             is_node_loss = "" not in zones and max(zones.values()) == 1
             if is_node_loss and Question.NODE_LOSS in self._questions:
                 for row in map(self._found.__getitem__, names):
-                    row[question] = evolve(row[Question.NODE_LOSS], question=question)
+                    node_loss = row[Question.NODE_LOSS].with_conditions(_for_zone)
+                    row[question] = evolve(node_loss, question=question)
                 return
         answers = {name: self._found[name][question] for name in names}
         clients = [QuestionClient(each, backends, question, answers, is_spent) for each in parts]
@@ -222,11 +229,30 @@ class ServiceSurvey:
             for name, answer in answers.items():
                 self._found[name][question] = answer
         is_played = any(each.timelines for each in clients) and not any(errors)
-        self._set_undecided(names, [question], "" if is_played else NOT_PLAYED)
+        why = "" if is_played else NOT_PLAYED
+        if any(each.has_failed_start for each in clients):
+            why = FAILED_START
+        untried = tuple(dict.fromkeys(gap for each in clients for gap in each.untried))
+        may_add_pods = question in NODE_QUESTIONS and self._clusters.is_one_autoscaled_pod(names[0])
+        for name, answer in answers.items():
+            # A replacement has run on another node, so a second pod could have been there.
+            is_avoidable = may_add_pods and answer.down_seconds != inf
+            known = answer.with_conditions(_at_minimum) if is_avoidable else answer
+            self._found[name][question] = evolve(known, undecided=why, untried=untried)
 
     def _set_undecided(self, names: Sequence[str], questions: Sequence[Question], why: str) -> None:
         for row in map(self._found.__getitem__, names):
             row |= {each: evolve(row[each], undecided=why) for each in questions}
+
+
+def _for_zone(condition: Condition) -> Condition:
+    """Return the condition of a node loss as that of the loss of a zone with one node."""
+    is_together = condition.placement == ON_ONE_NODE
+    return condition._replace(placement=IN_ONE_ZONE) if is_together else condition
+
+
+def _at_minimum(condition: Condition) -> Condition:
+    return condition._replace(is_at_minimum=True)
 
 
 def annotated_behaviours(manifests: Manifests) -> dict[str, Behaviour]:

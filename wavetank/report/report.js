@@ -5,7 +5,7 @@ const cells = (source.table?.rows || []).flatMap(([, own]) => own);
 // The findings, and then the details of each cell. #finding=N opens the trace of the Nth entry.
 const entries = [...(source.findings || []), ...cells.map(([, health, details], at) => details && { ...details, health, cell: at + 1 })];
 
-const BADGES = { warning: "differs", degraded: "differs", note: "time", undecided: "time", neutral: "time" };
+const BADGES = { warning: "differs", degraded: "differs", conditional: "differs", note: "time", undecided: "time", neutral: "time" };
 
 async function unpackTrace(trace) {
   const bytes = Uint8Array.from(atob(source.traces[trace.packed]), (each) => each.charCodeAt(0));
