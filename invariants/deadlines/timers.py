@@ -19,6 +19,7 @@ from wavetank.model.cluster.behaviour_change import SetBehaviour
 from wavetank.model.cluster.clock import pending_timer_delays
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
+from wavetank.model.cluster.heartbeats import can_send_heartbeat
 from wavetank.model.cluster.kubectl import DrainKey
 from wavetank.model.cluster.users import is_operation_named
 from wavetank.model.controllers import node_lifecycle, pod_gc
@@ -94,13 +95,25 @@ def _is_polling_timer(plane: ControlPlane, process: Process, key: Hashable) -> b
     """Return whether a timer only repeats what it did last time, as long as nothing changes."""
     if process.name.startswith(KUBELET_PREFIX):
         # The heartbeat also measures node pressure.
-        return key == HEARTBEAT_QUEUE_KEY and not _may_have_node_pressure(plane)
+        if key != HEARTBEAT_QUEUE_KEY or _may_have_node_pressure(plane):
+            return False
+        return not plane.config.precise_outages or _is_heartbeat_steady(plane, process)
     controller = component_name_of(process.name)
     if controller == pod_gc.POD_GARBAGE_COLLECTOR.name:
         return not process.memory  # no missing node is in quarantine
     return isinstance(key, DrainKey) or (
         controller == NODE_LIFECYCLE_CONTROLLER.name and key == MONITOR_QUEUE_KEY
     )
+
+
+def _is_heartbeat_steady(plane: ControlPlane, kubelet: Process) -> bool:
+    """Return whether a kubelet's last heartbeat has succeeded, and its next one would."""
+    node = kubelet.name.removeprefix(KUBELET_PREFIX)
+    lease = plane.object(Lease, f"{NODE_LEASE_NAMESPACE}/{node}")
+    due = min(when for when, key in kubelet.later if key == HEARTBEAT_QUEUE_KEY)
+    if lease is not None and due - lease.spec.renew_time >= 2 * HEARTBEAT_SECONDS:
+        return False
+    return node in plane.cut or can_send_heartbeat(plane, node)
 
 
 def _may_have_node_pressure(plane: ControlPlane) -> bool:
@@ -149,5 +162,7 @@ def _is_heartbeat_current(plane: ControlPlane, view: View, node: str) -> bool:
     kubelet = plane.processes.get(kubelet_process_name(node))
     lease = view.get(Lease, f"{NODE_LEASE_NAMESPACE}/{node}")
     if kubelet is None or lease is None:
+        return False
+    if plane.config.precise_outages and not can_send_heartbeat(plane, node):
         return False
     return (lease.spec.renew_time + HEARTBEAT_SECONDS, HEARTBEAT_QUEUE_KEY) in kubelet.later

@@ -184,7 +184,7 @@ class KubeConfig:
       None.
     - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
       ``roll_out``, ``drain``); None for all.
-    - ``timely_heartbeats``: a node becomes NotReady only through a fault (``heartbeats.py``).
+    - ``timely_heartbeats``: a node misses only heartbeats that cannot succeed (``heartbeats.py``).
     - ``patches``, ``deletions``: patches and deletions that users may send to any matching object,
       including those that controllers create (``edits.py``).
     - ``apply_with``: how users apply a manifest: as an ``update`` of the whole object, as a

@@ -18,7 +18,7 @@ from wavetank.model.api.webhooks import (
 )
 from wavetank.model.apiserver.admission.webhook_requests import webhook_named_in
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_until_next_write
-from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.apiserver.requests import Create, Response, Update
 from wavetank.model.apiserver.server import start_handler
 from wavetank.model.apiserver.watch_cache import WatchCache, init_watch_cache
 from wavetank.model.cluster.api_client import API_CLIENT_PREFIX
@@ -126,9 +126,12 @@ def _controller_processes(plane: ControlPlane) -> Iterator[ProcessName]:
 
 
 def server_obstacle(
-    plane: ControlPlane, server: str, request: Create = CONTROLLER_WRITE
+    plane: ControlPlane,
+    server: str,
+    request: Create | Update = CONTROLLER_WRITE,
+    timeout: int = MAX_WRITE_SECONDS,
 ) -> Obstacle | None:
-    """Return why an API server cannot store a write, or None."""
+    """Return why an API server cannot store a write within its client's ``timeout``, or None."""
     cache = plane.servers[server].cache
     host = plane.host_of(server)
     if reason := why_host_not_running(plane, host):
@@ -141,25 +144,45 @@ def server_obstacle(
             return obstacle
     if cache is None:
         return Obstacle(ObstacleKind.SERVER_DOWN, f"API server {server} is down", server=server)
-    return _webhook_obstacle(plane, cache, request)
+    return _webhook_obstacle(plane, cache, request, timeout)
 
 
-def _webhook_obstacle(plane: ControlPlane, cache: WatchCache, request: Create) -> Obstacle | None:
+def _webhook_obstacle(
+    plane: ControlPlane, cache: WatchCache, request: Create | Update, timeout: int
+) -> Obstacle | None:
     """Try the request as far as its write. A policy or a quota that rejects it is no outage."""
     if not any(map(cache.objects.get, _WEBHOOK_KINDS)):
         return None
+    write = f"a new {request.obj.kind}"
+    if isinstance(request, Update):
+        write = f"an update of a {request.obj.kind}"
     handler = with_hanging_webhooks(plane, start_handler(request, plane.clock, cache))
     trial = run_until_next_write(plane.store, cache, HandlerProgress(handler, plane.mint)).running
     if isinstance(trial, FinishedProgram) and webhook_named_in(str(trial.result.message)):
-        text = f"a new {request.obj.kind} is rejected: {trial.result.message}"
+        text = f"{write} is rejected: {trial.result.message}"
         return Obstacle(ObstacleKind.WEBHOOK, text)
     if not is_timed(plane):
         return None
     seconds = admission_seconds(plane, cache, handler)
-    if seconds < min(topology_of(plane).request_timeout, MAX_WRITE_SECONDS):
+    if seconds < min(topology_of(plane).request_timeout, timeout):
         return None
-    text = f"a new {request.obj.kind} times out, because its webhooks take {seconds} s"
+    text = f"{write} times out, because its webhooks take {seconds} s"
     return Obstacle(ObstacleKind.WEBHOOK, text)
+
+
+def event_obstacle(plane: ControlPlane, name: str) -> Obstacle | None:
+    """Return why an API server that is up does not get etcd's events, or None."""
+    server = plane.servers[name]
+    if server.name in plane.stalled or server.is_initializing:
+        text = f"API server {server.name} gets no events from etcd"
+        return Obstacle(ObstacleKind.STALLED_SERVER, text, server=server.name)
+    if plane.etcd is not None:
+        from wavetank.model.cluster.etcd_endpoints import working_endpoints  # slow to import
+
+        if server.member not in working_endpoints(plane, server.name):
+            text = f"API server {server.name} watches etcd member {server.member}, which is silent"
+            return Obstacle(ObstacleKind.SILENT_MEMBER, text, server.name, member=server.member)
+    return None
 
 
 def watch_obstacle(plane: ControlPlane, process: ProcessName) -> Obstacle | None:
@@ -170,15 +193,8 @@ def watch_obstacle(plane: ControlPlane, process: ProcessName) -> Obstacle | None
     server = plane.server_of(process)
     revision = plane.store.revision
     assert server.cache is not None
-    if server.name in plane.stalled or server.is_initializing:
-        text = f"API server {server.name} gets no events from etcd"
-        return Obstacle(ObstacleKind.STALLED_SERVER, text, server=server.name)
-    if plane.etcd is not None:
-        from wavetank.model.cluster.etcd_endpoints import working_endpoints  # slow to import
-
-        if server.member not in working_endpoints(plane, server.name):
-            text = f"API server {server.name} watches etcd member {server.member}, which is silent"
-            return Obstacle(ObstacleKind.SILENT_MEMBER, text, server.name, member=server.member)
+    if obstacle := event_obstacle(plane, server.name):
+        return obstacle
     for stream, informers in plane.informers.items():
         if (informer := informers.get(process)) is None:
             continue

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import partial
 
-from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease, LeaseSpec
+from wavetank.model.api.coordination import Lease
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
@@ -55,6 +55,7 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.kubelet import node_lease
 from wavetank.model.kubelet.static_pods import static_pods
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.machine import Machine
@@ -221,8 +222,7 @@ def _with_apply_records(
 
 
 def _node_lease(node: Node) -> Lease:
-    name = node.metadata.name
-    return Lease(ObjectMeta(name=name, namespace=NODE_LEASE_NAMESPACE), LeaseSpec(name))
+    return node_lease(node.metadata.name)
 
 
 def add_node(plane: ControlPlane, cast: ControllerRegistry, node: Node) -> ControlPlane:

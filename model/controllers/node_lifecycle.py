@@ -1,10 +1,10 @@
 """Node lifecycle controller: detects unresponsive nodes, taints them and evicts their pods.
 
 Models ``pkg/controller/nodelifecycle`` and the taint eviction controller. A node is unresponsive
-when the controller has seen no change to its Lease for ``--node-monitor-grace-period``, measured on
-the controller's *own* clock. Its Ready condition then becomes Unknown and its pods are marked not
-ready. It gets a NoSchedule taint and, rate-limited per zone (``zones.py``), a NoExecute taint
-(``taint_eviction.py``).
+when the controller has seen no renewal of its Lease and no new status from its kubelet for
+``--node-monitor-grace-period``, measured on the controller's *own* clock. Its Ready condition then
+becomes Unknown and its pods are marked not ready. It gets a NoSchedule taint and, rate-limited per
+zone (``zones.py``), a NoExecute taint (``taint_eviction.py``).
 
 If every zone is down, the controller assumes that the control plane is partitioned and evicts
 nothing (kubernetes/kubernetes#28832). It syncs every five seconds and whenever a node changes.
@@ -14,6 +14,9 @@ Failed writes are left to the next sync.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import field
 
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.api.meta import condition, with_condition
@@ -43,7 +46,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by
 from wavetank.model.program import program
-from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, ProcessName
+from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, ProcessName, Since
 from wavetank.model.values import frozen
 
 MONITOR_QUEUE_KEY = "monitor"
@@ -68,12 +71,17 @@ _MANAGED_TAINT_KEYS = frozenset({*TAINT_KEY_BY_READY_STATUS.values(), *PRESSURE_
 class ObservedHeartbeat:
     """A node's last observed heartbeat.
 
-    ``renew_time``: the Lease's renewTime, in seconds on the node's clock. ``at``: when it was
-    observed, in seconds on the controller's clock.
+    - ``renew_time``: the Lease's renewTime, in seconds on the node's clock.
+    - ``at``: when it was observed, in seconds on the controller's clock.
+    - ``status_time``: the latest transition of a condition that the kubelet has reported, if any.
+    - ``is_assumed``: ``at`` is the time of a heartbeat that the schedule has skipped
+      (``cluster/heartbeats.py``).
     """
 
     renew_time: Moment
     at: Moment
+    status_time: Since | None = None
+    is_assumed: bool = False
 
 
 @frozen
@@ -84,12 +92,14 @@ class NodeLifecycleMemory:
     - ``cut_off``: whether all zones were fully disrupted.
     - ``emptied``: by zone, when a node last got a NoExecute taint, or tainting was last suspended.
     - ``evictions``: the scheduled pod evictions, by pod key.
+    - ``reads_status``: a new status counts as a heartbeat. It did not in traces before format 11.
     """
 
     heard: FrozenMap[NodeName, ObservedHeartbeat] = FrozenMap()
     cut_off: bool = False
     emptied: FrozenMap[str, Moment] = FrozenMap()
     evictions: ScheduledEvictions = FrozenMap()
+    reads_status: bool = field(default=False, metadata={"digest": False})
 
 
 def pod_delete_request(key: ObjectKey) -> Delete:
@@ -121,7 +131,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         if taints != node.spec.taints:
             writes.append(view.update(evolve(node, spec=evolve(node.spec, taints=taints))))
     evictions = schedule_evictions(view, memory.evictions, nodes)
-    yield Remember(NodeLifecycleMemory(heard, cut_off, emptied, evictions))
+    yield Remember(NodeLifecycleMemory(heard, cut_off, emptied, evictions, memory.reads_status))
     for each in due_eviction_keys(evictions, now):
         pod = view.get(Pod.kind, each)
         status = with_disruption_target(pod.status, "DeletionByTaintManager", now)
@@ -138,17 +148,31 @@ def observe_heartbeats(
 ) -> FrozenMap[NodeName, ObservedHeartbeat]:
     """Return each node's last heartbeat.
 
-    It counts as observed now if the node's Lease was renewed since the last sync.
+    It counts as observed now if the node's Lease was renewed since the last sync, or its kubelet
+    has reported a new condition.
     """
     heard = {}
     for node in nodes:
         name = node.metadata.name
         lease = view.get(Lease, f"{NODE_LEASE_NAMESPACE}/{name}")
         renewed = -1 if lease is None else lease.spec.renew_time
-        heartbeat = ObservedHeartbeat(renewed, view.now)
+        reported = _last_reported_transition(node) if memory.reads_status else None
+        heartbeat = ObservedHeartbeat(renewed, view.now, reported)
         before = memory.heard.get(name, heartbeat)
+        if reported is not None and reported != before.status_time:
+            before = ObservedHeartbeat(before.renew_time, view.now, reported)
         heard[name] = heartbeat if renewed > before.renew_time else before
     return FrozenMap(heard)
+
+
+def _last_reported_transition(node: Node) -> Since | None:
+    """Return when the kubelet last changed a condition. It stands for ``lastHeartbeatTime``."""
+    times = (
+        each.last_transition_time
+        for each in node.status.conditions
+        if each.status != "Unknown" and (each.type == READY or each.type.endswith("Pressure"))
+    )
+    return max(filter(None, times), default=None)
 
 
 def ready_condition_status(node: Node) -> str:
@@ -260,6 +284,10 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     return (MONITOR_QUEUE_KEY,) if event.kind == "Node" else ()
 
 
+def _initial_memory(config: Any) -> NodeLifecycleMemory:
+    return NodeLifecycleMemory(reads_status=config.precise_outages)
+
+
 NODE_LIFECYCLE_CONTROLLER = Controller(
     name=ProcessName("node-lifecycle-controller"),
     watches=("Node", "Lease", "Pod"),
@@ -267,4 +295,5 @@ NODE_LIFECYCLE_CONTROLLER = Controller(
     keys=_keys_for_event,
     start=NodeLifecycleMemory(),
     first_keys=(MONITOR_QUEUE_KEY,),
+    configured=_initial_memory,
 )

@@ -130,6 +130,12 @@ def reconcile(view: View, key: str) -> Reconciling:
     return (yield from sync_pod(view, key))
 
 
+def node_lease(node: str, renew_time: int = 0) -> Lease:
+    """Return the Lease of a node."""
+    metadata = ObjectMeta(name=node, namespace=NODE_LEASE_NAMESPACE)
+    return Lease(metadata, LeaseSpec(node, renew_time=renew_time))
+
+
 def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
     """Clean up pods (``HandlePodCleanups``), renew the Lease, register the node, report it
     Ready.
@@ -149,9 +155,7 @@ def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
                 yield Enqueue((sandbox.key,))
             else:
                 yield KillPod(sandbox.uid, "the Pod object was deleted")
-    lease = Lease(
-        ObjectMeta(name=name, namespace=NODE_LEASE_NAMESPACE), LeaseSpec(name, renew_time=view.now)
-    )
+    lease = node_lease(name, view.now)
     renewed: Response = yield Update(lease)
     if renewed.code == 404:
         yield Create(lease)

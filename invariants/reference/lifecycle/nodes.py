@@ -70,6 +70,7 @@ class NodeHealth:
     - ``silent``: the nodes whose grace period had expired when the sync began.
     - ``is_fully_disrupted``: whether every node is silent or not ready.
     - ``due``: the writes that this sync must still make, with their reasons.
+    - ``status_times``: by node, the latest transition of a condition that its kubelet has reported.
     """
 
     news: FrozenMap[str, tuple[int, int]] = FrozenMap()
@@ -78,6 +79,7 @@ class NodeHealth:
     silent: frozenset[str] = frozenset()
     is_fully_disrupted: bool = False
     due: FrozenMap[str, str] = FrozenMap()
+    status_times: FrozenMap[str, int | None] = FrozenMap()
 
 
 HealthByProcess = FrozenMap[str, NodeHealth]
@@ -122,7 +124,32 @@ def _health_from_memory(memory: Any) -> NodeHealth:
             {key: PendingEviction(e.uid, e.since, e.after) for key, e in memory.evictions.items()}
         ),
         is_fully_disrupted=memory.cut_off,
+        status_times=FrozenMap({name: each.status_time for name, each in memory.heard.items()}),
     )
+
+
+def _status_time(node: Node) -> int:
+    kinds = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
+    reported = (e for e in node.status.conditions if e.type in kinds and e.status != "Unknown")
+    return max((each.last_transition_time or 0 for each in reported), default=0)
+
+
+def _with_other_heartbeats(health: NodeHealth, memory: Any, view: View) -> NodeHealth:
+    """Count a kubelet's new status as a heartbeat, and also one that the schedule has skipped."""
+    news, status_times = health.news, health.status_times
+    for node in view.list(Node):
+        name = node.metadata.name
+        reported = _status_time(node) if memory.reads_status else 0
+        is_new = reported not in (0, status_times.get(name))
+        if is_new:
+            status_times = status_times.set(name, reported)
+        if name not in news:
+            continue
+        renewed, observed_at = news[name]
+        if name in memory.heard and memory.heard[name].is_assumed:
+            observed_at = max(observed_at, memory.heard[name].at)
+        news = news.set(name, (renewed, view.now if is_new else observed_at))
+    return evolve(health, news=news, status_times=status_times)
 
 
 def _start_sync(health: NodeHealth, view: View) -> NodeHealth:
@@ -168,7 +195,12 @@ def _start_sync(health: NodeHealth, view: View) -> NodeHealth:
             # The interval starts when evictions may resume.
             last_tainted = last_tainted.set(zone, now)
     health = NodeHealth(
-        FrozenMap(heartbeats), last_tainted, FrozenMap(evictions), silent, all_unhealthy
+        FrozenMap(heartbeats),
+        last_tainted,
+        FrozenMap(evictions),
+        silent,
+        all_unhealthy,
+        status_times=health.status_times,
     )
     return evolve(health, due=FrozenMap(_required_writes(health, view, nodes, unhealthy)))
 
@@ -354,6 +386,7 @@ def unreachable_node_is_tainted_and_evicted_on_time(
     if isinstance(seen, ReconcileBegan):
         # a controller that knows no node has restarted, or all nodes were deleted
         previous = (seen.memory.heard and books.get(name)) or _health_from_memory(seen.memory)
+        previous = _with_other_heartbeats(previous, seen.memory, seen.view)
         return books.set(name, _start_sync(previous, seen.view))
     health = books.get(name)
     if health is None:

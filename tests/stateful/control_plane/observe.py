@@ -22,3 +22,8 @@ def scales(cluster, replicas=3, within=120):
     return cluster.kubectl.scale("web", replicas) and cluster.run_until(
         lambda state: len(state.ready_pods("web")) == replicas, within=within
     )
+
+
+def not_ready(state):
+    """Return the names of the nodes that are not Ready."""
+    return [each.metadata.name for each in state.objects("Node") if each.status.ready != "True"]

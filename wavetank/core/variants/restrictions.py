@@ -181,7 +181,7 @@ class Restrictions:
 
     - ``start_converged``: begin with all pods ready.
     - ``faults``: the maximum count of each fault per run. Faults that are not named never happen,
-      and healthy nodes do not miss their heartbeats.
+      and a node misses only the heartbeats that cannot succeed.
     - ``user_operations``: the operations that users may perform, such as ``rollout``.
     - ``max_user_operations``: the maximum number of them per run.
     """
