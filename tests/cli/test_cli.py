@@ -38,8 +38,9 @@ def test_defect_is_found_reported_and_saved(
 ) -> None:
     assert main(["hunt", "--defect", "r3", "--budget", "5000", "--seed", "4"]) == 1
     lines = capsys.readouterr().out.splitlines()
-    assert lines[1].startswith("  Configuration: model raft")
-    assert lines[3].strip().startswith("1. ")
+    assert lines[1].endswith(" is violated:")
+    first = next(n for n, line in enumerate(lines) if line.strip().startswith("1. "))
+    assert lines[first - 1].startswith("  Configuration: model raft")
     assert lines[-1].startswith("FAILED: 1 counterexample (model raft, injected bug R3; ")
     assert "seed 4" in lines[-1]
     (saved,) = (folder / "traces").glob("*.json")

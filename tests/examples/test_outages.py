@@ -25,7 +25,7 @@ def test_outage_fails_until_it_is_fixed(source, tmp_path):
     cause = textwrap.indent(source.with_suffix(".txt").read_text(), "  ")
     assert cause in output
     if source in INCIDENTS:
-        assert cause in "".join(output.splitlines(keepends=True)[:10])
+        assert cause in "".join(output.splitlines(keepends=True)[:15])
     if name == "two_hosts":
         assert_documented(output)
     code, output = run(f"patch -p0 < {name}.diff && {test}", tmp_path)

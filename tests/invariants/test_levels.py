@@ -206,7 +206,7 @@ def test_a_failure_shows_its_level(wavetank):
 def test_the_page_and_pytest_show_the_level_of_a_reference_check():
     trace = read_trace(next((ROOT / "traces").glob("kube-B1-*")))
     assert describe_outcome(trace, EventRanker.of(trace))["level"].startswith("reference check")
-    assert format_counterexample(trace)[-1].startswith("  level: reference check")
+    assert "\n  level: reference check" in "\n".join(format_counterexample(trace))
 
 
 def test_a_machines_own_invariant_is_custom_in_a_replay():
@@ -217,7 +217,7 @@ def test_a_machines_own_invariant_is_custom_in_a_replay():
 @pytest.mark.parametrize("anomaly", ["kube-B2", "kube-K1", "kube-C3", "raft-R10"])
 def test_a_violated_anomaly_is_neither_a_guarantee_nor_a_deviation(anomaly):
     trace = read_trace(next((ROOT / "traces").glob(f"{anomaly}-*")))
-    assert format_counterexample(trace)[-1].startswith("  level: anomaly (a property that users")
+    assert "\n  level: anomaly (a property that users" in "\n".join(format_counterexample(trace))
     assert search_deviation_impact(trace) is None
 
 

@@ -236,7 +236,7 @@ def test_failed_machine_prints_its_steps_and_saves_a_trace(session: pytest.Pytes
     result = _run_pytest(session, "--tank-invariants", "mine.py", "test_machine.py")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
-        ["member_2_keeps_out is violated in 1 step:", "* 1. *", "*member 2 is in term *", "saved *"]
+        ["member_2_keeps_out is violated in 1 step:", "*member 2 is in term *", "* 1. *", "saved *"]
     )
     result.stdout.no_fnmatch_line("*Traceback*")
     (saved,) = (session.path / "traces").iterdir()

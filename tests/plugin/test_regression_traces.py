@@ -60,9 +60,9 @@ def test_fail_replay_fix_and_pass(project, wavetank):
     result.stdout.fnmatch_lines(
         [
             "a_pod_serves is violated in ? steps:",
+            "    test_shop.py:17: assert any(*",
             "  Configuration: model kube, 3 nodes, Deployment web (2 replicas)*",
             "  1. *web:*",
-            "    test_shop.py:17: assert any(*",
             "Shop (kube): * run*, * steps, * invariant* checked",
             "  replay: wavetank replay *.json --with *tests/test_shop.py",
         ]

@@ -76,7 +76,7 @@ def test_trace_from_manifests_has_a_readable_configuration() -> None:
     assert said["nodes"].startswith("Node aurora (cpu 2, memory 4Gi")
     assert "Deployment harbour (3 replicas, harbour/office:v1)" in said["objects"]
     assert not [words for words in said.values() if REPR.search(words) or "{" in words]
-    steps = format_counterexample(trace)[: -len(trace.evidence)]
+    steps = format_counterexample(trace)[1 + len(trace.evidence) :]
     assert not [line for line in steps if REPR.search(line) or len(line) > MAX_LINE_LENGTH]
 
 

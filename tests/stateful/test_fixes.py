@@ -324,8 +324,9 @@ def test_a_plain_test_is_fixed_by_applying_its_report(app, tmp_path, monkeypatch
         return run_pytest_in_fork(tmp_path, "-q", "test_plain.py", *options).stdout.str()
 
     output = report()
-    assert output.count("  Fix:") == 2 and (tmp_path / "calls").read_text() == "called"
-    assert "none tried: only a function with no fixture but" in output
+    assert output.count("  Fix:") == 1 and (tmp_path / "calls").read_text() == "called"
+    saved = "".join(each.read_text() for each in (tmp_path / "traces").glob("*.json"))
+    assert "none tried: only a function with no fixture but" in saved
     assert "Fix:" not in report("--tank-fix-seconds=0")
     subprocess.run(["git", "apply"], input=f"{output}\n", text=True, check=True)
     assert "2 passed" in report()
@@ -356,7 +357,7 @@ def test_a_report_without_a_fix_says_why(app, tmp_path):
     assert "not tried, because it is outside the remedies: more or larger nodes" in output
     start = output.partition("test_arithmetic is violated in")[2].splitlines()[1:7]
     assert start[0] == "  Failed check:" and start[2] == "    too few"
-    assert any("none tried: the cause is unknown" in each for each in start)
+    assert "none tried" not in output and "  Fix:" not in start
     assert_documented(output)
 
 

@@ -1,5 +1,6 @@
 """Timelines disturb a Job at both ends of its run, wait for it, and end once CronJobs repeat."""
 
+import re
 from itertools import accumulate, islice
 
 import pytest
@@ -88,7 +89,7 @@ def test_a_pass_names_the_job_and_what_was_left_out(app):
     machine = never_failing(base, faults={"crash_node": 1}, durations=durations)
     summary = run_test(machine, is_verbose=False)
     lines = dict(line.strip().partition(": ")[::2] for line in summary.splitlines())
-    assert "at the start and the end of the first run of report" in lines["complete"]
+    assert re.search("complete: .*at the start and the end of the first run of report", summary)
     assert "sequences that hit more than 1 attempt of a Job" in lines["not tried"]
     assert "CronJobs go on repeating" in lines["assumed"]
 

@@ -29,7 +29,7 @@ def print_impact_search(harm: DeviationImpact) -> None:
     """Print what the search from a failed reference check found."""
     print_line(harm.headline(), style="bold")
     if harm.trace is not None:
-        _print_steps(harm.trace, harm.path)
+        _print_steps(harm.trace, harm.path, shared_steps=harm.shared_steps)
 
 
 def impact_search_to_json(harm: DeviationImpact) -> dict[str, Any]:
@@ -43,8 +43,10 @@ def impact_search_to_json(harm: DeviationImpact) -> dict[str, Any]:
     }
 
 
-def _print_steps(trace: Trace, path: Path | None, *, with_loop: bool = False) -> None:
-    print_lines(format_counterexample(trace, with_loop=with_loop))
+def _print_steps(
+    trace: Trace, path: Path | None, *, with_loop: bool = False, shared_steps: int = 0
+) -> None:
+    print_lines(format_counterexample(trace, with_loop=with_loop, shared_steps=shared_steps))
     if path is not None:
         print_saved(trace, path)
 

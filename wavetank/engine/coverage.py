@@ -31,7 +31,7 @@ class SearchScope:
     drawn: str = ""
 
     def describe(self, runs: int, drawn_runs: int, *, has_built_ins: bool) -> Iterator[str]:
-        """Yield a line for each part, after that many random runs."""
+        """Yield the lines after that many random runs: one for each kind of run that was played."""
         random = format_count(runs, "random run")
         not_tried = list(self.not_tried)
         if drawn_runs:
@@ -43,13 +43,12 @@ class SearchScope:
         not_tried.append(f"more than {size} in one run{exception}")
         not_tried += [] if has_built_ins else ["wavetank's built-in invariants"]
         more = ["a higher max_examples tries more"] if self.is_cut_short else []
-        parts = {
-            "complete": self.complete,
-            "sampled": [*self.sampled, random, *more],
-            "not tried": not_tried,
-            "assumed": self.assumed,
-        }
-        return (f"{title}: {'; '.join(phrases)}" for title, phrases in parts.items() if phrases)
+        yield from (f"complete: {each}" for each in self.complete)
+        yield from (f"sampled: {each}" for each in self.sampled)
+        yield f"sampled: {'; '.join([random, *more])}"
+        yield f"not tried: {'; '.join(not_tried)}"
+        if self.assumed:
+            yield f"assumed: {'; '.join(self.assumed)}"
 
 
 @define(kw_only=True)

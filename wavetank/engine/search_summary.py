@@ -82,8 +82,6 @@ def _add_singles(
     if len(by_corner) > 1:
         complete = sum(all(each in done for each in group) for group in by_corner)
         conditions.append(_describe_corners(space, complete, len(by_corner)))
-    if count := sum(bool(each.placement) for each in done):
-        conditions.append(_describe_placements(space, count))
     singles = first.describe_singles()
     has_all_timings = all(
         key in order.main and not each.left[SearchStage.VARIATIONS] for key, each in played.items()
@@ -91,6 +89,8 @@ def _add_singles(
     if first.singles and not has_all_timings:
         singles += " in an idle cluster"
     scope.complete.append(", ".join((singles, *conditions)))
+    if count := sum(bool(each.placement) for each in done):
+        scope.complete.append(f"the same disturbances {_describe_placements(space, count)}")
     if begun := len(played) - len(done):
         others = format_count(begun, "other corner or placement", "other corners and placements")
         scope.sampled.append(f"single disturbances in {others}")
@@ -152,7 +152,7 @@ def _describe_placements(space: AssumptionSpace, count: int) -> str:
         origin += f", or as left by up to {MAX_OPERATIONS} rollouts and drains"
     placements = format_count(count, "unlucky placement")
     placements = f"from {placements} ({origin})"
-    return f"and {placements} with slow start-up only" if space.varying() else placements
+    return f"{placements} with slow start-up only" if space.varying() else placements
 
 
 def _add_later_stages(scope: SearchScope, space: AssumptionSpace, played: _Coverages) -> None:
@@ -176,8 +176,8 @@ def _add_later_stages(scope: SearchScope, space: AssumptionSpace, played: _Cover
             complete.append(f"the one {title}")
         elif first.played[stage]:
             complete.append(f"all {first.played[stage]:,} {title}s")
-    scope.complete += [" and ".join(complete) + where] if complete else []
-    scope.sampled += [" and ".join(sampled) + where] if sampled else []
+    scope.complete += (each + where for each in complete)
+    scope.sampled += (each + where for each in sampled)
     scope.is_cut_short |= bool(sampled)
     counts = {title: sum(e.played[stage] for e in others) for stage, title in _LATER_STAGES.items()}
     if some := [format_count(count, title) for title, count in counts.items() if count]:

@@ -13,6 +13,7 @@ import pytest
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.failure_listener import announce_failure
 from wavetank.core.support.fix_limit import fix_seconds_given
 from wavetank.core.traces.trace import Trace, with_section
 from wavetank.engine.fixes.search import FIX_TITLE, not_tried
@@ -39,6 +40,7 @@ def with_fix(item: pytest.Item, trace: Trace) -> Trace:
     if not _can_repeat(item):
         reason = f"only a function with no fixture but {_FIXTURE} and tmp_path is called again"
         return with_section(trace, FIX_TITLE, not_tried(reason))
+    announce_failure(trace)
     with reading_as(type(machine)):
         lines = find_fix(_PlainTestTrials(item), machine._wavetank.setup, seconds)
     return with_section(trace, FIX_TITLE, lines)

@@ -315,7 +315,10 @@ def report_deviation_impact(item: pytest.Item, trace: Trace, folder: Path | None
     if impact.trace is None:
         return [impact.headline()]
     save_counterexample(item, impact.trace, folder and folder / IMPACT_TRACE_SUBFOLDER)
-    return [impact.headline(), *format_counterexample(impact.trace)]
+    return [
+        impact.headline(),
+        *format_counterexample(impact.trace, shared_steps=impact.shared_steps),
+    ]
 
 
 def save_counterexample(item: pytest.Item, trace: Trace, folder: Path | None) -> Path | None:

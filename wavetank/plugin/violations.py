@@ -14,7 +14,6 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.failure_listener import announce_failure
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.saving import save_traces
@@ -75,7 +74,6 @@ def _save_and_format_plain_test(item: pytest.Item, error: BaseException, report:
         if traces and report.when == "call" and _is_failed_check(error):
             from wavetank.plugin.fixes import with_fix  # it imports Hypothesis
 
-            announce_failure(traces[0])
             traces[0] = with_fix(item, traces[0])
         return [_save_and_format_trace(item, each) for each in traces]
     except Exception as problem:  # the test may have patched anything; its own failure must show

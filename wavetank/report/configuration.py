@@ -10,11 +10,10 @@ from typing import Any
 import attrs
 
 from wavetank.core.traces.trace import Trace
-from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config, fault_limits
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.plurals import format_count, plural_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
-from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS
 from wavetank.report.hunt_summary import describe_defect
 
 _LINE_WIDTH = 160
@@ -24,7 +23,7 @@ MAX_NAMED_OBJECTS = 4
 
 
 def format_configuration(trace: Trace) -> list[str]:
-    """Return lines for the model and its size, the injected bug, and the limits of the run."""
+    """Return lines for the model and its size, and the injected bug."""
     from wavetank.model.raft.group.config import RaftConfig  # slow to import
 
     config, cluster = trace.config, cluster_config(trace.config)
@@ -41,18 +40,7 @@ def format_configuration(trace: Trace) -> list[str]:
     if cluster is not None and cluster.real_components:
         release = trace.made_by.get("kubernetes", "")
         parts.append(f"real {' and '.join(cluster.real_components)} {release}".rstrip())
-    counts = fault_limits(config)
-    if cluster and LOSE_READINESS in cluster.excluded_faults and LOSE_READINESS in counts:
-        counts[CONTAINER_CRASHES] = counts.pop(LOSE_READINESS)
-    faults = ", ".join(f"{name}={count}" for name, count in counts.items())
-    limits = [f"faults {faults or 'none'}"]
-    if cluster is not None and cluster.user_operations is not None:
-        names = dict.fromkeys(
-            name for action, name in OPERATION_NAMES.items() if action in cluster.user_operations
-        )
-        limits.append(f"user operations {', '.join(names) or 'none'}")
-    lines = (f"  Configuration: {', '.join(parts)}", f"  Allowed: {'; '.join(limits)}")
-    return [row for line in lines for row in wrap(line, _LINE_WIDTH, subsequent_indent="    ")]
+    return wrap(f"  Configuration: {', '.join(parts)}", _LINE_WIDTH, subsequent_indent="    ")
 
 
 def describe_cluster(config: KubeConfig) -> Iterator[str]:

@@ -17,7 +17,7 @@ from wavetank.report.focus import EventRanker
 from wavetank.report.output_file import write_atomically
 from wavetank.report.page import render_html
 from wavetank.report.page_data import StepEncoder, build_page_data, describe_outcome
-from wavetank.report.terminal import VERDICT_TEXT, format_explanation, has_cause
+from wavetank.report.terminal import VERDICT_TEXT, begins_with_evidence, format_explanation
 
 
 @frozen
@@ -35,7 +35,7 @@ class ReportedFinding:
         """Return the entry for a counterexample."""
         title = f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}"
         sections, evidence = format_explanation(trace), trace.evidence
-        lines = (*sections, *evidence) if has_cause(trace) else (*evidence, *sections)
+        lines = (*evidence, *sections) if begins_with_evidence(trace) else (*sections, *evidence)
         return cls("violation", title, lines, trace)
 
 

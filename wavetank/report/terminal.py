@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Iterable, Iterator
 from itertools import groupby
@@ -21,10 +22,12 @@ from wavetank.core.traces.replay import (
     invariant_level_of,
     replay_steps,
 )
-from wavetank.core.traces.trace import CAUSE_TITLE, DIFF_HEADING, FIX_TITLE, Trace
+from wavetank.core.traces.trace import CAUSE_TITLE, DIFF_HEADING, FIX_TITLE, NO_FIX_TRIED, Trace
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.invariants.invariant import Level
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_json_keys
+from wavetank.model.interface import Action
 from wavetank.report.configuration import format_configuration
 from wavetank.report.focus import EventRanker
 from wavetank.report.folded_steps import format_folded_steps
@@ -49,33 +52,64 @@ STALE_TRACE_ADVICE = (
 
 MAX_LEADING_LINES = 5
 
+_SOURCE_LINE = re.compile(r".+\.py:\d+: ")
+
 MAX_UNFOLDED_LINES = 24
 """A user's own trace whose steps take more lines than this has its routine steps folded."""
 
 
-def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]:
-    """Format a counterexample: its explanation, numbered steps, the violation and its evidence.
+def format_counterexample(
+    trace: Trace, *, with_loop: bool = False, shared_steps: int = 0
+) -> list[str]:
+    """Format a counterexample: the violation and its evidence, its explanation, and its steps.
 
     With ``with_loop``, a livelock also lists the steps of the fair rounds that repeat.
+    ``shared_steps`` is the number of its first steps that the report has printed for another trace.
     """
-    steps = _format_all_steps(trace, with_loop=with_loop)
+    steps, small_actions = _format_all_steps(trace, shared_steps, with_loop=with_loop)
     shows_loop = bool(trace.loop) or (with_loop and trace.verdict != "violated")
-    if len(steps) > MAX_UNFOLDED_LINES and not shows_loop and should_fold_steps(trace):
+    if shared_steps:
+        steps.insert(0, f"  (the first {format_count(shared_steps, 'step')} as above)")
+    elif len(steps) > MAX_UNFOLDED_LINES and not shows_loop and should_fold_steps(trace):
         steps = [line for line, _ in format_folded_steps(EventRanker.of(trace))]
-    return [
-        *format_failed_check(trace, "  "),
+    details = [
         *format_explanation(trace, "  ", quotes_diff=True),
-        *format_configuration(trace),
+        *([] if shared_steps else format_configuration(trace)),
         *steps,
-        f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:",
-        *(f"    {sentence}" for sentence in trace.evidence),
-        *([] if trace.verdict == "held" else [f"  level: {invariant_level_label(trace)}"]),
     ]
+    violation = _format_violation(trace, small_actions)
+    return [*violation, *details] if begins_with_evidence(trace) else [*details, *violation]
+
+
+def _format_violation(trace: Trace, small_actions: list[Action]) -> list[str]:
+    from wavetank.report.source_files import describe_source_files  # a pass does not need it
+
+    evidence = [f"    {sentence}" for sentence in trace.evidence]
+    if trace.is_own_check and trace.verdict != "held":
+        return ["  Failed check:", *evidence]
+    lines = [f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:", *evidence]
+    if trace.verdict != "held":
+        lines.append(f"  level: {invariant_level_label(trace)}")
+        lines += (f"  {each}" for each in describe_source_files(trace, small_actions))
+    return lines
+
+
+def begins_with_evidence(trace: Trace) -> bool:
+    """Return whether a report begins with the evidence, and not with a cause that restates it.
+
+    A cause does that for a procedure, and for a machine's claim such as ``requests_succeed``, which
+    has no line of the user's code.
+    """
+    cause = next((each.lines for each in trace.explanation if each.title == CAUSE_TITLE), ())
+    if not cause or not trace.evidence or not trace.is_own_check:
+        return True
+    is_restated = f" {trace.invariant} fails: " in cause[0]
+    return not is_restated and _SOURCE_LINE.match(trace.evidence[0]) is not None
 
 
 def format_failed_check(trace: Trace, indent: str = "") -> list[str]:
-    """Return the evidence of a user's check that has no known cause, to begin its report."""
-    if trace.verdict == "held" or not trace.evidence or has_cause(trace):
+    """Return the evidence of a user's check, if its report begins with that."""
+    if trace.verdict == "held" or not trace.evidence or not begins_with_evidence(trace):
         return []
     if invariant_level_label(trace) != Level.CUSTOM.label:
         return []
@@ -92,11 +126,13 @@ def format_explanation(trace: Trace, indent: str = "", *, quotes_diff: bool = Fa
     """Return the sections of a trace's explanation: each title, and its lines indented.
 
     The diff of a fix is not indented, so that ``git apply`` accepts the output, unless it is
-    quoted. No other line can be taken for a part of a diff.
+    quoted. No other line can be taken for a part of a diff. That no fix was tried is not printed.
     """
     lines: list[str] = []
     for section in trace.explanation:
         text, diff = section.lines, section.lines[:0]
+        if text and text[0].startswith(NO_FIX_TRIED) and not (text := text[1:]):
+            continue
         for index, line in enumerate(text if section.title == FIX_TITLE else ()):
             if line.startswith(DIFF_HEADING):
                 text, diff = text[: index + (not quotes_diff)], text[index + 1 :]
@@ -124,13 +160,20 @@ def should_fold_steps(trace: Trace) -> bool:
     return is_users and scene_for_model(trace.model).cluster is not None
 
 
-def _format_all_steps(trace: Trace, *, with_loop: bool) -> list[str]:
+def _format_all_steps(
+    trace: Trace, skipped: int, *, with_loop: bool
+) -> tuple[list[str], list[Action]]:
+    """Return the lines of the steps after the first ``skipped``, and all small steps."""
     lines: list[str] = []
+    small_actions: list[Action] = []
     width = len(str(len(trace.actions)))
     scene = scene_for_model(trace.model)
     with put_back(defect_of(trace)):
         for replayed in replay_steps(trace):
             if isinstance(replayed, ReplayStep):
+                small_actions += (action for action, _ in replayed.small)
+                if replayed.number <= skipped:
+                    continue
                 lines += format_rule_calls(trace, replayed.number - 1)
                 description = scene.describe_action(replayed.before, replayed.action)
                 lines.append(truncate_line(f"  {replayed.number:>{width}}. {description}"))
@@ -146,7 +189,7 @@ def _format_all_steps(trace: Trace, *, with_loop: bool) -> list[str]:
             else:
                 lines.append(f"  then recovery without faults: {describe_recovery_phase(replayed)}")
                 lines.extend(format_loop(replayed) if with_loop or trace.loop else ())
-    return lines + format_rule_calls(trace, len(trace.actions))
+    return lines + format_rule_calls(trace, len(trace.actions)), small_actions
 
 
 def describe_violating_step(step: ReplayStep, scene: Scene) -> str:

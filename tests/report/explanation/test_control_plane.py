@@ -1,7 +1,6 @@
 """A cause in the control plane is named and followed up to the claim, and only if it is one."""
 
 import re
-import textwrap
 from pathlib import Path
 
 import pytest
@@ -414,9 +413,10 @@ def test_pytest_reports_the_cause_first_and_tries_no_fix(tmp_path, monkeypatch):
         "etcd has no quorum, which needs 2 of 3 members: member 2 is paused; member 3 is down",
     )
     for report, cause in zip(reports, causes, strict=True):
-        assert cause in report.splitlines()[3]
-        assert "none tried: the cause is in the control plane" in report
-    assert_documented(textwrap.dedent("\n".join(reports[0].splitlines()[1:10])))
+        assert report.splitlines()[1] == "  Failed check:"
+        assert cause in report.partition("  Cause:\n")[2].splitlines()[1]
+        assert "Fix:" not in report
+    assert_documented(reports[0])
     assert "3 control-plane hosts (cp1 in zone-a, cp2 in zone-a, cp3 in zone-b)" in reports[0]
 
 

@@ -1,4 +1,4 @@
-"""Every output shows the same explanation, first."""
+"""Every output shows the same explanation, before the steps."""
 
 import json
 from pathlib import Path
@@ -89,7 +89,8 @@ def test_pytest_junit_replay_and_page_agree(project, capsys, source):
     if source is PLAIN_TEST:  # the machine's replay would load its class into this process
         capsys.readouterr()
         main(["replay", str(path)])
-        assert capsys.readouterr().out.startswith(f"Cause:\n  {section['lines'][0]}\n")
+        check, _, rest = capsys.readouterr().out.partition("\nCause:\n")
+        assert check.startswith("Failed check:\n") and rest.startswith(f"  {section['lines'][0]}\n")
         assert build_page_data(read_trace(path))["explanation"] == [["Cause", *section["lines"]]]
 
 

@@ -304,7 +304,7 @@ def is_invariant_external(trace: Trace) -> bool:
     return needs_users_code(trace) and not has_invariant(trace.model, trace.invariant)
 
 
-def _invariant_as_checked(trace: Trace) -> Invariant | None:
+def invariant_as_checked(trace: Trace) -> Invariant | None:
     """Return a trace's invariant as it was checked, or None if only the user's code has it."""
     if is_invariant_external(trace):
         return None
@@ -316,13 +316,13 @@ def _invariant_as_checked(trace: Trace) -> Invariant | None:
 
 def invariant_level_of(trace: Trace) -> Level:
     """Return the level of a trace's invariant. One that only the user's code has is custom."""
-    invariant = _invariant_as_checked(trace)
+    invariant = invariant_as_checked(trace)
     return Level.CUSTOM if invariant is None else invariant.level
 
 
 def invariant_level_label(trace: Trace) -> str:
     """Return that level as a failure prints it."""
-    invariant = _invariant_as_checked(trace)
+    invariant = invariant_as_checked(trace)
     return Level.CUSTOM.label if invariant is None else invariant.level_label
 
 

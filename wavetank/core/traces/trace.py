@@ -89,6 +89,9 @@ CAUSE_TITLE = "Cause"
 
 FIX_TITLE = "Fix"
 
+NO_FIX_TRIED = "none tried: "
+"""The start of a fix section that gives the reason why no remedy was applied."""
+
 DIFF_HEADING = "Apply it with `patch -p0` or `git apply`"
 """In the section with a fix, the lines after the one that starts like this are a diff."""
 

@@ -27,6 +27,7 @@ from wavetank.core.support.failure_listener import announce_interrupt
 from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.support.status_line import status_line_of_test
 from wavetank.core.traces.trace import FIX_TITLE as FIX_TITLE
+from wavetank.core.traces.trace import NO_FIX_TRIED
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.engine.cpu_limit import (
     CpuLimit,
@@ -93,7 +94,7 @@ TrialConditions = Callable[[Overlay], AbstractContextManager[object]]
 
 def not_tried(reason: str) -> list[str]:
     """Return the lines for a failure to which no remedy was applied."""
-    return [f"none tried: {reason}"]
+    return [NO_FIX_TRIED + reason]
 
 
 def search_for_fix(

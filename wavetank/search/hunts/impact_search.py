@@ -8,6 +8,8 @@ continuations. Its limits count small steps, so the result depends only on the t
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import takewhile
+from operator import eq
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -71,6 +73,7 @@ class DeviationImpact:
     - ``undecided``: the guarantees that exceeded their bound in a recovery phase without a cycle.
     - ``stopped_by``: what ended the search before its limit without a result, or "".
     - ``path``: the file of the trace, if it was saved.
+    - ``shared_steps``: the number of first steps that the trace has in common with the deviation.
     """
 
     trace: Trace | None
@@ -78,6 +81,7 @@ class DeviationImpact:
     undecided: tuple[str, ...] = ()
     stopped_by: str = ""
     path: Path | None = None
+    shared_steps: int = 0
 
     def headline(self) -> str:
         """Return the result in one line."""
@@ -141,9 +145,16 @@ def _search_for_violation(deviation: Trace) -> DeviationImpact:
             trace = build_trace(
                 _shrink_violating_run(run), defect_of(deviation), driver, deviation.seed
             )
-            return DeviationImpact(evolve(trace, manifests=deviation.manifests), steps)
+            trace = evolve(trace, manifests=deviation.manifests)
+            return DeviationImpact(trace, steps, shared_steps=_count_shared_steps(deviation, trace))
         undecided.update(each.invariant.name for each in run.findings)
     return DeviationImpact(None, small_steps_checked() - began, tuple(sorted(undecided)))
+
+
+def _count_shared_steps(first: Trace, second: Trace) -> int:
+    if first.config != second.config:
+        return 0
+    return sum(takewhile(bool, map(eq, first.actions, second.actions)))
 
 
 def _replay_with_guarantees(trace: Trace) -> tuple[Run[Any], StateTransitions]:
