@@ -12,6 +12,9 @@ methods differ:
 ``plain_classes.py`` builds most classes without running attrs. A class with options or fields
 that these methods do not support keeps those of attrs.
 
+A large class defines ``_short_repr``, because pytest formats the operands of every ``assert`` that
+fails. ``fields_repr`` still shows all fields.
+
 A field with a row in ``stored_names.STORED_FIELDS`` has two names. The code declares and reads it
 by its present name, while ``attrs.fields`` reports the stored one, which every encoder then writes.
 """

@@ -20,6 +20,7 @@ READY = "Ready"
 
 IS_READY = Condition(READY)
 
+REGION_LABEL = "topology.kubernetes.io/region"
 ZONE_LABEL = "topology.kubernetes.io/zone"
 
 

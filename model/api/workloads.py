@@ -6,12 +6,13 @@ as ``"25%"``.
 
 from __future__ import annotations
 
-from typing import ClassVar
+from typing import ClassVar, Self
 
 from wavetank.model.api.json_mapping import ApiStruct, json_field
 from wavetank.model.api.meta import ApiObject, Condition, condition
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Generation, Steady
 from wavetank.model.values import frozen
@@ -40,7 +41,22 @@ class ReplicaSetSpec(ReplicatedSpec):
 
 
 @frozen
-class ReplicaSetStatus(ApiStruct):
+class ReplicatedStatus(ApiStruct):
+    """What the statuses of a ReplicaSet and of a Deployment share."""
+
+    @property
+    def terminating_replicas(self) -> int | None:
+        """The pods that are being deleted and have not ended, or None if they are not counted."""
+        count = self.rest.get("terminatingReplicas")
+        return count if isinstance(count, int) else None
+
+    def with_terminating_replicas(self, count: int) -> Self:
+        """Return the status with this count."""
+        return evolve(self, rest=self.rest.set("terminatingReplicas", count))
+
+
+@frozen
+class ReplicaSetStatus(ReplicatedStatus):
     """The state of a ReplicaSet, as its controller observed it in its informer cache.
 
     - ``replicas``, ``ready_replicas``, ``available_replicas``: total, ready and available pods.
@@ -147,7 +163,7 @@ class DeploymentSpec(ReplicatedSpec):
 
 
 @frozen
-class DeploymentStatus(ApiStruct):
+class DeploymentStatus(ReplicatedStatus):
     """The observed state of a Deployment, aggregated from the statuses of its ReplicaSets.
 
     - ``replicas``, ``updated_replicas``: all pods, and those with the current template.

@@ -61,6 +61,9 @@ class ApiServer:
     last_called: MemberId = MemberId(0)
     is_initializing: bool = False
 
+    def _short_repr(self) -> str:
+        return f"<ApiServer {self.name}, with {self.cache!r}>"
+
 
 def start_api_server(server: ApiServer, store: Store) -> ApiServer:
     """Return the server started, with its watch cache filled from a full list of etcd."""

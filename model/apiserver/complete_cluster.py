@@ -45,6 +45,8 @@ def complete_cluster_admission(base: Admission, cluster: Any) -> Admission:
     """Return the admission configuration for the ``KubeConfig`` of a complete cluster."""
     disabled = cluster.disabled_admission_plugins
     enabled = {name: name for name in base.plugins} | _EXTRA_PLUGINS
+    if cluster.copies_topology_labels:
+        enabled[config.TOPOLOGY_LABELS_PLUGIN] = config.TOPOLOGY_LABELS_PLUGIN
     plugins = (plugin for name, plugin in enabled.items() if name not in disabled)
     return evolve(
         base,

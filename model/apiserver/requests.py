@@ -109,11 +109,13 @@ class Bind:
     - ``key``: the pod's key.
     - ``node_name``: the target node.
     - ``uid``: an optional precondition on the pod's UID.
+    - ``labels``: labels for the pod, which admission adds to the binding.
     """
 
     key: ObjectKey
     node_name: NodeName
     uid: Uid | None = None
+    labels: FrozenMap[str, str] = FrozenMap()
 
 
 @frozen

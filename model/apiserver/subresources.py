@@ -16,10 +16,12 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.admission.chain import admit_binding_or_eviction
+from wavetank.model.apiserver.admission.config import TOPOLOGY_LABELS_PLUGIN
 from wavetank.model.apiserver.admission.lifecycle import check_namespace_lifecycle
+from wavetank.model.apiserver.admission.topology_labels import topology_labels_of
 from wavetank.model.apiserver.apply import ApplyConflicts, apply
 from wavetank.model.apiserver.body_decoding import Unreadable, parse_json_body
-from wavetank.model.apiserver.effects import Subroutine, etcd_get
+from wavetank.model.apiserver.effects import GetWatchCache, Subroutine, etcd_get
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.eviction import MULTIPLE_BUDGETS_MESSAGE, handle_eviction
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
@@ -177,6 +179,9 @@ def bind_pod(call: RoutedRequest, *, of_any_uid: bool = False) -> Subroutine:
     if rejection := (yield from admit_binding_or_eviction(route.key, "binding", call.terms)):
         return render_error_response(route, rejection)
     metadata, request = nested_object(data, "metadata"), Bind(route.key, str(target["name"]))
+    if TOPOLOGY_LABELS_PLUGIN in call.terms.admission.plugins:
+        cache = yield GetWatchCache()
+        request = evolve(request, labels=topology_labels_of(request.node_name, cache))
     annotations = {key: str(value) for key, value in nested_object(metadata, "annotations").items()}
 
     def decide(found: KeyValue) -> PreparedTxn | Response:

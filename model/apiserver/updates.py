@@ -22,6 +22,7 @@ from wavetank.model.api.pod import Pod, has_scheduling_gates
 from wavetank.model.api.status_validation import validate_status_update
 from wavetank.model.api.validation import validate_object_meta
 from wavetank.model.apiserver.admission.chain import admit_update
+from wavetank.model.apiserver.admission.topology_labels import with_labels
 from wavetank.model.apiserver.custom_resources import apply_storage_schema, validate_custom_resource
 from wavetank.model.apiserver.effects import Handler, Subroutine
 from wavetank.model.apiserver.errors import conflict, invalid
@@ -203,6 +204,7 @@ def prepare_binding(
     error = binding_error(pod, request.uid)
     if error is not None:
         return conflict(Pod.kind, request.key, error)
+    pod = with_labels(pod, request.labels)
     pod = evolve(pod, spec=evolve(pod.spec, node_name=request.node_name))
     status = pod.status
     if terms.release.clears_nominations:

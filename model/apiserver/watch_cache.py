@@ -68,6 +68,9 @@ class EventWindow:
     changes: tuple[WatchCacheEvent, ...] = ()
     dropped: Revision = 0
 
+    def _short_repr(self) -> str:
+        return f"<EventWindow of {len(self.changes)} changes after revision {self.dropped}>"
+
     def after(self, position: int) -> WatchCacheEvent | None:
         """Return the first change after this position, or None if there is none yet."""
         changes = self.changes
@@ -125,6 +128,9 @@ class WatchCache:
     since: Revision = 0
     objects: FrozenMap[str, FrozenMap[ObjectKey, CachedObject]] = FrozenMap()
     windows: FrozenMap[str, EventWindow] = FrozenMap()
+
+    def _short_repr(self) -> str:
+        return f"<WatchCache at revision {self.revision}>"
 
     def is_too_old(self, stream: str, position: int) -> bool:
         """Return whether a watch of the stream cannot resume from this position (410 Gone)."""

@@ -52,6 +52,7 @@ from wavetank.model.cluster.programs import (
 from wavetank.model.cluster.recovery import recovery_round
 from wavetank.model.cluster.replicated_etcd import (
     ETCD_WATCH_ID,
+    advance_peer_links,
     cancel_unawaited_calls,
     connect_to_etcd_member,
     time_out_handler,
@@ -169,7 +170,7 @@ def _lift_crash(state: FullState, moved: Transition[RaftGroup]) -> FullTransitio
     crashed = lift_raft_transition(state, moved)
     if not is_timed(state.plane):
         return crashed
-    plane = end_pauses_of_stopped(crashed.state.plane)
+    plane = advance_peer_links(end_pauses_of_stopped(crashed.state.plane))
     return lift_cluster_transition(crashed.state, Transition(plane, crashed.observed))
 
 

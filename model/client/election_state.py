@@ -22,7 +22,10 @@ RENEW_DEADLINE = 10
 """Seconds within which the leader must renew the Lease; otherwise its process exits."""
 
 RETRY_PERIOD = 2
-"""Seconds between attempts. (Real candidates add jitter and wait up to 2.2 times as long.)"""
+"""Seconds between attempts."""
+
+JITTER_FACTOR = 1.2
+"""A standby adds up to this many retry periods to each wait."""
 
 LEADER_ELECTION_KEY = "leader election"
 """The key under which the election programs run, outside the work queue."""
@@ -45,6 +48,7 @@ class ElectionState:
     - ``until``: when its leadership ends unless renewed, or None if it is not the leader.
     - ``tried``: when its last successful attempt began.
     - ``lease_duration``, ``renew_deadline``, ``retry_period``: its flags, in seconds.
+    - ``is_late``: as a standby, it has the jitter that delays a takeover most. Otherwise none.
     """
 
     component: ProcessName
@@ -59,6 +63,7 @@ class ElectionState:
     lease_duration: int = LEASE_DURATION
     renew_deadline: int = RENEW_DEADLINE
     retry_period: int = RETRY_PERIOD
+    is_late: bool = False
 
     @property
     def identity(self) -> str:
@@ -69,6 +74,11 @@ class ElectionState:
     def leads(self) -> bool:
         """Return whether the process believes that it is the leader."""
         return self.until is not None
+
+    @property
+    def longest_wait(self) -> int:
+        """Return the most whole seconds that a standby waits between attempts."""
+        return int(self.retry_period * (1 + JITTER_FACTOR))
 
     @property
     def response_delay(self) -> int:
@@ -88,7 +98,23 @@ def reset_after_restart(candidacy: ElectionState) -> ElectionState:
         lease_duration=candidacy.lease_duration,
         renew_deadline=candidacy.renew_deadline,
         retry_period=candidacy.retry_period,
+        is_late=candidacy.is_late,
     )
+
+
+def next_attempt_time(candidacy: ElectionState, now: Moment) -> Moment:
+    """Return when a process makes its next attempt, if the last one has ended ``now``.
+
+    A late standby times its attempts so that one fails in the last second before the Lease expires.
+    """
+    shortest = candidacy.retry_period
+    if candidacy.leads or not candidacy.is_late:
+        return now + shortest
+    last_second = candidacy.observed + (candidacy.record.lease_duration_seconds or 0) - 1
+    latest = now + candidacy.longest_wait
+    if last_second < now + shortest:
+        return latest
+    return last_second if last_second <= latest else min(latest, last_second - shortest)
 
 
 def with_observed_record(

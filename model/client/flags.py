@@ -21,6 +21,13 @@ default class and the annotation ``bind-completed``, which a real scheduler need
 PDB_CONDITIONS_FLAG = "budget-conditions"
 """A flag of the model only. With 1, PodDisruptionBudgets get the condition DisruptionAllowed."""
 
+TERMINATING_REPLICAS_FLAG = "count-terminating-replicas"
+"""A model-only flag: with 1, Deployments and ReplicaSets report ``terminatingReplicas``.
+
+Kubernetes does that since 1.35. Only clients read the field, and it costs two writes for each
+deleted pod, so only plain tests and served clusters have it by default.
+"""
+
 CRON_JOB_LOOKUP_FLAG = "cronjob-finds-existing-job"
 """A model-only flag: with 1, the CronJob controller finds a Job that already exists.
 
@@ -53,9 +60,12 @@ TERMINATING_VICTIMS_FLAG = "scheduler-preempts-terminating-pods"
 Kubernetes did that until 1.34. Pull request 134294 made the scheduler skip such a victim.
 """
 
+GRACE_PERIOD_FLAG = "node-monitor-grace-period"
+
 FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
     {
         PDB_CONDITIONS_FLAG: 0,
+        TERMINATING_REPLICAS_FLAG: 0,
         CRON_JOB_LOOKUP_FLAG: 0,
         FULL_STATUS_FLAG: 0,
         NO_TAINT_RETRY_FLAG: 0,
@@ -64,7 +74,7 @@ FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
         TERMINATING_VICTIMS_FLAG: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,
-        "node-monitor-grace-period": 50,
+        GRACE_PERIOD_FLAG: 50,
         "terminated-pod-gc-threshold": 12_500,
     }
 )

@@ -27,6 +27,7 @@ from wavetank.model.client.election_state import (
     acquire_or_renew_record,
     can_acquire_lease,
     lease_release_record,
+    next_attempt_time,
     with_observed_record,
     with_written_record,
 )
@@ -44,7 +45,7 @@ def campaign(candidacy: ElectionState) -> Reconciling:
         yield SetElectionState(candidacy)
         candidacy = yield from try_acquire_or_renew(candidacy)
     now: int = yield ReadMonotonicClock()
-    yield SetElectionState(evolve(candidacy, again=now + candidacy.retry_period))
+    yield SetElectionState(evolve(candidacy, again=next_attempt_time(candidacy, now)))
     if candidacy.leads:
         return Reconciled(note="holds the Lease")
     holder = candidacy.record.holder_identity

@@ -117,6 +117,9 @@ class Informer:
     position: Revision = 0
     connected: bool = True
 
+    def _short_repr(self) -> str:
+        return f"<Informer at revision {self.position}, connected={self.connected}>"
+
 
 _position, _is_connected = attrgetter("position"), attrgetter("connected")
 

@@ -259,6 +259,7 @@ class KubeConfig:
       the replica that stands for its restarted process.
     - ``precise_outages``: clients, kubelets and the control plane's own processes meet an outage of
       the control plane as the recorded ones do. Traces before format 11 lack this field.
+    - ``copies_topology_labels``: a pod gets its node's zone and region as labels, as since 1.35.
     """
 
     nodes: tuple[Node, ...] = (
@@ -346,6 +347,7 @@ class KubeConfig:
     has_scripted_quorums: bool = field(default=False, kw_only=True, metadata={"digest": False})
     crashes_stand_ins: bool = field(default=False, kw_only=True, metadata={"digest": False})
     precise_outages: bool = field(default=False, kw_only=True, metadata={"digest": False})
+    copies_topology_labels: bool = field(default=False, kw_only=True, metadata={"digest": False})
 
     @property
     def scripts_containers(self) -> bool:

@@ -56,7 +56,8 @@ def before_time_passes(plane: ControlPlane, seconds: int) -> ControlPlane:
     plane = record_conditions(skip_idle_attempts(plane, seconds))
     if plane.etcd is None:
         return plane
-    from wavetank.model.etcd.ticks import advance_slow_disks, needs_ticks  # slow to import
+    from wavetank.model.cluster.replicated_etcd import advance_peer_links  # slow to import
+    from wavetank.model.etcd.ticks import advance_slow_disks, needs_ticks
 
     group = plane.etcd.group
     ticks = 0
@@ -68,7 +69,7 @@ def before_time_passes(plane: ControlPlane, seconds: int) -> ControlPlane:
         ticks = min(ticks, MAX_ELECTION_TIMEOUTS_PER_STEP * ticks_per_timeout)
     if group.slow_disks:
         plane = evolve(plane, etcd=evolve(plane.etcd, group=advance_slow_disks(group, seconds)))
-    return with_infrastructure(plane, ticks_due=ticks)
+    return with_infrastructure(advance_peer_links(plane, seconds), ticks_due=ticks)
 
 
 def after_time_passed(registry: ControllerRegistry, plane: ControlPlane) -> ClusterTransition:

@@ -12,8 +12,14 @@ from typing import Any
 from attrs import field
 
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.client.election_state import LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD
+from wavetank.model.client.election_state import (
+    JITTER_FACTOR,
+    LEASE_DURATION,
+    RENEW_DEADLINE,
+    RETRY_PERIOD,
+)
 from wavetank.model.cluster.edits import one_of_validator
+from wavetank.model.unset_count import UnsetCount, unless_stated
 from wavetank.model.values import frozen
 
 MAX_HOSTS = 7
@@ -91,8 +97,8 @@ def _to_bytes(given: int | str) -> int:
     return size
 
 
-def _validate_seconds(config: Any, attribute: Any, seconds: object) -> None:
-    if type(seconds) is not int or not 1 <= seconds <= MAX_SECONDS:
+def _validate_seconds(config: Any, attribute: Any, seconds: Any) -> None:
+    if type(seconds) not in (int, UnsetCount) or not 1 <= seconds <= MAX_SECONDS:
         raise ValueError(
             f"{attribute.name}: expected whole seconds from 1 to {MAX_SECONDS}; "
             f"found {seconds!r:.60}"
@@ -122,6 +128,9 @@ class ControlPlaneConfig:
       and etcd gives up on a request after 5 seconds plus twice this time.
     - ``request_timeout``: the API server's ``--request-timeout``. A write gets at most 34 seconds.
     - ``lease_duration``, ``renew_deadline``, ``retry_period``: the ``--leader-elect`` flags.
+      Each timeout that is left out comes from the control plane's pods, if a dump has them.
+    - ``late_standbys``: whether standbys have the jitter that delays a takeover most, or none. By
+      default they have it in a machine's search, and not in a plain test.
     - ``quota``: etcd's ``--quota-backend-bytes``, as bytes or a quantity; 0 for no limit.
     - ``etcd_leader``, ``lease_holder``: the host whose member wins etcd's first election, and the
       one whose controllers acquire the Leases first. Without them, a machine's search tries each
@@ -132,11 +141,12 @@ class ControlPlaneConfig:
     hosts: tuple[Host, ...] = field(default=(), converter=_to_control_plane_hosts)
     etcd: str = field(default="stacked", validator=one_of_validator("stacked", "external"))
     etcd_hosts: tuple[Host, ...] = field(default=(), converter=_to_etcd_hosts)
-    election_timeout: int = field(default=1, validator=_validate_seconds)
-    request_timeout: int = field(default=60, validator=_validate_seconds)
-    lease_duration: int = field(default=LEASE_DURATION, validator=_validate_seconds)
-    renew_deadline: int = field(default=RENEW_DEADLINE, validator=_validate_seconds)
-    retry_period: int = field(default=RETRY_PERIOD, validator=_validate_seconds)
+    election_timeout: int = field(default=unless_stated(1), validator=_validate_seconds)
+    request_timeout: int = field(default=unless_stated(60), validator=_validate_seconds)
+    lease_duration: int = field(default=unless_stated(LEASE_DURATION), validator=_validate_seconds)
+    renew_deadline: int = field(default=unless_stated(RENEW_DEADLINE), validator=_validate_seconds)
+    retry_period: int = field(default=unless_stated(RETRY_PERIOD), validator=_validate_seconds)
+    late_standbys: bool | None = field(default=None, validator=one_of_validator(None, True, False))
     quota: int = field(default=0, converter=_to_bytes)
     etcd_leader: str = ""
     lease_holder: str = ""
@@ -148,10 +158,10 @@ class ControlPlaneConfig:
             raise ValueError(f"hosts: each needs a name of its own; found {', '.join(names)}")
         if self.etcd_hosts and self.etcd != "external":
             raise ValueError('etcd_hosts: needs etcd="external"')
-        # client-go's NewLeaderElector rejects the same values. 1.2 is its JitterFactor.
+        # client-go's NewLeaderElector rejects the same values.
         if self.lease_duration <= self.renew_deadline:
             raise ValueError("lease_duration: must be greater than renew_deadline")
-        if self.renew_deadline <= 1.2 * self.retry_period:
+        if self.renew_deadline <= JITTER_FACTOR * self.retry_period:
             raise ValueError("renew_deadline: must be greater than 1.2 times retry_period")
 
     @property

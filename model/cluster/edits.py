@@ -38,10 +38,10 @@ def _validate_key_pattern(edit: Any, attribute: Any, name: str) -> None:
         raise ValueError(f"name: expected a key, or a prefix followed by *, found {name!r}")
 
 
-def one_of_validator(*choices: str) -> Any:
+def one_of_validator(*choices: object) -> Any:
     """Return an attrs validator that accepts only ``choices``, and lists them in its error."""
 
-    def validate(instance: Any, attribute: Any, value: str) -> None:
+    def validate(instance: Any, attribute: Any, value: object) -> None:
         if value not in choices:
             expected = ", ".join(map(repr, choices))
             raise ValueError(f"{attribute.name}: expected one of {expected}, found {value!r}")

@@ -20,6 +20,7 @@ from wavetank.model.cluster.hosts import (
 )
 from wavetank.model.cluster.replicated_etcd import (
     ETCDCTL_CLIENT,
+    advance_peer_links,
     apply_etcd_transition,
     give_up_on_etcdctl_call,
     stop_etcd_member,
@@ -222,7 +223,7 @@ def _place_new_member(plane: ControlPlane, wanted_host: str) -> ClusterTransitio
 def _send_command(plane: ControlPlane, command: EtcdctlCommand) -> ClusterTransition:
     request, member = command.request(plane), resolve_endpoint(plane, command.endpoint)
     plane = with_infrastructure(plane, etcdctl_deadline=plane.clock + COMMAND_TIMEOUT_SECONDS)
-    done = give_up_on_etcdctl_call(spend_user_operation(plane))
+    done = give_up_on_etcdctl_call(spend_user_operation(advance_peer_links(plane)))
     if isinstance(command, AddMember):
         done = _place_new_member(done.state, command.host).preceded_by(*done.observed)
     etcd = replicated_etcd_of(done.state).with_client(ETCDCTL_CLIENT, EMPTY_CLIENT)

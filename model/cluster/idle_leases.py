@@ -134,6 +134,8 @@ def skip_idle_attempts(plane: ControlPlane, seconds: int) -> ControlPlane:
         elif each.component in held:
             # The holder's renewals would have changed the record since this standby last read it.
             moved = evolve(moved, record=EMPTY_LEASE_RECORD, observed=0)
+            if each.is_late:  # it has read the Lease just before the holder's last renewal
+                moved = evolve(moved, again=plane.clock + seconds + each.longest_wait)
             plane = _drop_election_programs(plane, each.name)
         plane = with_process(plane, evolve(plane.processes[each.name], candidacy=moved))
     return plane

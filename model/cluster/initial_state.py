@@ -360,6 +360,7 @@ def _initial_candidacy(config: KubeConfig, name: ProcessName) -> ElectionState:
         lease_duration=config.control_plane.lease_duration,
         renew_deadline=config.control_plane.renew_deadline,
         retry_period=config.control_plane.retry_period,
+        is_late=bool(config.control_plane.late_standbys),
     )
 
 

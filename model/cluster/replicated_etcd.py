@@ -21,13 +21,14 @@ from wavetank.model.apiserver.watch_cache import apply_etcd_event, init_watch_ca
 from wavetank.model.client.process import with_program_fields
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane, InFlightTxn
 from wavetank.model.cluster.commit import commit_store_write
-from wavetank.model.cluster.etcd_endpoints import connected_endpoints, is_open
+from wavetank.model.cluster.etcd_endpoints import connected_endpoints, etcd_members, is_open
 from wavetank.model.cluster.etcd_endpoints import replicated_etcd_of as replicated_etcd_of
 from wavetank.model.cluster.hosts import is_timed, topology_of
 from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX
 from wavetank.model.cluster.processes import Observations, queue_response, with_process
 from wavetank.model.etcd.cluster import EtcdState, apply_raft_transition
 from wavetank.model.etcd.observed import Executed
+from wavetank.model.etcd.peer_links import advance_links
 from wavetank.model.etcd.requests import Range, RangeReply, Refused, Reply, Txn, prefix_range
 from wavetank.model.etcd.watch import CancelNotification, ProgressNotification
 from wavetank.model.evolve import evolve
@@ -150,7 +151,17 @@ def stop_etcd_member(plane: ControlPlane, member: MemberId) -> ClusterTransition
     """Crash a running member, outside the limit of the fault ``crash``."""
     etcd = replicated_etcd_of(plane)
     crashed = crash_member_step(etcd.group, Crash(member))
-    return apply_etcd_transition(plane, apply_raft_transition(etcd, crashed))
+    stopped = apply_etcd_transition(plane, apply_raft_transition(etcd, crashed))
+    return Transition(advance_peer_links(stopped.state), stopped.observed)
+
+
+def advance_peer_links(plane: ControlPlane, seconds: int = 0) -> ControlPlane:
+    """Note the links between members that are broken now, and count ``seconds`` for the others."""
+    if not (plane.config.precise_outages and is_timed(plane)):
+        return plane
+    etcd = replicated_etcd_of(plane)
+    group = advance_links(etcd.group, etcd_members(plane), seconds)
+    return plane if group is etcd.group else evolve(plane, etcd=evolve(etcd, group=group))
 
 
 def apply_etcd_transition(plane: ControlPlane, moved: Transition[EtcdState]) -> ClusterTransition:

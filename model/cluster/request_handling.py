@@ -13,6 +13,7 @@ from itertools import count
 
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.apiserver.admission.topology_labels import with_topology_labels
 from wavetank.model.apiserver.api_server import ApiServer, InFlightRequest
 from wavetank.model.apiserver.atomic_runner import (
     HandlerProgress,
@@ -114,6 +115,8 @@ def get_or_start_handler(plane: ControlPlane, process: ProcessName, number: int)
     request = program.request
     if plane.etcd_snapshots and _is_consistent_list_from_cache(plane, server, request):
         request = evolve(request, resource_version=0)
+    if plane.config.copies_topology_labels:
+        request = with_topology_labels(request, server.cache)
     if plane.config.real_components:
         from wavetank.model.apiserver import forwarding, http  # rarely needed
 

@@ -35,7 +35,7 @@ from wavetank.model.client.effects import (
     Reconciling,
     requeue_after_error,
 )
-from wavetank.model.client.flags import FULL_STATUS_FLAG
+from wavetank.model.client.flags import FULL_STATUS_FLAG, TERMINATING_REPLICAS_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim_objects, keys_for_orphan
 from wavetank.model.controllers.deployment_conditions import (
@@ -285,6 +285,9 @@ def sync_deployment_status(
         unavailable_replicas=max(0, sum(rs.spec.replicas for rs in owned) - available),
         observed_generation=deployment.metadata.generation,
     )
+    if view.flag(TERMINATING_REPLICAS_FLAG):
+        counts = (rs.status.terminating_replicas or 0 for rs in owned)
+        status = status.with_terminating_replicas(sum(counts))
     requeue_after = None
     if not in_full:
         status = evolve(

@@ -10,15 +10,21 @@ from __future__ import annotations
 
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import Condition, ObjectMeta, condition, controller_of, is_deleting
-from wavetank.model.api.pod import Pod, is_active, is_available, seconds_until_available
+from wavetank.model.api.pod import (
+    Pod,
+    is_active,
+    is_available,
+    is_terminal,
+    seconds_until_available,
+)
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetStatus, ReplicationController
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.controller import Controller, WatchEvent, owner_keys_for_event
 from wavetank.model.client.effects import Recall, Reconciled, Reconciling, requeue_after_error
-from wavetank.model.client.flags import FULL_STATUS_FLAG
+from wavetank.model.client.flags import FULL_STATUS_FLAG, TERMINATING_REPLICAS_FLAG
 from wavetank.model.client.view import View
-from wavetank.model.controllers.adoption import claim_objects, keys_for_orphan
+from wavetank.model.controllers.adoption import claim_objects, is_controlled_by, keys_for_orphan
 from wavetank.model.controllers.deletion_ranking import (
     pods_in_deletion_order,
 )
@@ -112,6 +118,8 @@ def _sync_replica_set(
             )
             failed = yield from delete_pods(uid, gone, view.now)
     status = compute_replica_set_status(rs, active, view.now)
+    if view.flag(TERMINATING_REPLICAS_FLAG) and isinstance(rs, ReplicaSet):
+        status = status.with_terminating_replicas(_count_terminating_pods(view, rs))
     if in_full:
         labels = rs.spec.template.labels.items()
         status = evolve(
@@ -131,6 +139,13 @@ def _sync_replica_set(
         wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
     note = f"its cache showed {len(active)} of {rs.spec.replicas} desired pods"
     return with_expectations_expiry(Reconciled(wait, note), expiry)
+
+
+def _count_terminating_pods(view: View, rs: ReplicaSet) -> int:
+    """Count the ReplicaSet's pods that are being deleted, and have not ended."""
+    owned = (pod for pod in view.managed_by(Pod, rs.metadata.uid) if is_controlled_by(pod, rs))
+    selected = (pod for pod in owned if matches(rs.spec.selector, pod.metadata.labels))
+    return sum(is_deleting(pod) and not is_terminal(pod) for pod in selected)
 
 
 def _replica_failure_conditions(

@@ -118,6 +118,9 @@ class EtcdState(HasEtcdClients):
     asked: int = 0
     watched: int = 0
 
+    def _short_repr(self) -> str:
+        return f"<EtcdState of {self.group!r}>"
+
     def server(self, server_id: MemberId) -> Server | None:
         """Return the running server, or None while it is down."""
         return server_of_member(self.group.members[server_id])

@@ -33,6 +33,7 @@ from wavetank.model.etcd.member_requests import (
     MemberRemove,
     MembersReply,
 )
+from wavetank.model.etcd.peer_links import is_connected_long_enough
 from wavetank.model.etcd.permissions import permission_error
 from wavetank.model.etcd.raft_adapter import (
     committed_backend_of,
@@ -133,7 +134,9 @@ def _handle_member_change(
         return Transition(group)
     voters = membership.voters()
     active = tuple([voter for voter in voters if is_reachable(group, server.id, voter)])
-    error = _strict_reconfig_error(change, voters, active) or _learner_not_ready_error(change, node)
+    steady = tuple([voter for voter in active if is_connected_long_enough(group, server.id, voter)])
+    error = _strict_reconfig_error(change, voters, active, steady)
+    error = error or _learner_not_ready_error(change, node)
     if error:
         return reply_to_call(group, server, call, Refused(0, error))
     group = with_server_state(group, evolve(server, writes=server.writes.set(call.id, call)))
@@ -146,17 +149,25 @@ def _handle_member_change(
 
 
 def _strict_reconfig_error(
-    change: MemberChange, voters: tuple[MemberId, ...], active: tuple[MemberId, ...]
+    change: MemberChange,
+    voters: tuple[MemberId, ...],
+    active: tuple[MemberId, ...],
+    steady: tuple[MemberId, ...] | None = None,
 ) -> str:
-    """Return an error if the change could cause loss of quorum (``--strict-reconfig-check``)."""
+    """Return an error if the change could cause loss of quorum (``--strict-reconfig-check``).
+
+    ``active`` are the voters that are connected now, and ``steady`` those that have been connected
+    for long enough. An addition needs all voters, as up to etcd 3.5.29 and 3.6.10.
+    """
+    steady = active if steady is None else steady
     if isinstance(change, MemberAdd):
-        return UNHEALTHY_CLUSTER if active != voters else ""
+        return UNHEALTHY_CLUSTER if steady != voters else ""
     if not isinstance(change, MemberRemove) or change.id not in active:
         return ""
     if len(voters) == 1:
         return NOT_ENOUGH_MEMBERS
-    # After the removal, the active voters must still be a majority.
-    return UNHEALTHY_CLUSTER if len(active) - 1 <= (len(voters) - 1) // 2 else ""
+    # After the removal, the steady voters must still be a majority.
+    return UNHEALTHY_CLUSTER if len(steady) - 1 <= (len(voters) - 1) // 2 else ""
 
 
 def _learner_not_ready_error(change: MemberChange, leader: Node) -> str:

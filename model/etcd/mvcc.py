@@ -111,6 +111,9 @@ class Store:
     membership: Membership = Membership()
     sub_revisions: FrozenMap[str, int] = FrozenMap()
 
+    def _short_repr(self) -> str:
+        return f"<Store at revision {self.revision}, with {len(self.keys)} keys>"
+
     def get(self, key: str) -> KeyValue | None:
         """Return the current version of the key, or None if it does not exist."""
         return self.keys.get(key)

@@ -78,6 +78,9 @@ class Server:
     moving: InFlightCall | None = None
     panic: str = ""
 
+    def _short_repr(self) -> str:
+        return f"<Server {self.id}, applied {self.applied}, with {self.store!r}>"
+
 
 @frozen
 class EtcdRaftApplication:

@@ -36,6 +36,9 @@ class Network(Generic[A, M]):
     capacity: int = 16
     isolated: Ascending[A] = ()
 
+    def _short_repr(self) -> str:
+        return f"<Network with {sum(map(len, self.queues.values()))} messages, cut={self.cut}>"
+
     def send(self, source: A, target: A, message: M) -> Network[A, M]:
         """Append the message to the link's queue, or drop it if the link is full."""
         queue = self.queues.get((source, target), ())

@@ -160,6 +160,9 @@ class Log:
     compacted: Index = Index(0)
     compacted_term: Term = Term(0)
 
+    def _short_repr(self) -> str:
+        return f"<Log of {len(self.entries)} entries after index {self.compacted}>"
+
     @property
     def first_index(self) -> Index:
         """The index of the first uncompacted entry, or of the next entry if there is none."""

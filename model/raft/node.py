@@ -238,6 +238,9 @@ class Node:
     notes: tuple[LogRecord, ...] = ()
     panic: str = ""
 
+    def _short_repr(self) -> str:
+        return f"<Node {self.id}: {self.role.name}, term {self.term}, commit {self.commit}>"
+
     @property
     def is_learner(self) -> bool:
         """Whether the node is a learner: it receives the log but does not vote."""

@@ -115,7 +115,9 @@ def test_every_single_disturbance_is_played_in_every_corner_before_any_pair(app,
 class TestFailuresInCorners:
     @pytest.fixture(autouse=True)
     def no_margins(self, monkeypatch):
-        monkeypatch.setattr("wavetank.stateful.phases.margins.failure_thresholds", lambda *_: [])
+        monkeypatch.setattr(
+            "wavetank.stateful.phases.margins.failure_thresholds", lambda *_, **__: []
+        )
 
     def test_a_quick_start_with_a_slow_shutdown(self, app):
         class Connections(app(probed(replicas=3))):

@@ -40,7 +40,7 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
     if fields:
         assert_documented("\n".join(format_explanation(trace)))
     margin = sections(trace)["Margin"]
-    assert margin == ("holds if web starts in under 17 s; this run assumes 30 s",)
+    assert margin == ("this timeline passes if web starts in under 17 s; this run assumes 30 s",)
     run_test(machine(startup=(0, 16)))
     assert counterexample(machine(startup=(0, 17)))
 
@@ -49,13 +49,20 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
 def test_a_stored_failure_has_its_margin_too(app):
     machine, database = released(app(web()), vary=["durations"]), InMemoryExampleDatabase()
     first = sections(counterexample(machine, database=database))
-    assert first["Margin"] == ("holds if web starts in under 1 s; this run assumes 30 s",)
+    assert first["Margin"][0].startswith("this timeline passes if web starts in under 1 s;")
     assert sections(counterexample(machine, database=database, phases=["reuse"])) == first
 
 
 @pytest.mark.slow
+def test_a_threshold_is_confirmed_on_request(app):
+    machine = released(app(web()), vary=["durations"], margins=True)
+    (margin,) = sections(counterexample(machine))["Margin"]
+    assert margin == "holds if web starts in under 1 s; this run assumes 30 s"
+
+
+@pytest.mark.slow
 def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
-    machine = released(app(web(replicas=3)), faults={"crash_node": 1})
+    machine = released(app(web(replicas=3)), faults={"crash_node": 1}, margins=True)
     (margin,) = sections(counterexample(machine))["Margin"]
     assert margin == "this timeline passes if web starts in under 1 s, but another one still fails"
 
@@ -120,6 +127,7 @@ def test_a_failure_that_only_the_climb_finds_gets_no_confirmed_margin(app, monke
     class Twice(app(deployment(replicas=1))):
         user_operations = ["delete_pod"]
         max_user_operations = 2
+        margins = True
 
         @invariant()
         @within_seconds(60)
@@ -128,4 +136,4 @@ def test_a_failure_that_only_the_climb_finds_gets_no_confirmed_margin(app, monke
 
     margins = sections(counterexample(Twice, examples=20, stateful_step_count=20))["Margin"]
     assert margins[0].startswith("this timeline passes if web starts in under")
-    assert margins[0].endswith("others were not tried")
+    assert "this run assumes" in margins[0]

@@ -484,7 +484,7 @@ def test_margin_counts_the_timelines_that_leave_the_slice_of_the_failure(app, re
     trace = counterexample(machine(app(*nodes(), workload("web"), *IDLE), serves, **options))
     assert len(trace.config.objects) == 1
     (margin,) = next(each.lines for each in trace.explanation if each.title == "Margin")
-    assert margin == "holds if web starts in under 11 s; this run assumes 12 s"
+    assert margin == "this timeline passes if web starts in under 11 s; this run assumes 12 s"
 
 
 @pytest.mark.slow

@@ -62,13 +62,13 @@ def with_fewest_assumptions(client: Client[F], outcome: TimelineOutcome[F]) -> T
 
 
 def failure_thresholds(
-    client: Client[Any], outcome: TimelineOutcome[Any], is_from_later_phase: bool = False
+    client: Client[Any], outcome: TimelineOutcome[Any], *, confirms: bool = True
 ) -> list[str]:
     """Return a line for each duration or placement without which a timeline would not fail.
 
     They are found on the timeline's slice, which grows if the other timelines read more.
-    ``is_from_later_phase`` says that the single disturbances and pairs missed this failure, so that
-    repeating them below a threshold would confirm nothing.
+    With ``confirms``, the single disturbances and pairs are repeated below each threshold, which
+    costs a whole search.
     """
     setups = client.setups
     if setups.under().assumptions is None or (timeline := _failing_timeline(outcome)) is None:
@@ -80,16 +80,14 @@ def failure_thresholds(
             with setups.reduced(part):
                 if part != first and _failure_under(client, timeline, timeline.assumptions) is None:
                     return ["not measured, because other timelines read beyond this run's slice"]
-                return _describe_thresholds(client, timeline, is_from_later_phase)
+                return _describe_thresholds(client, timeline, confirms)
         except OutsideSlice as outside:
             assert part is not None
             part = setups.slices.wider(part, outside.reads)
 
 
-def _describe_thresholds(
-    client: Client[Any], timeline: Timeline, is_from_later_phase: bool
-) -> list[str]:
-    lines = list(_duration_thresholds(client, client.setups.space, timeline, is_from_later_phase))
+def _describe_thresholds(client: Client[Any], timeline: Timeline, confirms: bool) -> list[str]:
+    lines = list(_duration_thresholds(client, client.setups.space, timeline, confirms))
     unpacked = evolve(timeline.assumptions, placement="")
     if timeline.assumptions.placement and _failure_under(client, timeline, unpacked) is None:
         lines.append("this timeline passes with the scheduler's default placement")
@@ -111,7 +109,7 @@ def with_seconds(assumptions: Assumptions, duration: str, seconds: int) -> Assum
 
 
 def _duration_thresholds(
-    client: Client[Any], space: AssumptionSpace, timeline: Timeline, is_from_later_phase: bool
+    client: Client[Any], space: AssumptionSpace, timeline: Timeline, confirms: bool
 ) -> Iterator[str]:
     for name, assumed in space.assumed_seconds(timeline.assumptions).items():
         if not max(assumed.values()) or not _passes(client, timeline, name, 0):
@@ -125,10 +123,10 @@ def _duration_thresholds(
         duration = name if key is None else f"{name} {key}"
         most = max(assumed.values()) if key is None else assumed[key]
         subject = "" if is_shared else "every workload" if key is None else short_name(key)
-        if is_from_later_phase:
+        if not confirms:
             limit = passes_up_to(partial(_passes, client, timeline, duration), 0, most) + 1
             condition = _CONDITIONS[name].format(subject, limit)
-            yield f"this timeline passes if {condition}; others were not tried"
+            yield f"this timeline passes if {condition}; this run assumes {most} s"
             continue
         limit, holds = _threshold(client, space, timeline, duration, most)
         condition = _CONDITIONS[name].format(subject, limit)

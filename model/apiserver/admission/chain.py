@@ -54,6 +54,7 @@ from wavetank.model.apiserver.admission.runtime_class import admit_runtime_class
 from wavetank.model.apiserver.admission.service_account import admit_service_account
 from wavetank.model.apiserver.admission.storage_in_use import admit_storage_protection
 from wavetank.model.apiserver.admission.tolerations import with_default_tolerations
+from wavetank.model.apiserver.admission.topology_labels import admit_topology_labels
 from wavetank.model.apiserver.admission.webhook_dispatch import (
     call_mutating_webhooks,
     call_validating_webhooks,
@@ -79,6 +80,7 @@ _MUTATING_PLUGINS: PluginTable = {
         config.PRIORITY_PLUGIN: admit_pod_priority,
         config.DEFAULT_TOLERATIONS_PLUGIN: with_default_tolerations,
         config.RUNTIME_CLASS_PLUGIN: admit_runtime_class,
+        config.TOPOLOGY_LABELS_PLUGIN: admit_topology_labels,
     },
     (Pod.kind, UPDATE): {
         config.PRIORITY_PLUGIN: with_stored_priority,

@@ -40,8 +40,9 @@ POLICY_KIND, POLICY_BINDING_KIND = VALIDATING_POLICY_PLUGIN, f"{VALIDATING_POLIC
 
 SERVICE_ACCOUNT_TOKEN_PLUGIN = "ServiceAccountToken"
 EPHEMERAL_CLAIMS_PLUGIN = "EphemeralClaims"
+TOPOLOGY_LABELS_PLUGIN = "PodTopologyLabels"
 CEL_COMPILATION_PLUGIN = "RuleCompilation"
-"""These three steps and ``VALIDATING_POLICY_PLUGIN`` run only in a complete cluster.
+"""These four steps and ``VALIDATING_POLICY_PLUGIN`` run only in a complete cluster.
 
 See ``apiserver/complete_cluster.py``.
 """

@@ -54,6 +54,8 @@ class RaftGroup:
     - ``paused``: the members that take no step, because their process is stopped.
     - ``slow_disks``: the members whose syncs take time. Only a model with a clock has either.
     - ``stopped``: the members whose host a user has shut down or removed. No repair restarts them.
+    - ``new_links``: for two members, the lower ID first, the seconds for which they must still be
+      connected before etcd counts on their link (``etcd/peer_links.py``).
     """
 
     config: RaftConfig
@@ -67,6 +69,10 @@ class RaftGroup:
     paused: Ascending[MemberId] = ()
     slow_disks: FrozenMap[MemberId, DiskLatency] = FrozenMap()
     stopped: Ascending[MemberId] = ()
+    new_links: FrozenMap[tuple[MemberId, MemberId], int] = FrozenMap()
+
+    def _short_repr(self) -> str:
+        return f"<RaftGroup of members {self.ids}, led by {self.leader()}>"
 
     def node(self, member: MemberId) -> Node | None:
         """Return the running node of ``member``, or None while it is down."""

@@ -99,6 +99,9 @@ class VolatileState:
     state: Any = ()
     asked: FrozenMap[str, str] = FrozenMap()
 
+    def _short_repr(self) -> str:
+        return f"<VolatileState of {self.node!r}>"
+
 
 @frozen
 class Member:

@@ -38,6 +38,7 @@ from wavetank.model.cluster.clock import (
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import (
     BecomeReady,
+    OfPod,
     has_pending_container_action,
     spontaneous_action_types,
 )
@@ -83,6 +84,10 @@ While the first Job of a workload is still running, only the steps of time count
 
 FINAL_TIME_JUMP_SECONDS = 3600
 """The time that passes at once when nothing more can happen, so that deadlines expire."""
+
+_PROCESS_TURN = "work_off"
+_ETCD_TURN = "run_etcd"
+"""The names of the turns in ``full``."""
 
 
 @frozen
@@ -144,9 +149,9 @@ class FairSchedule:
         self._model, self._current = model, current
         self._guards = GuardCache(model)
         self._work_action: Callable[[Any], Action] = next(
-            (row.action for row in model.rules if row.name == "work_off"), CatchUp
+            (row.action for row in model.rules if row.name == _PROCESS_TURN), CatchUp
         )
-        self._etcd_turn = [row.action() for row in model.rules if row.name == "run_etcd"]
+        self._etcd_turn = [row.action() for row in model.rules if row.name == _ETCD_TURN]
         self._idle_state: Any = None
         self._last_plane: ControlPlane | None = None
         self._changed_at = self._polled_at = self._changes = 0
@@ -396,6 +401,14 @@ class FairSchedule:
         if has_lease_traffic(self._plane):
             seconds = min(seconds, *LEADER_ELECTION_TIME_STEPS)
         return PassTime(self.limit_jump(seconds) if seconds > 1 else seconds)
+
+
+def is_fair_work(model: Model[Any], action: Action) -> bool:
+    """Return whether an action is a turn or a container's step, which a fair wait takes anyway."""
+    row = model.rule_of(action)
+    if row.name in (_PROCESS_TURN, _ETCD_TURN):
+        return True
+    return isinstance(action, CatchUp | OfPod) and not row.fault
 
 
 @lru_cache(64)

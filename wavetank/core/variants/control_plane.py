@@ -10,6 +10,11 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.traces.trace import TRACE_VERSION
+from wavetank.core.variants.control_plane_flags import (
+    flags_with_dumped_grace_period,
+    with_dumped_timeouts,
+)
 from wavetank.core.variants.restrictions import (
     ETCD_OPERATIONS,
     Restrictions,
@@ -20,6 +25,7 @@ from wavetank.core.variants.restrictions import (
     with_cluster_config,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.model.client.flags import FLAG_DEFAULTS, GRACE_PERIOD_FLAG
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
 from wavetank.model.cluster.control_plane_config import MAX_HOSTS, ControlPlaneConfig, Host
 from wavetank.model.cluster.control_plane_config import SPARE_MEMBERS as SPARE_MEMBERS
@@ -43,11 +49,15 @@ def has_failover(config: Any) -> bool:
     return cluster is not config or cluster.api_servers > 1 or cluster.controller_replicas > 1
 
 
-def with_control_plane(config: Any, given: object = None, *, for_format_9: bool = False) -> Any:
+def with_control_plane(
+    config: Any, given: object = None, *, trace_format: int = TRACE_VERSION
+) -> Any:
     """Return a configuration with the control plane that is ``given``, or else with its own.
 
-    One that has failover and names no control plane gets the default. ``for_format_9``: as in a
-    trace of that format, only ``members`` other than 3 outrank the Nodes. Raises ``BadInput``.
+    One that has failover and names no control plane gets the default. Raises ``BadInput``.
+
+    In a trace of format 9, only ``members`` other than 3 outrank the Nodes. Up to format 10, the
+    flags of a dump's pods are ignored.
     """
     if not isinstance(given, ControlPlaneConfig | None):
         raise BadInput(f"control_plane: expected ControlPlaneConfig(hosts=3), found {given!r:.60}")
@@ -57,8 +67,11 @@ def with_control_plane(config: Any, given: object = None, *, for_format_9: bool 
         return config
     has_raft = cluster is not config
     topology = named or ControlPlaneConfig()
+    if trace_format > 10:
+        topology = with_dumped_timeouts(topology, cluster)
+        config = with_cluster_config(config, flags=flags_with_dumped_grace_period(cluster))
     members = _chosen_members(config) if has_raft else None
-    if has_raft and not topology.hosts and (for_format_9 or _nodes_agree(config, topology)):
+    if has_raft and not topology.hosts and (trace_format <= 9 or _nodes_agree(config, topology)):
         topology = _with_hosts_of_nodes(topology, cluster, members)
     with errors_at("control_plane", ValueError):
         topology = _with_all_hosts(topology, cluster, has_raft)
@@ -200,5 +213,24 @@ def describe_control_plane(config: Any) -> Iterator[str]:
         )
     elif cluster is not config and _control_plane_nodes(cluster):
         yield "control plane: no hosts, because the control-plane Nodes do not fit `config`"
+    yield f"control plane: assumed {describe_timeouts(config)}"
     if "restore_snapshot" in (*(cluster.user_operations or ()), *cluster.extra_operations):
         yield "after a restore, the built-in safety invariants of Kubernetes are not checked"
+
+
+def describe_timeouts(config: Any) -> str:
+    """Return the timeouts of a configuration that has a control plane, by their options' names."""
+    cluster = cluster_config(config)
+    assert cluster is not None and cluster.control_plane is not None
+    topology = cluster.control_plane
+    has_election = cluster.controller_replicas > 1
+    options = ["request_timeout"]
+    if cluster is not config:
+        options.append("election_timeout")
+    if has_election:
+        options += ["lease_duration", "renew_deadline", "retry_period"]
+    parts = [f"{option} {getattr(topology, option)} s" for option in options]
+    if has_election:
+        parts[-1] += " with the most jitter" if topology.late_standbys else " without jitter"
+    grace = cluster.flags.get(GRACE_PERIOD_FLAG, FLAG_DEFAULTS[GRACE_PERIOD_FLAG])
+    return ", ".join((*parts, f"{GRACE_PERIOD_FLAG} {grace} s"))

@@ -30,6 +30,7 @@ CONTAINER_RULES: dict[str, Any] = {
     "has_scripted_quorums": True,
     "crashes_stand_ins": True,
     "precise_outages": True,
+    "copies_topology_labels": True,
 }
 """The fields that every new run sets. A trace without them replays by the rules of its time."""
 

@@ -24,6 +24,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.stateful.options.claims import ONE_LINE_CLAIM_ATTRIBUTE
 from wavetank.stateful.options.subjects import ChangedSubjects, Subjects, subjects_of
 from wavetank.stateful.support.assertions import watching_assertions
+from wavetank.stateful.support.overhead import unformatted_assertions
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -354,14 +355,18 @@ class UserInvariantChecker:
         return self._deadlines[key.partition(" ")[0]]
 
     def _check_deadline(self, name: str, function: Callable[..., Any], args: Sequence[Any]) -> Any:
+        """Only the first failure of a count, and one that is overdue, get pytest's full message."""
+        is_running = name in self.false_since and name in self._last_false
+        is_in_time = is_running and self._clock() - self.false_since[name] <= self._limit_of(name)
         try:
-            result = function(*args)
+            with unformatted_assertions() if is_in_time else nullcontext([]) as unformatted:
+                result = function(*args)
         except BaseException as error:
             if not is_failed_assertion(error):
                 raise
             now = error.until if isinstance(error, EndedViolation) else self._clock()
             self.false_since.setdefault(name, now)
-            self._last_false[name] = now, error
+            self._last_false[name] = now, (self._last_false[name][1] if unformatted else error)
             self._raise_if_overdue(name, now)
             return None
         if name in self.false_since and self._was_false_until_now(name):
@@ -399,7 +404,8 @@ def _applies(invariant: Any, machine: Any, is_initialized: bool) -> bool:
 def _is_false(check: Callable[[], object]) -> bool:
     """Return whether a check raises. The next regular check reports an error that is no failure."""
     try:
-        check()
+        with unformatted_assertions():
+            check()
     except BaseException as error:
         if not isinstance(error, Exception) and not is_failed_assertion(error):
             raise

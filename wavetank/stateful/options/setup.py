@@ -56,6 +56,7 @@ from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
 from wavetank.manifests.inventory.zone_nodes import describe_zone_nodes, with_zone_nodes
 from wavetank.manifests.secret_values import SecretValues
+from wavetank.model.client.flags import TERMINATING_REPLICAS_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.fault_impact import may_stop
 from wavetank.model.frozen_map import FrozenMap
@@ -278,9 +279,11 @@ def _build_machine_setup(
     topology = read_option(machine, "control_plane")
     if topology is not None or not (is_untimed or is_prepared or generates_clusters(machine)):
         with listen_for_warnings(partial(warn_if_test_passes, machine)):
-            config = with_control_plane(config, topology, for_format_9=for_format_9)
+            config = with_control_plane(config, topology, trace_format=trace_format)
     if has_cluster and trace_format <= 10:
-        config = with_cluster_config(config, precise_outages=False)
+        config = with_cluster_config(config, precise_outages=False, copies_topology_labels=False)
+    elif has_cluster and not is_prepared:
+        config = _for_kind_of_test(config, is_plain=is_plain_test(machine))
     restrictions = Restrictions(
         cluster is not None and (machine.start_converged or cluster.adopts_running),
         machine.faults,
@@ -337,6 +340,18 @@ def _build_machine_setup(
         keeps_built_ins=keeps_built_ins,
         unmodelled=find_unmodelled(objects, objects),
     )
+
+
+def _for_kind_of_test(config: Any, *, is_plain: bool) -> Any:
+    """Give a search the slowest takeovers, and a plain test the status that costs extra steps."""
+    cluster = cluster_config(config)
+    assert cluster is not None
+    if is_plain:
+        return with_cluster_config(config, flags=cluster.flags.set(TERMINATING_REPLICAS_FLAG, 1))
+    topology = cluster.control_plane
+    if topology is None or topology.late_standbys is not None:
+        return config
+    return with_cluster_config(config, control_plane=evolve(topology, late_standbys=True))
 
 
 def _objects_of(cluster: KubeConfig | None) -> tuple[Any, ...]:

@@ -47,8 +47,9 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
     try:
         if outcome is not None and outcome.failure is failure.found:
             client = MachineClient(failure.machine, wanted)
-            has_passed_pairs = client.totals.timelines is not None
-            lines = failure_thresholds(client, outcome, has_passed_pairs)
+            # If the pairs have missed this failure, repeating them would confirm nothing.
+            confirms = test.wants_margins and client.totals.timelines is None
+            lines = failure_thresholds(client, outcome, confirms=confirms)
             add_section(shrunk.error, "Margin", lines)
     finally:  # the assumptions belong to the failure, even if the margins are interrupted
         add_assumed(test, shrunk)

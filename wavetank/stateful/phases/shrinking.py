@@ -12,6 +12,7 @@ from attrs import define, field
 from hypothesis import Phase, settings
 from hypothesis.control import current_build_context, currently_in_test_context
 
+from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.places import Injection
@@ -19,8 +20,6 @@ from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.progress import show_progress
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.containers import OfPod
-from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import Assumptions
@@ -151,7 +150,7 @@ def _merge_consecutive_waits(found: MachineFailure) -> Iterator[Action | RuleInv
     for entry in found.script.entries:
         if isinstance(entry, PassTime):
             work, seconds = [], seconds + entry.seconds
-        elif isinstance(entry, CatchUp | OfPod) and not getattr(model.rule_of(entry), "fault", ""):
+        elif isinstance(entry, Action) and is_fair_work(model, entry):
             work.append(entry)
         else:
             yield from (*([PassTime(seconds)] if seconds else ()), *work, entry)

@@ -1,6 +1,7 @@
 """Removes costs from a Hypothesis test that have nothing to do with its search.
 
-Hypothesis's private attributes are optional here. Without them, a test is only slower.
+The private attributes of Hypothesis and pytest are optional here. Without them, a test is only
+slower.
 """
 
 from __future__ import annotations
@@ -19,6 +20,8 @@ from wavetank.core.support.garbage_collection import GC_THRESHOLD
 _PROVIDERS_MODULE = "hypothesis.internal.conjecture.providers"
 _TIMING_MODULE = "hypothesis.internal.conjecture.junkdrawer"
 _STATISTICS_MODULE = "hypothesis.statistics"
+_ASSERTION_MODULE = "_pytest.assertion.rewrite"
+_ASSERTION_FORMATTERS = ("_saferepr", "_call_reprcompare")
 
 _LARGE_FRAME_SLOTS = 70_000
 """A frame of a little over 512 KiB gets a chunk of 1 MiB, and leaves the rest to its callees."""
@@ -85,3 +88,24 @@ def without_statistics() -> AbstractContextManager[object]:
     """Keep the block's tests from replacing the figures of ``--hypothesis-show-statistics``."""
     collector = getattr(sys.modules.get(_STATISTICS_MODULE), "collector", None)
     return nullcontext() if collector is None else collector.with_value(None)
+
+
+@contextmanager
+def unformatted_assertions() -> Iterator[list[object]]:
+    """Keep pytest from formatting the operands of the block's failed ``assert`` statements.
+
+    The list that it yields stays empty unless a message has lost something.
+    """
+    rewriter = vars(sys.modules[_ASSERTION_MODULE]) if _ASSERTION_MODULE in sys.modules else {}
+    formatters = {name: rewriter[name] for name in _ASSERTION_FORMATTERS if name in rewriter}
+    skipped: list[object] = []
+
+    def skip(*operands: object, **_options: object) -> str:
+        skipped.append(operands)
+        return "..."
+
+    rewriter.update(dict.fromkeys(formatters, skip))
+    try:
+        yield skipped
+    finally:
+        rewriter.update(formatters)

@@ -1,0 +1,103 @@
+"""Reads the timeouts of a control plane from the flags of its pods in a dump."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_warnings import report_warning
+from wavetank.model.api.pod import Container
+from wavetank.model.client.flags import FLAG_DEFAULTS, GRACE_PERIOD_FLAG
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.unset_count import UnsetCount
+
+_ELECTION_FLAGS = {
+    "leader-elect-lease-duration": "lease_duration",
+    "leader-elect-renew-deadline": "renew_deadline",
+    "leader-elect-retry-period": "retry_period",
+}
+
+_OPTIONS_BY_COMPONENT = {
+    "kube-controller-manager": _ELECTION_FLAGS,
+    "kube-scheduler": _ELECTION_FLAGS,
+    "kube-apiserver": {"request-timeout": "request_timeout"},
+    "etcd": {"election-timeout": "election_timeout"},
+}
+"""By the name of a static pod: the option of ``ControlPlaneConfig`` for each of its flags."""
+
+_UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600}
+_DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h)")
+
+
+def with_dumped_timeouts(topology: ControlPlaneConfig, cluster: KubeConfig) -> ControlPlaneConfig:
+    """Return the topology with the dump's value for each timeout that it does not state.
+
+    The model has one value for all hosts and components, so the longest counts. Raises ``BadInput``
+    if the result is not a valid set of timeouts.
+    """
+    found: dict[str, int] = {}
+    for component, options in _OPTIONS_BY_COMPONENT.items():
+        for flag, option in options.items():
+            default = getattr(topology, option)
+            if not isinstance(default, UnsetCount):
+                continue
+            for seconds in _flag_seconds(cluster, component, flag, default):
+                found[option] = max(seconds, found.get(option, 0))
+    try:
+        return evolve(topology, **found)
+    except ValueError as error:
+        values = ", ".join(f"{option}={seconds}" for option, seconds in found.items())
+        raise BadInput(
+            f"control_plane: with {values} from the dump's pods: {error}; "
+            "state these timeouts in ControlPlaneConfig"
+        ) from None
+
+
+def flags_with_dumped_grace_period(cluster: KubeConfig) -> FrozenMap[str, int]:
+    """Return a cluster's flags with the dump's grace period for nodes, unless they state one."""
+    if GRACE_PERIOD_FLAG in cluster.flags:
+        return cluster.flags
+    default = FLAG_DEFAULTS[GRACE_PERIOD_FLAG]
+    found = _flag_seconds(cluster, "kube-controller-manager", GRACE_PERIOD_FLAG, default)
+    longest = max(found, default=default)
+    return cluster.flags if longest == default else cluster.flags.set(GRACE_PERIOD_FLAG, longest)
+
+
+def _flag_seconds(cluster: KubeConfig, component: str, flag: str, default: int) -> Iterator[int]:
+    """Yield a flag's value in each pod of a component, rounded up to seconds."""
+    for pod in cluster.static_pods:
+        if pod.metadata.name != component:
+            continue
+        text = _flag_value(pod.spec.containers[0], flag)
+        if text is None:
+            yield default
+            continue
+        # etcd's flag is a number of milliseconds.
+        seconds = _parse_duration(f"{text}ms" if component == "etcd" else text)
+        if not seconds:
+            report_warning(
+                f"pod {component}-{pod.spec.node_name}: --{flag}={text:.40} is not a duration, so "
+                f"{default} s is assumed; state the value in the test"
+            )
+        yield seconds or default
+
+
+def _flag_value(container: Container, flag: str) -> str | None:
+    """Return the last value of a flag in a command line, which may also be a shell's argument."""
+    words = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
+    values = re.findall(rf"(?<!\S)--{flag}[=\s]+[\"']?([^\s\"']+)", " ".join(map(str, words)))
+    return values[-1] if values else None
+
+
+def _parse_duration(text: str) -> int:
+    """Return the seconds in a duration of Go, such as ``1m30s``, rounded up; 0 if it is invalid."""
+    if _DURATION_PART.sub("", text):
+        return 0
+    parts = _DURATION_PART.findall(text)
+    return math.ceil(sum(float(number) * _UNIT_SECONDS[unit] for number, unit in parts))
