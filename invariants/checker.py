@@ -27,7 +27,13 @@ from wavetank.invariants.evaluation import (
     run_monitors,
     unexcused_evidence,
 )
-from wavetank.invariants.invariant import Invariant, Kind, reject_private_reads
+from wavetank.invariants.invariant import (
+    DEFAULT_STABLE_ROUNDS,
+    Invariant,
+    Kind,
+    is_user_declared,
+    reject_private_reads,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
@@ -323,6 +329,24 @@ class Checker(Generic[W]):
             extra = rounds_for_boots(parts["kube"])
         liveness = self.of_kind(Kind.EVENTUALLY)
         return {each.name: extra + each.rounds(parts[each.component]) for each in liveness}
+
+    def stable_rounds(self, invariant: Invariant, state: W) -> int:
+        """Return the rounds for which an ``eventually`` invariant must keep holding from here.
+
+        The built-in ones of Raft count rounds of one tick, to outlast two election timeouts. In a
+        timed control plane, one round takes that long.
+        """
+        is_in_ticks = invariant.component == "raft" and not is_user_declared(invariant)
+        if invariant.lasting <= DEFAULT_STABLE_ROUNDS or not is_in_ticks:
+            return invariant.lasting
+        cluster = self._component_states(state).get("kube")
+        topology = cluster and cluster.config.control_plane
+        if not topology:
+            return invariant.lasting
+        from wavetank.model.cluster.recovery import ROUND_SECONDS  # Raft alone does not need it
+
+        is_long_round = 2 * topology.election_timeout <= ROUND_SECONDS
+        return DEFAULT_STABLE_ROUNDS if is_long_round else invariant.lasting
 
     def reached(
         self, state: W, readings: CheckerState | None = None, only: Container[str] | None = None

@@ -18,7 +18,7 @@ from attrs import evolve
 
 from wavetank.model.assembled.etcd_clock import ETCD_CLOCK_RULES, RunEtcd
 from wavetank.model.assembled.etcd_clock import ConnectApiServer as ConnectApiServer
-from wavetank.model.assembled.full_form import full_canonical_form
+from wavetank.model.assembled.full_form import full_canonical_form, full_form_outline
 from wavetank.model.assembled.full_state import (
     FullConfig,
     FullState,
@@ -31,6 +31,7 @@ from wavetank.model.assembled.full_state import (
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, build_controller_registry
 from wavetank.model.assembled.raft import raft_recovery_round
 from wavetank.model.assembled.warm_start import WarmStart
+from wavetank.model.canonical import FormWithOutline
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.canonical_form import behave_identically
 from wavetank.model.cluster.clock import PassTime
@@ -457,7 +458,7 @@ def full_model(
             Component("full", lambda state: state),
         ),
         recovery=full_recovery_round,
-        shape=full_canonical_form,
+        shape=FormWithOutline(full_canonical_form, full_form_outline),
         alike=lambda one, two: behave_identically(one.plane, two.plane),
         symmetries=(
             member_symmetry(_get_raft_group),

@@ -6,6 +6,7 @@ and indexes keep their relative order wherever they occur.
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from typing import Any
 
 from wavetank.model.assembled.full_state import FullState
@@ -57,6 +58,11 @@ def full_canonical_form(state: FullState) -> CanonicalForm:
         of_plane.relevant_state_fields(plane),
     )
     return canonicalize(parts, normalizers)
+
+
+def full_form_outline(state: FullState) -> Hashable:
+    """Return a few features that the canonical form determines."""
+    return of_plane.cluster_form_outline(state.plane)
 
 
 def lowest_store_revision(state: FullState) -> int:

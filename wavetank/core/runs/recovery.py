@@ -232,7 +232,7 @@ def _update_streaks(
         else:
             streak.rounds += 1
         streak.value = reached.value
-        if streak.rounds > reached.invariant.lasting:
+        if streak.rounds > checker.stable_rounds(reached.invariant, state):
             del streaks[name]
     return tuple(missing)
 
