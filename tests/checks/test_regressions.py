@@ -231,7 +231,7 @@ def test_fewer_replicas_that_now_fit_on_one_generated_node_are_no_regression():
         return AnswerTable.of(answers, (), manifests)
 
     base = table(5)
-    assert "only the generated nodes' size keeps the pods apart: web" in base.describe_scope()
+    assert "only the size of the generated nodes separates the pods of web" in base.describe_scope()
     (cell,) = table(4).compared_with(base, {}).rows[0].cells
     assert (cell.text, cell.is_regression) == ("survives → down 7 min if on one node", False)
 

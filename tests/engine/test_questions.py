@@ -13,11 +13,13 @@ from wavetank.engine.question_clusters import QuestionClusters
 from wavetank.engine.questions import Question, ServiceSurvey, answer_questions
 from wavetank.engine.setups import Setups
 from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.cluster.node_copies import zone_of
 from wavetank.stateful import KubeMachine
+from wavetank.stateful.options.setup import load_machine_setup
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 PROBED = {"readinessProbe": GRACEFUL["readinessProbe"]}
@@ -81,6 +83,39 @@ def test_a_zone_has_nodes_for_the_replicas_that_may_be_in_it(replicas, pod, larg
     nodes = with_zone_nodes(config).nodes
     assert max(Counter(map(zone_of, nodes)).values()) == largest_zone
     assert len({each.metadata.labels[HOST] for each in nodes}) == len(nodes)
+
+
+def zones_by_pool(*selectors, **options):
+    objects = [workload(name=f"w{n}", pod={"nodeSelector": e}) for n, e in enumerate(selectors)]
+    nodes = get_or_generate_nodes(read(objects), **options)
+    return Counter((zone_of(each), each.metadata.labels.get("pool")) for each in nodes)
+
+
+@pytest.mark.parametrize("step", [1, -1])
+def test_a_workload_that_requires_a_zone_has_its_own_pool(step):
+    selectors = [{ZONE: "eu-1a"}, {"pool": "apps"}][::step]
+    spread_out = {(f"zone-{each}", "apps"): 1 for each in "abc"}
+    assert zones_by_pool(*selectors) == spread_out | {("eu-1a", "apps"): 3}
+    assert zones_by_pool(*selectors, for_format_10=True) == {("eu-1a", "apps"): 3}
+
+
+@pytest.mark.slow
+def test_a_zonal_neighbour_does_not_hide_a_zone_loss():
+    objects = [*app(), *app("train", 1, pod={"nodeSelector": {ZONE: "eu-1a"}})]
+    answers = answer_questions(read(objects), questions=[Question.ZONE_LOSS])
+    assert {each.describe() for each in answers} == {"down 7 min if in one zone", "stays down"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("trace_format", "zones"), [(9, 1), (10, 1), (11, 4)])
+def test_an_old_trace_has_all_nodes_in_a_required_zone(tmp_path, trace_format, zones):
+    (tmp_path / "app.yaml").write_text(as_text(app(pod={"nodeSelector": {ZONE: "eu-1a"}})))
+
+    class Web(KubeMachine):
+        manifests = tmp_path / "app.yaml"
+
+    nodes = load_machine_setup(Web, trace_format=trace_format).start.config.nodes
+    assert len(set(map(zone_of, nodes))) == zones
 
 
 def test_a_zone_has_room_for_replicas_that_fill_a_node():

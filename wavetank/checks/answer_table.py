@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from enum import IntEnum, StrEnum
-from math import inf
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from attrs import evolve
 
+from wavetank.checks.answer_cell import ARROW as ARROW
+from wavetank.checks.answer_cell import Cell as Cell
+from wavetank.checks.answer_cell import Health as Health
+from wavetank.checks.answer_cell import badness, encode_cell
 from wavetank.checks.assumed_startups import AssumedStartup, assumed_startups, describe_startups
+from wavetank.checks.cell_limits import depends_on_node_size, describe_limits
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
@@ -19,27 +22,16 @@ from wavetank.checks.rules.operations import DRAIN_BLOCKED, DRAIN_STUCK, ROLLOUT
 from wavetank.checks.scripted_pods import declared_behaviours
 from wavetank.engine.answers import (
     NO_ZONES,
-    NOT_AT_MINIMUM,
     Answer,
     Answers,
-    Counterexample,
     Question,
-    is_longer,
 )
-from wavetank.engine.question_conditions import Likelihood
-from wavetank.engine.question_runs import NODE_QUESTIONS
 from wavetank.engine.questions import LIMIT_REACHED
-from wavetank.invariants.feasibility.problem import (
-    anti_affinity_of,
-    hard_spread_constraints,
-    host_ports_of,
-)
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
-from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of
-from wavetank.manifests.inventory.zone_nodes import required_zones
+from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.meta import key_of
 from wavetank.model.grouping import group_pairs
 from wavetank.search.assumptions.assumptions import may_close
@@ -48,9 +40,13 @@ from wavetank.search.assumptions.durations import short_name
 MAX_ROWS = 12
 """The most rows that are printed without ``--verbose``."""
 
-ARROW = "→"
-
 HEADINGS = ("Service", *(each.value for each in Question))
+
+_METHOD = (
+    "each cell is the worst of single disturbances, with slow containers and unlucky placements; "
+    "a test (--write-test) also tries pairs and other timings",
+    "a bad release never becomes ready; without a readiness probe, it crashes",
+)
 
 _ROLE_LABELS = {
     ServiceRole.EXPOSED: "exposed",
@@ -72,108 +68,6 @@ a warning.
 """
 
 
-class _Flaw(IntEnum):
-    NONE = 0
-    DROPS_REQUESTS = 1
-    UNFINISHED = 2
-    DOWN = 3
-    STAYS_DOWN = 4
-
-
-class Health(StrEnum):
-    """How a cell is coloured. The recovery from a cold start is neutral, since all have one."""
-
-    GOOD = "good"
-    DEGRADED = "degraded"
-    CONDITIONAL = "conditional"
-    DOWN = "down"
-    NEUTRAL = "neutral"
-
-
-class Cell(NamedTuple):
-    """The ``answer`` for a Service of some ``manifests``.
-
-    ``finding`` says that its operation never ends. ``before`` is the answer in the base revision,
-    and ``was_fortunate`` says that it survived there only because of the generated nodes' size.
-    """
-
-    answer: Answer
-    manifests: Manifests
-    finding: ManifestFinding | None = None
-    before: Answer | None = None
-    was_fortunate: bool = False
-
-    @property
-    def text(self) -> str:
-        """Such as ``down 7 min if on one node``, or ``survives → down 7 min`` after a change."""
-        text = self.answer.describe()
-        return (
-            f"{self.before.describe()} {ARROW} {text}" if self.before and self.is_changed else text
-        )
-
-    @property
-    def counterexample(self) -> Counterexample | None:
-        """The timeline that its text describes, if there is one."""
-        return None if self.finding else self.answer.worst or self.answer.counterexample
-
-    @property
-    def is_changed(self) -> bool:
-        """Whether it reads differently in the base."""
-        return self.before is not None and self.before.describe() != self.answer.describe()
-
-    @property
-    def is_in_one_zone(self) -> bool:
-        """Whether no zone loss was simulated, and all the Service's pods require the same zone."""
-        if self.answer.undecided != NO_ZONES:
-            return False
-        backends = selections_of(self.manifests).get(self.answer.service, ())
-        zones = {required_zones(each.spec) for each in backends}
-        return len(zones) == 1 and len(zones.pop()) == 1
-
-    @property
-    def depends_on_node_size(self) -> bool:
-        """Whether it survives only because its pods do not all fit on one generated node."""
-        question, selections = self.answer.question, selections_of(self.manifests)
-        if question not in NODE_QUESTIONS or self.manifests.of_kind("Node"):
-            return False
-        backends = selections.get(self.answer.service, ())
-        if not self.answer.survives or len(backends) != 1 or _may_be_kept_apart(backends[0]):
-            return False
-        budgets = map(kind_and_key_of, self.manifests.of_kind("PodDisruptionBudget"))
-        has_budget = any(each in backends for name in budgets for each in selections[name])
-        return not (question is Question.DRAIN and has_budget)
-
-    @property
-    def is_regression(self) -> bool:
-        """Whether it is worse than a decided answer of the base, by more than noise."""
-        old, new = self.before, self.answer
-        if old is None or old.undecided not in ("", NOT_AT_MINIMUM):
-            return False
-        if self.is_in_one_zone:
-            return _flaw(old) < _Flaw.STAYS_DOWN
-        if new.is_likelier_than(old):
-            return True
-        if new.likelihood is Likelihood.UNLUCKY and self.was_fortunate:
-            return False
-        if old.likelihood is not None and new.likelihood is not None:
-            if new.likelihood < old.likelihood:
-                return False
-            if is_longer(new.down_seconds, old.down_seconds):
-                return True
-        return _flaw(new) > _flaw(old)
-
-    @property
-    def health(self) -> Health:
-        """The colour of its answer."""
-        flaw = _flaw(self.answer)
-        if flaw >= _Flaw.DOWN:
-            is_certain = self.answer.likelihood is Likelihood.CERTAIN
-            return Health.DOWN if is_certain else Health.CONDITIONAL
-        if flaw or self.is_regression:
-            return Health.DEGRADED
-        return Health.GOOD if self.answer.survives else Health.NEUTRAL
-
-
 class ServiceRow(NamedTuple):
     """The ``cells`` of a ``service``, by kind and key, in the order of the questions."""
 
@@ -186,21 +80,33 @@ class ServiceRow(NamedTuple):
         return tuple(each.answer for each in self.cells)
 
     @property
+    def outcome(self) -> tuple[ServiceRole, tuple[str, ...]]:
+        """What Services and environments that share a row have in common."""
+        return self.role, tuple(each.text for each in self.cells)
+
+    @property
     def name(self) -> str:
         return short_name(self.service.partition(" ")[2])
 
 
 class RowGroup(NamedTuple):
-    """The ``names`` of Services that share a row of a report, with the first one's ``row``."""
+    """The ``names`` of Services that share a row of a report, with the first one's ``row``.
+
+    ``environments`` names those that the row is true of, if there are several.
+    """
 
     names: list[str]
     row: ServiceRow
+    environments: Sequence[str] = ()
 
     def title(self, max_names: int | None = None) -> str:
-        """Return the names, and their role unless it is the ordinary one."""
+        """Return the names, their role unless it is the ordinary one, and their environments."""
         names = abbreviate_names(self.names, max_names or len(self.names))
-        label = _ROLE_LABELS.get(self.row.role)
-        return f"{names} ({label})" if label else names
+        if label := _ROLE_LABELS.get(self.row.role):
+            names += f" ({label})"
+        if places := self.environments:
+            names += f" in {abbreviate_names(places, max_names or len(places))}"
+        return names
 
 
 class AnswerTable(NamedTuple):
@@ -209,6 +115,9 @@ class AnswerTable(NamedTuple):
     ``steps`` is what the answers have cost, in small steps. ``startups`` has the start-ups that
     differ from the default. ``accepting`` names the workloads that are assumed to accept
     connections during a declared shutdown.
+
+    If there are several ``environments``, that has the table of each by name, and ``rows`` has
+    their worst cells. ``is_printed`` says that the report has shown those tables already.
     """
 
     rows: tuple[ServiceRow, ...] = ()
@@ -216,6 +125,8 @@ class AnswerTable(NamedTuple):
     steps: int = 0
     startups: tuple[AssumedStartup, ...] = ()
     accepting: tuple[str, ...] = ()
+    environments: tuple[tuple[str, AnswerTable], ...] = ()
+    is_printed: bool = False
 
     @classmethod
     def of(
@@ -259,13 +170,14 @@ class AnswerTable(NamedTuple):
         rows: dict[str, ServiceRow] = {}
         for row in (row for each in tables for row in each.rows):
             pairs = zip(rows.setdefault(row.service, row).cells, row.cells, strict=True)
-            rows[row.service] = row._replace(cells=tuple(max(e, key=_badness) for e in pairs))
+            rows[row.service] = row._replace(cells=tuple(max(e, key=badness) for e in pairs))
         assumed = dict.fromkeys(line for each in tables for line in each.assumed)
         ranked = sorted(rows.values(), key=lambda each: each.role)
         startups = tuple(startup for each in tables for startup in each.startups)
         accepting = tuple(name for each in tables for name in each.accepting)
         steps = sum(each.steps for each in tables)
-        return cls(tuple(ranked), tuple(assumed), steps, startups, accepting)
+        environments = tuple(named for each in tables for named in each.environments)
+        return cls(tuple(ranked), tuple(assumed), steps, startups, accepting, environments)
 
     def compared_with(self, base: AnswerTable, renamed: Mapping[str, str]) -> AnswerTable:
         """Return the table with the base's answers in its cells. ``renamed`` has the new names."""
@@ -278,28 +190,89 @@ class AnswerTable(NamedTuple):
         def compared(cell: Cell) -> Cell:
             if (old := earlier.get((cell.answer.service, cell.answer.question))) is None:
                 return cell._replace(before=None)
-            return cell._replace(before=old.answer, was_fortunate=old.depends_on_node_size)
+            return cell._replace(
+                before=old.answer, owed_to_node_size=depends_on_node_size(old.answer, old.manifests)
+            )
 
         rows = (row._replace(cells=tuple(map(compared, row.cells))) for row in self.rows)
         return self._replace(rows=tuple(rows))
 
-    def groups(self, is_verbose: bool = False) -> list[RowGroup]:
-        """Return the Services that share a role and all cells. Changed rows come first."""
-        groups: dict[tuple[Any, ...], RowGroup] = {}
+    def in_environment(self, name: str) -> AnswerTable:
+        """Return the table of one environment among several, whose reports name it."""
+        return self if self.environments else self._replace(environments=((name, self),))
+
+    def with_rows_of(self, other: AnswerTable, services: Container[str]) -> AnswerTable:
+        """Return it with the rows that it lacks of these Services, from an equal environment."""
+        own = {each.service for each in self.rows}
+        added = [e for e in other.rows if e.service in services and e.service not in own]
+        if not added:
+            return self
+        manifests = added[0].cells[0].manifests
+        backends = [each for row in added for each in selections_of(manifests)[row.service]]
+        names = {short_name(key_of(each.template_of)) for each in backends}
+        return self._replace(
+            rows=tuple(sorted((*self.rows, *added), key=lambda each: each.role)),
+            assumed=self.assumed or other.assumed,
+            startups=(*self.startups, *(e for e in other.startups if e.workload in names)),
+            accepting=(*self.accepting, *(each for each in other.accepting if each in names)),
+        )
+
+    def named_rows(self) -> Iterator[tuple[str, ServiceRow]]:
+        """Yield each row with its name, which has a namespace only if there are several."""
         has_one_namespace = len({each.service.partition("/")[0] for each in self.rows}) == 1
-        for row in sorted(self.rows, key=_rank_by_change):
-            name = row.name.rpartition("/")[2] if has_one_namespace else row.name
-            key = row.role, is_verbose and name, *(each.text for each in row.cells)
-            groups.setdefault(key, RowGroup([], row)).names.append(name)
+        for row in self.rows:
+            yield row.name.rpartition("/")[2] if has_one_namespace else row.name, row
+
+    def _tables(self) -> Sequence[tuple[str, AnswerTable]]:
+        """Return the table of each environment that has rows, or itself without a name."""
+        return [(name, each) for name, each in self.environments if each.rows] or [("", self)]
+
+    def groups(self, is_verbose: bool = False) -> list[RowGroup]:
+        """Return the Services that share a role, all cells and their environments.
+
+        Changed rows come first. Environments that agree about a Service share its row.
+        """
+        versions: dict[str, dict[Hashable, RowGroup]] = {}
+        for environment, table in self._tables():
+            for name, row in table.named_rows():
+                own = versions.setdefault(name, {})
+                version = own.get(row.outcome, RowGroup([name], row))
+                places = (*version.environments, environment) if environment else ()
+                own[row.outcome] = version._replace(environments=places)
+        ranked = (each for own in versions.values() for each in own.values())
+        groups: dict[Hashable, RowGroup] = {}
+        for each in sorted(ranked, key=lambda each: (_rank_by_change(each.row), each.row.role)):
+            key = is_verbose and each.names[0], each.row.outcome, *each.environments
+            groups.setdefault(key, each._replace(names=[])).names.extend(each.names)
         return list(groups.values())
 
     def count_undecided(self) -> list[str]:
         """Return a phrase such as ``3 undecided cells`` for a verdict, or none."""
-        count = sum(str(each) == "undecided" for row in self.rows for each in row.answers)
+        rows = (each.row for each in self.groups(is_verbose=True))
+        count = sum(str(each) == "undecided" for row in rows for each in row.answers)
         return [format_count(count, "undecided cell")] if count else []
 
     def describe_scope(self) -> Iterator[str]:
         """Yield why cells are undecided, and what all answers have assumed."""
+        if self.is_printed:
+            yield "the table of each environment is above, with its assumptions"
+            yield from _METHOD
+            return
+        yield from self._in_each_environment(AnswerTable.describe_gaps)
+        yield from _METHOD if self.assumed else ()
+        yield from self._in_each_environment(AnswerTable.describe_assumptions)
+
+    def _in_each_environment(
+        self, describe: Callable[[AnswerTable], Iterable[str]]
+    ) -> Iterator[str]:
+        """Yield each line once, and name its environments unless all have it."""
+        tables = self._tables()
+        lines = group_pairs((line, name) for name, each in tables for line in describe(each))
+        for line, names in lines.items():
+            yield line if len(names) == len(tables) else f"in {abbreviate_names(names)}: {line}"
+
+    def describe_gaps(self) -> Iterator[str]:
+        """Yield why cells of one environment are undecided, or may be too good."""
         undecided = group_pairs(
             (each.undecided, row.name)
             for row in self.rows
@@ -309,47 +282,38 @@ class AnswerTable(NamedTuple):
         for reason, names in undecided.items():
             fix = "; raise --steps or --timeout" if reason == LIMIT_REACHED else ""
             yield f"undecided for {abbreviate_names(names)}: {reason}{fix}"
-        yield from self._describe_weak_passes()
-        if self.assumed:
-            yield (
-                "each cell is the worst of single disturbances, with slow containers and unlucky "
-                "placements; a test (--write-test) also tries pairs and other timings"
-            )
-            yield "a bad release never becomes ready; without a readiness probe, it crashes"
-            yield f"assumed: {max(self.assumed, key=len)}"
-            if self.accepting:
-                yield (
-                    "assumed to accept new connections after SIGTERM, which most servers do not: "
-                    f"{abbreviate_names(dict.fromkeys(self.accepting))}; declare "
-                    "accepts_after_sigterm beside stops_in"
-                )
-            yield from describe_startups(self.startups)
+        limits = group_pairs(
+            (phrase, row.name)
+            for row in self.rows
+            for each in row.cells
+            for phrase in describe_limits(each.answer, each.manifests)
+        )
+        yield from (f"{phrase} {abbreviate_names(names)}" for phrase, names in limits.items())
 
-    def _describe_weak_passes(self) -> Iterator[str]:
-        """Yield why a Service that survives may not do so in a real cluster."""
-        reasons: list[tuple[str, str]] = []
-        for row in self.rows:
-            for cell in (each for each in row.cells if each.answer.survives):
-                reasons += (
-                    (f"not all placements were tried ({e})", row.name) for e in cell.answer.untried
-                )
-                if cell.depends_on_node_size:
-                    reasons.append(
-                        ("only the generated nodes' size keeps the pods apart", row.name)
-                    )
-        for reason, names in group_pairs(dict.fromkeys(reasons)).items():
-            yield f"{reason}: {abbreviate_names(names)}"
+    def describe_assumptions(self) -> Iterator[str]:
+        """Yield what the answers of one environment have assumed."""
+        if not self.assumed:
+            return
+        yield f"assumed: {max(self.assumed, key=len)}"
+        if self.accepting:
+            yield (
+                "assumed to accept new connections after SIGTERM, which most servers do not: "
+                f"{abbreviate_names(dict.fromkeys(self.accepting))}; declare "
+                "accepts_after_sigterm beside stops_in"
+            )
+        yield from describe_startups(self.startups)
 
     def as_json(self) -> list[dict[str, Any]]:
-        """Return an entry for each Service."""
-        return [
-            {
-                "service": row.service,
-                "role": row.role.name.lower(),
-                **{e.answer.question.name.lower(): _encode_cell(e) for e in row.cells},
-            }
+        """Return an entry for each Service, which lists its environments if there are several."""
+        entries: dict[str, dict[str, Any]] = {
+            row.service: {"service": row.service, "role": row.role.name.lower()} | _encode_row(row)
             for row in self.rows
-        ]
+        }
+        for name, table in self.environments:
+            own = {"name": name, "assumptions": list(table.describe_assumptions())}
+            for row in table.rows:
+                entries[row.service].setdefault("environments", []).append(own | _encode_row(row))
+        return list(entries.values())
 
 
 def _assumed_to_accept(workloads: Iterable[Workload]) -> Iterator[str]:
@@ -359,49 +323,10 @@ def _assumed_to_accept(workloads: Iterable[Workload]) -> Iterator[str]:
             yield short_name(key_of(workload.template_of))
 
 
-def _may_be_kept_apart(workload: Workload) -> bool:
-    """Return whether a hard constraint, or a volume of each pod, may limit its pods on one node."""
-    spec = workload.spec
-    constraints = anti_affinity_of(spec) or hard_spread_constraints(spec) or host_ports_of(spec)
-    return workload.kind != "Deployment" or bool(constraints)
-
-
-def _flaw(answer: Answer) -> _Flaw:
-    """Return the worst flaw of an answer. The recovery from a cold start is none."""
-    stays_down, is_down, drops_requests = answer.harm
-    if stays_down or is_down:
-        return _Flaw.STAYS_DOWN if stays_down else _Flaw.DOWN
-    if answer.unfinished:
-        return _Flaw.UNFINISHED
-    is_cold_start = answer.question is Question.COLD_START
-    return _Flaw.DROPS_REQUESTS if drops_requests and not is_cold_start else _Flaw.NONE
-
-
-def _badness(cell: Cell) -> tuple[Any, ...]:
-    answer = cell.answer
-    outcome = answer.harm, answer.unfinished, answer.down_seconds or 0, bool(answer.undecided)
-    return cell.is_regression, *outcome, answer.likelihood or 0, cell.is_changed
-
-
 def _rank_by_change(row: ServiceRow) -> tuple[bool, bool]:
     has_regression = any(each.is_regression for each in row.cells)
     return not has_regression, not any(each.is_changed for each in row.cells)
 
 
-def _encode_cell(cell: Cell) -> dict[str, Any]:
-    data = _encode_answer(cell.answer)
-    if cell.before is not None:
-        data |= {"base": _encode_answer(cell.before), "regression": cell.is_regression}
-    return data
-
-
-def _encode_answer(answer: Answer) -> dict[str, Any]:
-    data = {
-        "answer": str(answer),
-        "survives": None if answer.undecided and answer.down_seconds is None else answer.survives,
-        "down_seconds": None if answer.down_seconds == inf else answer.down_seconds,
-    }
-    if outages := answer.outages:
-        data["condition"] = str(outages[-1][0]) or None
-        data["certain"] = answer.likelihood is Likelihood.CERTAIN
-    return data
+def _encode_row(row: ServiceRow) -> dict[str, Any]:
+    return {each.answer.question.name.lower(): encode_cell(each) for each in row.cells}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.environments import check_environments
 from wavetank.checks.hunt_options import (
     DEFAULT_HUNT_OPTIONS,
@@ -35,6 +36,7 @@ def check(
     base: str | None = None,
     timelines: bool = True,
     questions: bool = True,
+    on_table: Callable[[str, AnswerTable], None] = lambda name, table: None,
 ) -> CheckResult:
     """Read the manifests, check them, simulate routine operations, and hunt.
 
@@ -49,6 +51,7 @@ def check(
     - ``base``: a Git ref. Only the change since the merge base is judged, with ``keep_going``.
     - ``timelines``: whether to play pairs of operations, and CronJobs over time.
     - ``questions``: whether to answer the default questions for each Service.
+    - ``on_table``: gets the name and the table of each of several environments, as it is finished.
 
     An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
@@ -63,6 +66,7 @@ def check(
         verify_notes,
         timelines=timelines,
         questions=questions,
+        on_table=on_table,
     )
     renderer = renderer or Renderer()
     with sharing_secrets(SecretValues()):

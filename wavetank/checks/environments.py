@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from attrs import evolve
@@ -109,7 +109,8 @@ def _check_each_environment(
     results: list[tuple[str, CheckResult]] = []
     simulated: set[str] = set()
     is_focused = len(prepared) > 1 and not options.is_custom
-    focuses = [_unsimulated_objects(e, simulated) if is_focused else None for _, e in prepared]
+    digests = [_group_digests(each) if is_focused else {} for _, each in prepared]
+    focuses = [_unsimulated_objects(each, simulated) for each in digests]
     workloads = [
         sum(focus is None or each.kind_and_key in focus for each in all_pod_sources(manifests))
         for (_, manifests), focus in zip(prepared, focuses, strict=True)
@@ -140,6 +141,10 @@ def _check_each_environment(
                 result = evolve(result, result=evolve(result.result, interrupted=True))
         else:
             result = evolve(result, manifests=manifests)
+        if focus is not None:
+            result = evolve(result, table=_with_earlier_rows(result.table, index, digests, results))
+        if len(prepared) > 1:
+            options.on_table(name, result.table)
         results.append((name, result))
     return _undecided_if_empty(merge_results(results))
 
@@ -160,22 +165,37 @@ def _undecided_if_empty(checked: CheckResult) -> CheckResult:
     return evolve(checked, not_hunted="no workload was checked: what was read contains none")
 
 
-def _unsimulated_objects(manifests: Manifests, simulated: set[str]) -> set[str] | None:
+def _group_digests(manifests: Manifests) -> dict[str, str]:
+    """Return a digest of each object with what it needs, or none if all share the given Nodes."""
+    if manifests.of_kind("Node"):
+        return {}
+    with_related = dependency_graph_of(manifests).around
+    objects = [obj for obj in manifests.objects if obj.kind != "CustomResourceDefinition"]
+    digests = {kind_and_key_of(obj): digest_of(obj) for obj in objects}
+    return {name: digest_of(*map(digests.get, sorted(with_related([name])))) for name in digests}
+
+
+def _unsimulated_objects(digests: Mapping[str, str], simulated: set[str]) -> set[str] | None:
     """Return the objects that differ, with what they need, from those of earlier environments.
 
     None stands for all. Their digests are added to ``simulated``.
     """
-    if manifests.of_kind("Node"):
-        return None
-    with_related = dependency_graph_of(manifests).around
-    objects = [obj for obj in manifests.objects if obj.kind != "CustomResourceDefinition"]
-    digests = {kind_and_key_of(obj): digest_of(obj) for obj in objects}
-    group_digests = {
-        name: digest_of(*map(digests.get, sorted(with_related([name])))) for name in digests
-    }
-    new = {name for name, digest in group_digests.items() if digest not in simulated}
-    simulated.update(group_digests.values())
+    new = {name for name, digest in digests.items() if digest not in simulated}
+    simulated.update(digests.values())
     return None if len(new) == len(digests) else new
+
+
+def _with_earlier_rows(
+    table: AnswerTable,
+    index: int,
+    digests: Sequence[Mapping[str, str]],
+    earlier: Sequence[tuple[str, CheckResult]],
+) -> AnswerTable:
+    """Add the rows of the Services that were not simulated, since earlier environments had them."""
+    for (_, result), theirs in zip(earlier, digests, strict=False):
+        equal = {name for name, _ in theirs.items() & digests[index].items()}
+        table = table.with_rows_of(result.table, equal)
+    return table
 
 
 def merge_results(
@@ -228,7 +248,7 @@ def merge_results(
         environments=tuple(name for name, each in results if each.manifests.objects),
         workloads=sum(each.workloads for each in parts),
         timelines=TimelineScope.merged(timelines) if timelines else None,
-        table=AnswerTable.merged([each.table for each in parts]),
+        table=AnswerTable.merged([each.table.in_environment(name) for name, each in results]),
     )
 
 

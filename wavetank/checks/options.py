@@ -8,6 +8,7 @@ from math import inf
 
 from attrs import field, frozen
 
+from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.hunt_options import (
     DEFAULT_HUNT_OPTIONS,
     DEFAULT_HUNT_STEPS,
@@ -34,7 +35,8 @@ class CheckOptions:
 
     ``conditions`` holds the options of the hunt. The time limit counts from ``began``, which is the
     monotonic time of creation by default. ``timelines``: whether pairs of operations are played.
-    ``questions``: whether the default questions are answered for each Service.
+    ``questions``: whether the default questions are answered for each Service. ``on_table`` gets
+    the name and the table of each environment among several, as it is finished.
     """
 
     paths: tuple[str, ...]
@@ -48,6 +50,7 @@ class CheckOptions:
     began: float = field(factory=lambda: time.monotonic())
     timelines: bool = field(default=True, kw_only=True)
     questions: bool = field(default=True, kw_only=True)
+    on_table: Callable[[str, AnswerTable], None] = field(default=lambda *_: None, kw_only=True)
 
     @property
     def is_custom(self) -> bool:

@@ -45,8 +45,10 @@ from wavetank.cli.check_report import (
     format_summary,
     print_report,
     print_summary,
+    report_width,
 )
 from wavetank.cli.check_settings import read_settings
+from wavetank.cli.check_table import EnvironmentPrinter
 from wavetank.cli.command_parser import add_command
 from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.html_report import add_html_option, html_path_of
@@ -234,6 +236,7 @@ def run(options: argparse.Namespace) -> int:
         feature_gates=options.manifest_gates,
     )
     jobs = options.jobs or min(usable_cores(), MAX_DEFAULT_JOBS)
+    tables = EnvironmentPrinter(report_width())
     with reading.in_effect(), logged_status_line("check: reading") as show:
         progress = CheckProgress(show)
         renderer = Renderer(reading, show, progress.enter)
@@ -253,6 +256,7 @@ def run(options: argparse.Namespace) -> int:
             base=options.base,
             timelines=options.timelines,
             questions=options.questions,
+            on_table=(lambda *_: None) if options.format in OUTPUT_FORMATTERS else tables.print,
         )
     warn_each(dict.fromkeys(each.message for each in checked.invalid))
     has_more = checked.manifests.objects or checked.causes or checked.skipped
@@ -277,7 +281,8 @@ def run(options: argparse.Namespace) -> int:
     is_text = options.format not in OUTPUT_FORMATTERS
     wants_patch = options.patch and is_text and not checked.result.interrupted
     awaits_patch = wants_patch and not is_quiet() and any(each.planned for each in checked.causes)
-    _print_result(checked, kept, fail_on, options, awaits_patch)
+    printed = evolve(checked, table=checked.table._replace(is_printed=tables.has_printed))
+    _print_result(printed, kept, fail_on, options, awaits_patch)
     warn_if_unsaved(kept)
     _write_summary(options.summary, options.summary and format_markdown(checked, fail_on))
     if html is not None:
@@ -290,9 +295,9 @@ def run(options: argparse.Namespace) -> int:
     if wants_patch:  # without a planned fix, this only deletes an earlier patch
         tries_notes = options.questions or is_verbose()
         with reading.in_effect():
-            offer_patch(checked, folder, tries_notes, 1 if loaded_extensions() else jobs)
+            offer_patch(printed, folder, tries_notes, 1 if loaded_extensions() else jobs)
     if awaits_patch:
-        print_summary(checked)
+        print_summary(printed)
     if checked.invalid:
         return 2
     return exit_code(

@@ -4,14 +4,23 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from itertools import zip_longest
 from textwrap import wrap
 from typing import TypeAlias
 
 from wavetank.checks.answer_table import ARROW, HEADINGS, MAX_ROWS, AnswerTable, Health
-from wavetank.cli.terminal import is_verbose, print_spans, terminal_height
-from wavetank.invariants.plurals import format_count
+from wavetank.cli.terminal import (
+    is_verbose,
+    print_line,
+    print_lines,
+    print_spans,
+    terminal_height,
+    wrap_line,
+)
+from wavetank.core.support.status_line import without_live_line
+from wavetank.invariants.plurals import abbreviate_names, format_count
+from wavetank.model.grouping import group_pairs
 
 MIN_NAME_WIDTH = 24
 """The column of names is narrowed to this before any other column is."""
@@ -38,9 +47,43 @@ def print_answer_table(table: AnswerTable, width: int) -> None:
         print_spans(line)
 
 
+class EnvironmentPrinter:
+    """Prints the table of each environment as it is finished, and no row or assumption twice."""
+
+    def __init__(self, width: int) -> None:
+        self._width = width
+        self._first_with: dict[Hashable, str] = {}
+        self._printed: set[Hashable] = set()
+
+    @property
+    def has_printed(self) -> bool:
+        return bool(self._printed)
+
+    def print(self, environment: str, table: AnswerTable) -> None:
+        """Print the rows that no earlier environment has, and name the one that has each other."""
+        rows = {(name, row.outcome): row for name, row in table.named_rows()}
+        if not rows or (environment, *rows) in self._printed:  # a change may be checked again
+            return
+        self._printed.add((environment, *rows))
+        new = tuple(row for key, row in rows.items() if key not in self._first_with)
+        same = group_pairs((self._first_with[e], e[0]) for e in rows if e in self._first_with)
+        self._first_with = dict.fromkeys(rows, environment) | self._first_with
+        lines = [f"as in {first}: {abbreviate_names(names)}" for first, names in same.items()]
+        lines += table.describe_gaps()
+        assumptions = tuple(table.describe_assumptions())
+        first = self._first_with.setdefault(assumptions, environment)
+        is_repeated = assumptions and first != environment
+        lines += [f"assumed: as in {first}"] if is_repeated else assumptions
+        with without_live_line():
+            print_line(wrap_line(f"in {environment}:", self._width), style="bold")
+            print_answer_table(AnswerTable(new), self._width)
+            print_lines(wrap_line(each, self._width) for each in lines)
+            print_line()
+
+
 def layout_table(table: AnswerTable, width: int) -> list[Line]:
     """Return the lines of the table. In a terminal, it names fewer Services if it is too tall."""
-    if not table.rows:
+    if not table.rows or table.is_printed:
         return []
     lines = list(layout_lines(table, width, is_verbose()))
     if sys.stdout.isatty() and len(lines) > terminal_height() // 2:

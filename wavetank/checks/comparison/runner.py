@@ -192,6 +192,10 @@ class _Comparison:
         yield (unread := self._unread(pair, old.unread, new.unread))
         touched = {each.title for each in (*unread.unread, *unread.excluded)}
         result, scope = check_environment_change(pair, (old, new), touched, self.options, self.tool)
+        if sum(bool(each.changed) for each in self.versions.pairs) > 1:
+            self.options.on_table(pair.new.name, result.table)
+        if len(self.versions.pairs) > 1:
+            result = evolve(result, table=result.table.in_environment(pair.new.name))
         accepted, added = split_annotated_acceptances(pair, old, new)
         results.append((pair.new.name, accept_findings(result, accepted)))
         yield evolve(

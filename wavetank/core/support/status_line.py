@@ -16,11 +16,13 @@ from wavetank.core.support.context_variables import setting
 
 if TYPE_CHECKING:
     from rich.console import Console
+    from rich.live import Live
 
 StatusLine: TypeAlias = AbstractContextManager[Callable[[str], None]]
 """Yields a function that replaces the text of one line, and removes the line at its end."""
 
 _OPEN_LINE: ContextVar[Callable[[], StatusLine] | None] = ContextVar("status_line", default=None)
+_LIVE_LINE: ContextVar[Live | None] = ContextVar("live_line", default=None)
 
 
 @contextmanager
@@ -52,8 +54,21 @@ def live_line(
             if not owns_output:
                 live.refresh()
 
-    with live:
+    with live, setting(_LIVE_LINE, live):
         yield show
+
+
+@contextmanager
+def without_live_line() -> Iterator[None]:
+    """Hide the status line during the block, which can then print to standard output."""
+    if (live := _LIVE_LINE.get()) is None:
+        yield
+        return
+    live.stop()
+    try:
+        yield
+    finally:
+        live.start(refresh=True)
 
 
 def occasional_lines(write: Callable[[str], None], interval: float) -> Callable[[str], None]:

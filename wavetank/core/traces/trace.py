@@ -21,6 +21,7 @@ TRACE_VERSION = 11
 
 Format 10 lacks the routes of clients, the back-off of the control plane's processes, the jitter of
 standbys, the age of etcd's peer connections, and the topology labels of pods.
+Its generated nodes are all in the zone that one workload requires.
 Format 9 also lacks the faults and interruptions inside a rule, hosts that join, boot and leave, and
 the placement of leaders.
 Format 8 also lacks the hosts and the timing of a control plane, and the operations on etcd.

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from attrs import evolve
 
+from wavetank.invariants.feasibility import ZONE_LABEL
 from wavetank.invariants.feasibility.problem import (
     HOSTNAME_LABEL,
     anti_affinity_of,
@@ -65,7 +66,9 @@ KUBELET_LABELS = {
 """The labels that every kubelet sets, apart from the hostname and the zone."""
 
 
-def get_or_generate_nodes(manifests: Manifests, *, for_solver: bool = True) -> tuple[Node, ...]:
+def get_or_generate_nodes(
+    manifests: Manifests, *, for_solver: bool = True, for_format_10: bool = False
+) -> tuple[Node, ...]:
     """Return the nodes of the input. If there are none, generate three or more.
 
     Generated nodes have the labels and devices that pods and volumes require, in several pools if
@@ -74,6 +77,9 @@ def get_or_generate_nodes(manifests: Manifests, *, for_solver: bool = True) -> t
 
     The placement solver honours the ``allowedTopologies`` of all StorageClasses, and the model only
     those of classes that wait for a consumer. Without ``for_solver``, the others get no nodes.
+
+    Workloads that require one or two zones get a pool of their own. Traces up to format 10 had all
+    nodes in those zones, which ``for_format_10`` repeats.
     """
     nodes: tuple[Node, ...] = manifests.of_kind("Node")
     if nodes:
@@ -90,19 +96,20 @@ def get_or_generate_nodes(manifests: Manifests, *, for_solver: bool = True) -> t
     domains: PoolLabels = dict.fromkeys(
         keys - {*_generate_node(0, {}, {}).metadata.labels}, ("a", "b", "c")
     )
-    for labels in _choose_pools(all_pod_sources(manifests)):
+    pools = _choose_pools(all_pod_sources(manifests), separates_zones=not for_format_10)
+    for labels in pools:
         nodes += tuple(
             _generate_node(len(nodes) + index, domains | labels, allocatable)
             for index in range(number)
         )
-    nodes = _with_named_nodes(manifests, nodes, domains)
-    return _with_storage_pools(manifests, nodes, domains, number, for_solver)
+    nodes = _with_named_nodes(manifests, nodes, domains | pools[0])
+    return _with_storage_pools(manifests, nodes, domains | pools[0], number, for_solver)
 
 
 def _with_storage_pools(
     manifests: Manifests,
     nodes: tuple[Node, ...],
-    domains: PoolLabels,
+    shared: PoolLabels,
     number: int,
     for_solver: bool,
 ) -> tuple[Node, ...]:
@@ -124,7 +131,7 @@ def _with_storage_pools(
             node_affinity_terms(workload.spec) or (), workload.spec.node_selector
         )
         for allowed in allowed_topology_labels(classes):
-            labels = domains | _choose_pools(all_pod_sources(manifests))[0] | own | allowed
+            labels = shared | own | allowed
             for key in own.keys() & allowed.keys():
                 labels[key] = tuple(e for e in allowed[key] if e in own[key]) or allowed[key]
             hosts = labels.pop(HOSTNAME_LABEL, ())
@@ -149,7 +156,7 @@ def _can_run(spec: PodSpec, classes: Sequence[StorageClass], node: Node) -> bool
 
 
 def _with_named_nodes(
-    manifests: Manifests, nodes: tuple[Node, ...], domains: PoolLabels
+    manifests: Manifests, nodes: tuple[Node, ...], shared: PoolLabels
 ) -> tuple[Node, ...]:
     """Add the nodes that pods or volumes name, and one for each volume that fits no other.
 
@@ -162,7 +169,6 @@ def _with_named_nodes(
         node_name = spec.node_name or spec.node_selector.get(HOSTNAME_LABEL)
         for name in (node_name,) if node_name else node_names_in_affinity(terms):
             hosts.setdefault(name, {}).update(_required_labels(terms, spec.node_selector))
-    shared = _choose_pools(workloads)[0]
     for volume in manifests.of_kind("PersistentVolume"):
         if not any(volume_affinity_matches(volume, each) for each in nodes):
             terms = volume_affinity_terms(volume) or ()
@@ -176,9 +182,7 @@ def _with_named_nodes(
     }
     for name in sorted(hosts.keys() - {each.metadata.name for each in nodes})[: POOL_SIZES[-1]]:
         if _NODE_NAME.fullmatch(name):
-            nodes += (
-                _generate_node(len(nodes), domains | shared | hosts[name], allocatable, name),
-            )
+            nodes += (_generate_node(len(nodes), shared | hosts[name], allocatable, name),)
     return nodes
 
 
@@ -280,8 +284,11 @@ PoolLabels = dict[str, tuple[str, ...]]
 """The values of each label. The nodes of a pool take them in turn."""
 
 
-def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
-    """Return the labels of as few pools as suit all workloads. A required hostname gets no pool."""
+def _choose_pools(workloads: Sequence[Workload], separates_zones: bool = True) -> list[PoolLabels]:
+    """Return the labels of as few pools as suit all workloads. A required hostname gets no pool.
+
+    With ``separates_zones``, a workload that accepts any zone has a pool in three of them.
+    """
     pools: list[tuple[PoolLabels, list[PodSpec]]] = [({}, [])]
     for spec in {
         (w.spec.node_selector, node_affinity_terms(w.spec)): w.spec for w in workloads
@@ -289,6 +296,10 @@ def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
         wanted = _required_labels(node_affinity_terms(spec) or (), spec.node_selector)
         for labels, members in pools:
             added = {} if _matches_pool(labels, spec) else wanted
+            is_narrowed = _has_few_zones(added) and not _has_few_zones(labels)
+            is_too_narrow = _has_few_zones(labels) and not _has_few_zones(wanted)
+            if separates_zones and (is_narrowed or is_too_narrow):
+                continue
             if all(_matches_pool(labels | added, each) for each in (*members, spec)):
                 labels.update(added)
                 members.append(spec)
@@ -296,7 +307,16 @@ def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
         else:
             if _matches_pool(wanted, spec):
                 pools.append((wanted, [spec]))
+    for labels, members in pools if separates_zones else ():
+        # The pods of the first pool may have to run beside those in these zones.
+        inherited = pools[0][0] | labels
+        if _has_few_zones(labels) and all(_matches_pool(inherited, each) for each in members):
+            labels.update(inherited)
     return [labels for labels, _ in pools]
+
+
+def _has_few_zones(labels: PoolLabels) -> bool:
+    return len(labels.get(ZONE_LABEL, ZONES)) < len(ZONES)
 
 
 def _required_labels(terms: Sequence[NodeSelectorTerm], selector: Mapping[str, str]) -> PoolLabels:

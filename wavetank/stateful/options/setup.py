@@ -54,7 +54,11 @@ from wavetank.manifests.inventory.machine_cluster import resolve_quorums
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
-from wavetank.manifests.inventory.zone_nodes import describe_zone_nodes, with_zone_nodes
+from wavetank.manifests.inventory.zone_nodes import (
+    describe_zone_nodes,
+    with_second_nodes,
+    with_zone_nodes,
+)
 from wavetank.manifests.secret_values import SecretValues
 from wavetank.model.client.flags import TERMINATING_REPLICAS_FLAG
 from wavetank.model.cluster.config import KubeConfig
@@ -184,7 +188,8 @@ def load_machine_setup(
     and ``has_old_containers`` the rules for containers and the further nodes of a zone, which
     format 9 added. ``trace_format`` leaves out what later formats added. In format 10, ``config``
     outranks the manifests, a sole host has no standby, the order of the hosts does not choose the
-    leaders, and a zone that a pod cannot leave gets a second node. Format 11 has precise outages.
+    leaders, and a zone that a pod cannot leave gets a second node. Format 11 has precise outages,
+    and a pool for the workloads that require a zone.
     Pods get the names that they have in the trace ``names_from``.
     """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
@@ -249,8 +254,10 @@ def _build_machine_setup(
     read = loaded.manifests
     has_generated_nodes = manifests is not None and not read.of_kind("Node")
     nodes = loaded.config.nodes
-    if has_generated_nodes and for_format_9:
-        nodes = get_or_generate_nodes(without_finished_and_hooks(read), for_solver=False)
+    if has_generated_nodes and trace_format <= 10:
+        running = without_finished_and_hooks(read)
+        nodes = get_or_generate_nodes(running, for_solver=False, for_format_10=True)
+        nodes = nodes if for_format_9 else with_second_nodes(running, nodes)
         config = with_cluster_config(config, nodes=nodes)
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
     is_of_defect = defect is not None and config is defect.config

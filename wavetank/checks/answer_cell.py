@@ -1,0 +1,150 @@
+"""One cell of the table of ``check``: its text, its colour, and whether it is a regression."""
+
+from __future__ import annotations
+
+from enum import IntEnum, StrEnum
+from math import inf
+from typing import Any, NamedTuple
+
+from wavetank.checks.findings import ManifestFinding
+from wavetank.engine.answers import (
+    NO_ZONES,
+    NOT_AT_MINIMUM,
+    Answer,
+    Counterexample,
+    Question,
+    is_longer,
+)
+from wavetank.engine.question_conditions import Likelihood
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.selections import selections_of
+from wavetank.manifests.inventory.zone_nodes import required_zones
+
+ARROW = "→"
+
+
+class _Flaw(IntEnum):
+    NONE = 0
+    DROPS_REQUESTS = 1
+    UNFINISHED = 2
+    DOWN = 3
+    STAYS_DOWN = 4
+
+
+class Health(StrEnum):
+    """How a cell is coloured. The recovery from a cold start is neutral, since all have one."""
+
+    GOOD = "good"
+    DEGRADED = "degraded"
+    CONDITIONAL = "conditional"
+    DOWN = "down"
+    NEUTRAL = "neutral"
+
+
+class Cell(NamedTuple):
+    """The ``answer`` for a Service of some ``manifests``.
+
+    ``finding`` says that its operation never ends. ``before`` is the answer in the base revision,
+    and ``owed_to_node_size`` says that it survived there only because of the generated nodes' size.
+    """
+
+    answer: Answer
+    manifests: Manifests
+    finding: ManifestFinding | None = None
+    before: Answer | None = None
+    owed_to_node_size: bool = False
+
+    @property
+    def text(self) -> str:
+        """Such as ``down 7 min if on one node``, or ``survives → down 7 min`` after a change."""
+        text = self.answer.describe()
+        return (
+            f"{self.before.describe()} {ARROW} {text}" if self.before and self.is_changed else text
+        )
+
+    @property
+    def counterexample(self) -> Counterexample | None:
+        """The timeline that its text describes, if there is one."""
+        return None if self.finding else self.answer.worst or self.answer.counterexample
+
+    @property
+    def is_changed(self) -> bool:
+        """Whether it reads differently in the base."""
+        return self.before is not None and self.before.describe() != self.answer.describe()
+
+    @property
+    def is_in_one_zone(self) -> bool:
+        """Whether no zone loss was simulated, and all the Service's pods require the same zone."""
+        if self.answer.undecided != NO_ZONES:
+            return False
+        backends = selections_of(self.manifests).get(self.answer.service, ())
+        zones = {required_zones(each.spec) for each in backends}
+        return len(zones) == 1 and len(zones.pop()) == 1
+
+    @property
+    def is_regression(self) -> bool:
+        """Whether it is worse than a decided answer of the base, by more than noise."""
+        old, new = self.before, self.answer
+        if old is None or old.undecided not in ("", NOT_AT_MINIMUM):
+            return False
+        if self.is_in_one_zone:
+            return _flaw(old) < _Flaw.STAYS_DOWN
+        if new.is_likelier_than(old):
+            return True
+        if new.likelihood is Likelihood.UNLUCKY and self.owed_to_node_size:
+            return False
+        if old.likelihood is not None and new.likelihood is not None:
+            if new.likelihood < old.likelihood:
+                return False
+            if is_longer(new.down_seconds, old.down_seconds):
+                return True
+        return _flaw(new) > _flaw(old)
+
+    @property
+    def health(self) -> Health:
+        """The colour of its answer."""
+        flaw = _flaw(self.answer)
+        if flaw >= _Flaw.DOWN:
+            is_certain = self.answer.likelihood is Likelihood.CERTAIN
+            return Health.DOWN if is_certain else Health.CONDITIONAL
+        if flaw or self.is_regression:
+            return Health.DEGRADED
+        return Health.GOOD if self.answer.survives else Health.NEUTRAL
+
+
+def _flaw(answer: Answer) -> _Flaw:
+    """Return the worst flaw of an answer. The recovery from a cold start is none."""
+    stays_down, is_down, drops_requests = answer.harm
+    if stays_down or is_down:
+        return _Flaw.STAYS_DOWN if stays_down else _Flaw.DOWN
+    if answer.unfinished:
+        return _Flaw.UNFINISHED
+    is_cold_start = answer.question is Question.COLD_START
+    return _Flaw.DROPS_REQUESTS if drops_requests and not is_cold_start else _Flaw.NONE
+
+
+def badness(cell: Cell) -> tuple[Any, ...]:
+    """Return a key by which the worst cell of several environments is the largest."""
+    answer = cell.answer
+    outcome = answer.harm, answer.unfinished, answer.down_seconds or 0, bool(answer.undecided)
+    return cell.is_regression, *outcome, answer.likelihood or 0, cell.is_changed
+
+
+def encode_cell(cell: Cell) -> dict[str, Any]:
+    """Return its JSON."""
+    data = _encode_answer(cell.answer)
+    if cell.before is not None:
+        data |= {"base": _encode_answer(cell.before), "regression": cell.is_regression}
+    return data
+
+
+def _encode_answer(answer: Answer) -> dict[str, Any]:
+    data = {
+        "answer": str(answer),
+        "survives": None if answer.undecided and answer.down_seconds is None else answer.survives,
+        "down_seconds": None if answer.down_seconds == inf else answer.down_seconds,
+    }
+    if outages := answer.outages:
+        data["condition"] = str(outages[-1][0]) or None
+        data["certain"] = answer.likelihood is Likelihood.CERTAIN
+    return data
