@@ -89,5 +89,9 @@ def with_fix_to_try(
         invariant, workload, {container.name: behaviour}, wait * RESTARTS_AWAITED
     )
     return evolve(
-        finding, suggestion=text, fixes=(Fix(text, proposal.edits),), experiment=experiment
+        finding,
+        suggestion=text,
+        fixes=(Fix(text, proposal.edits),),
+        experiment=experiment,
+        is_fix_assumed=True,
     )

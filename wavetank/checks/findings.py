@@ -119,6 +119,7 @@ class ManifestFinding:
     - ``operation``: the type of routine operation that found it.
     - ``fixes``: candidate suggestions, best first, which are tried before one is printed.
     - ``verified``: the edits with which a repeated check no longer had this finding.
+    - ``is_fix_assumed``: that check was of a container whose needs are a guess.
     - ``planned``: its part of the patch, or None if a patch cannot change its workload.
     - ``is_conditional``: it depends on a fact that the input does not give, such as Helm's version.
     - ``is_exposed``: it affects clients outside the cluster, so it is not routine.
@@ -154,6 +155,7 @@ class ManifestFinding:
     operation: OperationKind | None = field(default=None, kw_only=True)
     fixes: tuple[Fix, ...] = field(default=(), kw_only=True, repr=False)
     verified: tuple[Edit, ...] = field(default=(), kw_only=True)
+    is_fix_assumed: bool = field(default=False, kw_only=True)
     planned: PlannedFix | None = field(default=None, kw_only=True, eq=False, repr=False)
     is_conditional: bool = field(default=False, kw_only=True)
     is_exposed: bool = field(default=False, kw_only=True)
@@ -167,6 +169,8 @@ class ManifestFinding:
         edits = " and ".join(dict.fromkeys(map(str, self.verified)))
         if not edits:
             return ()
+        if self.is_fix_assumed:
+            return (f"tried: {edits} is enough for that assumed need; the real one is unknown",)
         return (f"verified: checked again after {edits}, and the finding is gone",)
 
     def is_a(self, *kinds: FindingType) -> bool:

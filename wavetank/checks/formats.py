@@ -113,7 +113,7 @@ def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
             index.subject_name(each),
             each.suggestion,
             each.story,
-            bool(each.verified),
+            bool(each.verified) and not each.is_fix_assumed,
         )
 
 

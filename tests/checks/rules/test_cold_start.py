@@ -72,6 +72,14 @@ def test_helm_orders_hooks_by_weight_then_name_then_kind(
         assert is_by_name == (not secret_annotations)
 
 
+@pytest.mark.parametrize(("deployer", "is_reported"), [(ARGO_CD, True), ({}, False)])
+def test_only_argo_cd_runs_an_upgrade_hook_in_a_first_installation(deployer, is_reported):
+    secret = with_metadata(obj("Secret", "keys"), annotations=deployer)
+    run = job(container(envFrom=[{"secretRef": {"name": "keys"}}]))
+    hook = with_metadata(run, annotations={"helm.sh/hook": "pre-upgrade"} | deployer)
+    assert ("helm-hook-deadlock" in findings(secret, hook)) == is_reported
+
+
 BESIDE_WEB = {
     "topologyKey": "kubernetes.io/hostname",
     "labelSelector": {"matchLabels": {"app": "web"}},

@@ -7,6 +7,7 @@ import pytest
 from tests.checks.small_inputs import as_text, container, findings, node, obj, service, workload
 from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.options import CheckOptions
+from wavetank.checks.rules.cluster_health import check_cluster_health
 from wavetank.checks.rules.container_history import DAY, HOUR, check_container_history
 from wavetank.checks.runner import check_manifests
 from wavetank.checks.starter_tests import format_test_file
@@ -190,7 +191,66 @@ def test_symptom_is_one_warning_with_its_evidence(name):
 @pytest.mark.parametrize("name", [each for each in SYMPTOMS if each != "probe behind a crash loop"])
 def test_fix_is_tried_in_a_simulation(name):
     objects, type_id, _, _ = SYMPTOMS[name]
-    assert findings(*dump(*objects))[type_id].verified
+    found = findings(*dump(*objects))[type_id]
+    assert found.verified
+    assert found.verification[0].startswith("tried: ")
+
+
+def events(*messages_and_counts):
+    found = [event(message, count, first=600) for message, count in messages_and_counts]
+    for number, each in enumerate(found):
+        each["metadata"] |= {"name": f"e{number}", "uid": f"e{number}"}
+    return found
+
+
+def test_the_events_of_a_probe_are_added_up():
+    single = [(f"Liveness probe failed: check {number}", 1) for number in range(9)]
+    combined = "(combined from similar events): Liveness probe failed: check 300"
+    (found,) = history(pod(), *events(*single, (combined, 290)))
+    assert "its liveness probe fails (299 times)" in found.story[0]
+    wordings = [(f"Readiness {TIMEOUT} {number}", 9) for number in range(4)]
+    (found,) = history(pod(), *events(*wordings, (f"Liveness {REFUSED}", 2)))
+    assert "its readiness probe times out (36 times)" in found.story[0]
+
+
+@pytest.mark.parametrize("fields", [{"started": 10}, {"state": BACK_OFF}])
+def test_a_probe_that_never_passes_is_not_taken_for_a_slow_start(fields):
+    killed = pod(restarts=400, code=137, lasted=30, **fields)
+    (found,) = history(killed, event(f"Liveness {REFUSED}", count=1200))
+    assert "the probe never passed in that run" in found.story[0]
+    assert "a slow start is only one possible cause" in found.suggestion
+    assert not found.fixes
+
+
+def test_a_slow_start_is_a_note_if_the_liveness_probe_checks_something_else():
+    alive = {"exec": {"command": ["alive"]}, "initialDelaySeconds": 60}
+    (found,) = history(pod(container(**PROBED | {"livenessProbe": alive}), startup=78))
+    assert found.weight.value == "note"
+    assert "checks something else" in found.story[0]
+
+
+def test_a_reboot_of_another_node_excuses_nothing():
+    lost = pod(app="dns", restarts=1, reason="Unknown", code=255, nodeName="n2")
+    (found,) = history(pod(restarts=9), lost)
+    assert "has had 9 restarts" in found.story[0]
+
+
+@pytest.mark.parametrize(
+    ("condition", "status", "problem"),
+    [
+        ("EtcdIsVoter", "True", None),
+        ("NetworkingReady", "True", None),
+        ("KernelDeadlock", "False", None),
+        ("NetworkingReady", "False", "Node n1 has NetworkingReady=False"),
+        ("KubeletUnhealthy", "True", "Node n1 has KubeletUnhealthy"),
+        ("DiskPressure", "True", "Node n1 has DiskPressure"),
+    ],
+)
+def test_only_a_bad_node_condition_is_reported(condition, status, problem):
+    found = ready_node()
+    found["status"]["conditions"].append({"type": condition, "status": status})
+    stories = [each.story[0] for each in check_cluster_health(read([found]))]
+    assert stories == ([problem] if problem else [])
 
 
 def test_crash_of_unknown_cause_gets_no_edit():
@@ -213,6 +273,7 @@ HEALTHY = {
     "restarts at the installation": [pod(restarts=6, age=3 * HOUR + 300, started=3 * HOUR)],
     "power loss": [pod(restarts=9, reason="Unknown", code=255)],
     "reboot": [pod(restarts=9, code=143), ready_node(since=HOUR + 30)],
+    "quick reboot": [pod(restarts=9), pod(app="dns", restarts=1, reason="Unknown", code=255)],
     "Job": [pod(restarts=9, restartPolicy="OnFailure"), metrics("255Mi")],
     "one failed probe": [pod(), event(f"Liveness {TIMEOUT}", count=1)],
     "rare failed probes": [pod(), event(f"Liveness {TIMEOUT}", count=12, first=2 * DAY)],

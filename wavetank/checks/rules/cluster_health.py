@@ -6,6 +6,7 @@ same way are reported together.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from wavetank.checks.finding_types import FindingType
@@ -18,7 +19,7 @@ from wavetank.manifests.inventory.failing_containers import (
     find_failing_containers,
 )
 from wavetank.manifests.inventory.workloads import kind_and_key_of
-from wavetank.model.api.meta import controller_of, is_deleting
+from wavetank.model.api.meta import Condition, controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
 from wavetank.model.grouping import group_by
@@ -35,6 +36,14 @@ OUT_OF_MEMORY_ADVICE = "raise the memory limit, or reduce the container's memory
 
 _BACK_OFF_BY_REASON = {"ErrImagePull": "ImagePullBackOff", "RunContainerError": "CrashLoopBackOff"}
 """The kubelet alternates between a failed attempt and its back-off, so a dump may show either."""
+
+_PROBLEM_CONDITION = re.compile(
+    r"Pressure|Unavailable|OutOfDisk|NotReady|Unhealthy|Unreachable|Problem|Error|Fail|Fatal"
+    r"|Deadlock|Frequent|Corrupt|Read[Oo]nly|BadBlock|Shutdown|Scheduled$"
+)
+"""Matches the node conditions that are bad while True: the kubelet's, those of the node problem
+detector, and a cloud's notice of maintenance. Others, such as ``EtcdIsVoter``, only inform.
+"""
 
 
 def check_cluster_health(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -88,13 +97,7 @@ def workload_of(manifests: Manifests, pod: Pod) -> str:
 def _check_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
     for node in manifests.of_kind("Node"):
         for condition in node.status.conditions:
-            is_bad = (
-                condition.status != "True"
-                if condition.type == "Ready"
-                else condition.status == "True"
-            )
-            if is_bad:
-                problem = "is not ready" if condition.type == "Ready" else f"has {condition.type}"
+            if problem := _describe_problem(condition):
                 message = condition.message
                 yield ManifestFinding(
                     NODE_UNHEALTHY,
@@ -105,6 +108,17 @@ def _check_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
                     subject=condition.type,
                     about=kind_and_key_of(node),
                 )
+
+
+def _describe_problem(condition: Condition) -> str:
+    """Return what a node's condition says is wrong, or "". Any agent can add a type of its own."""
+    if condition.type == "Ready":
+        return "" if condition.status == "True" else "is not ready"
+    if _PROBLEM_CONDITION.search(condition.type):
+        return f"has {condition.type}" if condition.status == "True" else ""
+    if condition.type.endswith(("Ready", "Healthy")) and condition.status == "False":
+        return f"has {condition.type}=False"
+    return ""
 
 
 def _check_deletions(manifests: Manifests) -> Iterator[ManifestFinding]:

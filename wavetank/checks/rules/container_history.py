@@ -22,6 +22,7 @@ from wavetank.manifests.inventory.container_history import (
     ContainerHistory,
     ProbeFailures,
     container_histories,
+    totals_by_probe,
 )
 from wavetank.manifests.inventory.container_settings import containers_of
 from wavetank.manifests.inventory.failing_containers import ADVICE_BY_REASON, describe_last_exit
@@ -61,6 +62,11 @@ _ADVICE = {
     None: "read the container's logs with kubectl logs, and add --previous after a restart",
 }
 """The suggestions of findings that have no edit to try."""
+
+_NEVER_PASSES_ADVICE = (
+    "run the probe by hand, and read the logs with kubectl logs --previous: a slow start is only "
+    "one possible cause, beside a wrong probe and a dependency that is down"
+)
 
 
 class _Symptom(NamedTuple):
@@ -111,6 +117,11 @@ def _has_recent_exit(history: ContainerHistory) -> bool:
     return not history.follows_reboot and history.now - ended <= min(max(troubled, HOUR), DAY)
 
 
+def _recent_failures(history: ContainerHistory) -> list[ProbeFailures]:
+    """Return the Events about probes that still failed on the dump's day."""
+    return [each for each in history.failures if history.now - (each.last or history.now) <= DAY]
+
+
 def _fatal_failures(history: ContainerHistory) -> ProbeFailures | None:
     """Return the commonest failure of a probe that may have restarted the container."""
     last, probes = history.status.last_state.terminated, probes_by_name(history.container)
@@ -118,7 +129,7 @@ def _fatal_failures(history: ContainerHistory) -> ProbeFailures | None:
         return None
     fatal = (
         each
-        for each in history.failures
+        for each in totals_by_probe(_recent_failures(history))
         if each.probe != READINESS and each.count >= probes[each.probe].failure_threshold
         if each.probe == LIVENESS or _was_stopped_while_starting(history)
     )
@@ -131,9 +142,25 @@ def _was_stopped_while_starting(history: ContainerHistory) -> bool:
     probe = startup_probe(container) or container.liveness_probe
     if probe is None or last is None or last.started_at is None or last.finished_at is None:
         return False
-    overrun = last.finished_at - last.started_at - Shortage.START_TIME.allowed_to(container)
-    latest = 2 * probe.period_seconds + history.pod.spec.termination_grace_period_seconds
-    return last.exit_code in (0, SIGTERM_EXIT_CODE, SIGKILL_EXIT_CODE) and 0 <= overrun <= latest
+    lasted = last.finished_at - last.started_at
+    is_on_time = Shortage.START_TIME.allowed_to(container) <= lasted <= _latest_kill(history, probe)
+    return last.exit_code in (0, SIGTERM_EXIT_CODE, SIGKILL_EXIT_CODE) and is_on_time
+
+
+def _latest_kill(history: ContainerHistory, probe: Probe) -> int:
+    """Return the seconds within which a container is stopped if this probe never passes."""
+    delay = 2 * probe.period_seconds + history.pod.spec.termination_grace_period_seconds
+    return Shortage.START_TIME.allowed_to(history.container) + delay
+
+
+def _has_passed_probe(history: ContainerHistory) -> bool:
+    """Return whether its present run has outlived the limit, so that its probe can pass."""
+    probe = startup_probe(history.container) or history.container.liveness_probe
+    if probe is None or history.started_at is None:
+        return False
+    if startup_probe(history.container) and history.status.ready:
+        return True
+    return history.now - history.started_at > _latest_kill(history, probe)
 
 
 def _describe_failures(failures: ProbeFailures) -> str:
@@ -153,7 +180,10 @@ def _cause_of_restart(history: ContainerHistory) -> tuple[Shortage | None, str]:
     if _was_stopped_while_starting(history):
         limit = Shortage.START_TIME.allowed_to(container)
         timing = f"that run ended soon after the {limit:,} s that its probe allows for a start"
-        return Shortage.START_TIME, evidence or timing
+        if _has_passed_probe(history):
+            return Shortage.START_TIME, evidence or timing
+        never = "the probe never passed in that run, and is not known to have passed since"
+        return Shortage.START_TIME, f"{evidence or timing}; {never}"
     return None, evidence
 
 
@@ -179,15 +209,22 @@ def _restarts(history: ContainerHistory) -> Iterator[_Symptom]:
 
 def _failing_probes(history: ContainerHistory) -> Iterator[_Symptom]:
     """Yield the probes that have failed at least hourly, and still did so on the dump's day."""
-    for each in history.failures:
-        last = each.last or history.now
-        is_frequent = each.count >= max(MIN_PROBE_FAILURES, (last - (each.first or last)) / HOUR)
-        is_normal = each.probe == STARTUP or history.is_during_startup(each)
-        if is_frequent and not is_normal and history.now - last <= DAY:
+    abnormal = (
+        each
+        for each in _recent_failures(history)
+        if each.probe != STARTUP and not history.is_during_startup(each)
+    )
+    for each in totals_by_probe(filter(_is_hourly, abnormal)):
+        if each.count >= MIN_PROBE_FAILURES:
             shortage = Shortage.PROBE_TIMEOUT if each.how == TIMES_OUT else None
             risk = "being restarted" if each.probe == LIVENESS else "getting no requests"
             text = f"risks {risk}: {_describe_failures(each)}"
             yield _Symptom(history, PROBE_FAILING, text, each.count, shortage, each.probe)
+
+
+def _is_hourly(failures: ProbeFailures) -> bool:
+    last = failures.last or 0
+    return failures.count >= (last - (failures.first or last)) / HOUR
 
 
 def _memory_use(history: ContainerHistory) -> Iterator[_Symptom]:
@@ -249,14 +286,33 @@ def _report(
         subject=f"container {running.name} {shortage or ''}".rstrip(),
         field_path=path,
     )
-    gated = [each.name for _, each in containers_of(workload) if _readiness_probes(each)]
-    if worst.type == START_NEAR_LIMIT and gated != [running.name]:
-        doubt = "the time is that of the pod, so another container may be the slow one"
+    if worst.type == START_NEAR_LIMIT and (doubt := _doubt_about_start(workload, running)):
         finding = evolve(finding, story=(f"{finding.story[0]}; {doubt}",), weight=Severity.NOTE)
-    if shortage is not None:
+    is_killed = worst.type != START_NEAR_LIMIT and shortage is Shortage.START_TIME
+    if is_killed and not _has_passed_probe(worst.history):
+        finding = evolve(finding, suggestion=_NEVER_PASSES_ADVICE)
+    elif shortage is not None:
         as_run = _with_container(workload, evolve(written, resources=running.resources))
         finding = with_fix_to_try(finding, manifests, as_run, running, shortage, worst.probe)
     yield finding
+
+
+def _doubt_about_start(workload: Workload, container: Container) -> str:
+    """Return why a pod's time until it was ready may not be what the container's probe sees."""
+    gated = [each.name for _, each in containers_of(workload) if _readiness_probes(each)]
+    if gated != [container.name]:
+        return "the time is that of the pod, so another container may be the slow one"
+    targets = {_target_of(each) for each in probes_by_name(container).values()}
+    if not startup_probe(container) and len(targets) > 1:
+        return "its liveness probe checks something else, and may pass long before it is ready"
+    return ""
+
+
+def _target_of(probe: Probe) -> object:
+    """Return the command that a probe runs, or the port to which it connects."""
+    handlers = (probe.rest.get(each) for each in ("httpGet", "tcpSocket", "grpc"))
+    handler = next(filter(None, handlers), None)
+    return probe.rest.get("exec") if handler is None else handler.get("port")
 
 
 def _definition_of(

@@ -260,7 +260,10 @@ def _install_phase_and_wave(manifests: Manifests, obj: Any) -> tuple[int, int] |
     annotations = annotations_of(obj)
     hooks = annotations.get(ARGO_HOOK) or annotations.get(HELM_HOOK, "")
     has_wave = _is_helm_hook(obj) or ARGO_WAVE in annotations
-    wave = hook_weight(obj, is_argo=not _is_run_by_helm(manifests, obj)) if has_wave else 0
+    is_argo = not _is_run_by_helm(manifests, obj)
+    wave = hook_weight(obj, is_argo=is_argo) if has_wave else 0
+    if is_argo:  # it does not distinguish a first sync from a later one
+        hooks = hooks.replace("-upgrade", "-install")
     if re.search("pre-install|PreSync", hooks):
         return BEFORE, wave
     if re.search("post-install|PostSync", hooks):
@@ -288,6 +291,15 @@ def _is_run_by_helm(manifests: Manifests, obj: Any) -> bool:
 
 def _is_helm_hook(obj: Any) -> bool:
     return HELM_HOOK in annotations_of(obj) and ARGO_HOOK not in annotations_of(obj)
+
+
+def _hook_name(obj: Any, phase: str) -> str:
+    """Return the type of a hook that runs in the phase ``pre`` or ``post`` of a first sync."""
+    if not _is_helm_hook(obj):
+        return f"{phase.title()}Sync"
+    if f"{phase}-install" in annotations_of(obj)[HELM_HOOK]:
+        return f"{phase}-install"
+    return f"{phase}-upgrade (in Argo CD, {phase.title()}Sync)"
 
 
 def _is_applied_after_workload(manifests: Manifests, source: Any, workload: Workload) -> bool:
@@ -329,13 +341,12 @@ def _report_late_dependency(
         )
         fix = f"give {name} a sync wave of {waiter_order[1]} or less"
     elif waiter_order[0] == BEFORE:
-        hook = "pre-install" if _is_helm_hook(waiter) else "PreSync"
-        why = f"is created only after this {hook} hook has finished"
+        why = f"is created only after this {_hook_name(waiter, 'pre')} hook has finished"
         fix = f"make {name} an earlier hook, or run {dependency.workload.title} later"
     else:
         is_helm = _is_helm_hook(source)
-        tool = "helm --wait, Flux and Argo CD run" if is_helm else "Argo CD runs"
-        hook = "post-install" if is_helm else "PostSync"
+        hook = _hook_name(source, "post")
+        tool = "helm --wait, Flux and Argo CD run" if hook == "post-install" else "Argo CD runs"
         why = f"{tool} as a {hook} hook, after the pods are ready"
         fix = f"make {name} an ordinary object or a pre-install hook"
         is_certain = is_certain and not is_helm

@@ -8,7 +8,8 @@ measured from the dump's latest timestamp, and never from the clock.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from wavetank.manifests import Manifests
@@ -19,7 +20,7 @@ from wavetank.model.api.meta import condition, is_deleting, key_of
 from wavetank.model.api.pod import READY, Container, Pod, is_terminal
 from wavetank.model.api.quantity import try_parse_quantity
 from wavetank.model.api.times import parse_time
-from wavetank.model.grouping import group_by
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.kubelet.probes import probes_by_name
 from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.values import frozen
@@ -27,7 +28,13 @@ from wavetank.model.values import frozen
 POD_METRICS_KIND = "PodMetrics.metrics.k8s.io"
 
 REBOOT_SECONDS = 600
-"""A container that starts this near to a change of its node's readiness started with the node."""
+"""A container that starts this near to a sign of its node's reboot started with the node."""
+
+_LOST_WITH_NODE = ("Unknown", "ContainerStatusUnknown")
+"""The reasons of a run whose end the container runtime did not see."""
+
+_COMBINED_PREFIX = "(combined from similar events): "
+"""The kubelet counts in one Event the messages that vary, after the first nine."""
 
 TIMES_OUT, IS_REFUSED = "times out", "is refused"
 
@@ -35,14 +42,14 @@ _PROBE_FAILURE = re.compile(r"(Liveness|Readiness|Startup) probe (failed|errored
 """Matches the messages of ``prober.probe`` (pkg/kubelet/prober/prober.go)."""
 
 _TIMEOUT = re.compile(
-    r"deadline exceeded|DeadlineExceeded|Client\.Timeout|timed out|timeout:|i/o timeout"
+    r"deadline exceeded|DeadlineExceeded|Client\.Timeout|timed out|timeout:|(i/o|handshake) timeout"
 )
 _HTTP_STATUS = re.compile(r"statuscode: (\d{3})\b")
 
 
 @frozen
 class ProbeFailures:
-    """One Event about a failing probe.
+    """One Event about a failing probe, or the sum of several.
 
     - ``probe``: ``startup``, ``liveness`` or ``readiness``.
     - ``how``: such as ``times out``. The probe's output is left out, since it may hold a secret.
@@ -56,6 +63,17 @@ class ProbeFailures:
     last: int | None
 
 
+def totals_by_probe(failures: Iterable[ProbeFailures]) -> Iterator[ProbeFailures]:
+    """Yield the sum of each probe's Events, with its commonest way to fail."""
+    for probe, events in group_by(failures, lambda each: each.probe).items():
+        counts: Counter[str] = Counter()
+        for each in events:
+            counts[each.how] += each.count
+        first = min(filter(None, (each.first for each in events)), default=None)
+        last = max(filter(None, (each.last for each in events)), default=None)
+        yield ProbeFailures(probe, counts.most_common(1)[0][0], counts.total(), first, last)
+
+
 @frozen
 class ContainerHistory:
     """The record of one long-running ``container`` of a ``pod``.
@@ -65,6 +83,7 @@ class ContainerHistory:
     - ``startup``: the seconds until its pod was ready, if the dump shows them.
     - ``node_changed``: when its node's readiness last changed.
     - ``now``: the time of the dump.
+    - ``reboots``: the other signs of when its node rebooted. A quick reboot keeps a node ready.
     """
 
     pod: Pod
@@ -75,6 +94,7 @@ class ContainerHistory:
     startup: int | None
     node_changed: int | None
     now: int
+    reboots: tuple[int, ...] = ()
 
     @property
     def started_at(self) -> int | None:
@@ -86,12 +106,13 @@ class ContainerHistory:
     def follows_reboot(self) -> bool:
         """Whether its last run ended with its node, or while that node was coming up."""
         last = self.status.last_state.terminated
-        if last is not None and last.reason in ("Unknown", "ContainerStatusUnknown"):
+        if last is not None and last.reason in _LOST_WITH_NODE:
             return True
-        if self.started_at is None or self.node_changed is None:
+        if (started := self.started_at) is None:
             return False
-        is_older = self.pod.metadata.creation_timestamp < self.node_changed
-        return is_older and abs(self.started_at - self.node_changed) <= REBOOT_SECONDS
+        created = self.pod.metadata.creation_timestamp
+        times = filter(None, (self.node_changed, *self.reboots))
+        return any(created < each and abs(started - each) <= REBOOT_SECONDS for each in times)
 
     def is_during_startup(self, failures: ProbeFailures) -> bool:
         """Return whether these failures ended with its start-up, in which probes normally fail."""
@@ -121,6 +142,7 @@ def container_histories(manifests: Manifests) -> Iterator[ContainerHistory]:
         for node in manifests.of_kind("Node")
         if (ready := condition(node.status.conditions, READY))
     }
+    reboots = group_pairs(set(_reboots(manifests)))
     now = max(filter(None, _timestamps(manifests)), default=0)
     for pod in pods:
         statuses = {each.name: each for each in _statuses_of(pod)}
@@ -135,7 +157,20 @@ def container_histories(manifests: Manifests) -> Iterator[ContainerHistory]:
                     startup_seconds(pod),
                     node_changes.get(pod.spec.node_name),
                     now,
+                    tuple(sorted(reboots.get(pod.spec.node_name, ()))),
                 )
+
+
+def _reboots(manifests: Manifests) -> Iterator[tuple[str, int]]:
+    """Yield a node and a time for each Event of a reboot, and each container that ended in one."""
+    for event in manifests.of_kind(Event.kind):
+        if event.reason == "Rebooted" and (seen := _last_seen(event)):
+            yield event.involved_object.name, seen
+    for pod in manifests.of_kind(Pod.kind):
+        for status in _statuses_of(pod):
+            last = status.last_state.terminated
+            if last is not None and last.reason in _LOST_WITH_NODE and last.finished_at:
+                yield pod.spec.node_name, last.finished_at
 
 
 def _statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
@@ -185,7 +220,8 @@ def _probe_failures(
 ) -> Iterator[ProbeFailures]:
     """Yield the failures of a container's probes, given the Events about pods of that name."""
     for event in events:
-        about, found = event.involved_object, _PROBE_FAILURE.match(event.message)
+        about = event.involved_object
+        found = _PROBE_FAILURE.match(event.message.removeprefix(_COMBINED_PREFIX))
         if found is None or (about.uid and pod.metadata.uid and about.uid != pod.metadata.uid):
             continue  # a StatefulSet reuses the names of its pods
         probe = found[1].lower()
