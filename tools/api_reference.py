@@ -48,8 +48,8 @@ OPAQUE = ("Invariant", "Controller", "Faults", "Trace")
 LEADER_QUERIES = ("leader", "leaders")
 CONTROLLER_QUERIES = ("controller_leader", "controller_leaders")
 METHODS = {
-    "ControlPlane": (*CONTROLLER_QUERIES, "host_of", "object", "machine"),
-    "FullState": ("etcd", *LEADER_QUERIES, *CONTROLLER_QUERIES, "host_of"),
+    "ControlPlane": (*CONTROLLER_QUERIES, "host_of", "api_server_of", "object", "machine"),
+    "FullState": ("etcd", *LEADER_QUERIES, *CONTROLLER_QUERIES, "host_of", "api_server_of"),
     "RaftGroup": (*LEADER_QUERIES, "node"),
     "EtcdState": (*LEADER_QUERIES, "server"),
     "View": ("get", "resource_version", "update", "update_status", "delete"),

@@ -126,6 +126,10 @@ class FullState(ClusterQueries):
         """Return the host of a process, an API server or an etcd member; "" if it has none."""
         return self.plane.host_of(component)
 
+    def api_server_of(self, client: str) -> str:
+        """Return the API server that a process uses, or the kubelet of a node."""
+        return self.plane.api_server_of(client)
+
     def has_power(self, name: str) -> bool:
         """Return whether a node or a host has power. A host that is booting has."""
         return self.plane.has_power(name)

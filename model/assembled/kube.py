@@ -167,7 +167,8 @@ def build_controller_registry(
     )
     optional += HTTP_CLIENT_CONTROLLERS
     if_configured = [each for each in optional if each.name not in names]
-    return ControllerRegistry(always, if_configured, kinds_created_by(extra), on_nodes)
+    in_pods = tuple(each.name for each in extra)
+    return ControllerRegistry(always, if_configured, kinds_created_by(extra), on_nodes, in_pods)
 
 
 def _with_gc_for_extra_kinds(

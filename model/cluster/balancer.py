@@ -1,8 +1,9 @@
-"""The health checks of API servers: the balancer's, the kubelet's and the watch cache's own.
+"""The health checks of API servers: the endpoint's, the kubelet's and the watch cache's own.
 
 Each check acts when its condition has held for a fixed time. The times are those of a recorded
 kubeadm control plane (``docs/conformance.md``), behind a balancer with HAProxy's defaults: a check
-every 2 seconds, out after three failures and back after two passes.
+every 2 seconds, out after three failures and back after two passes. Those of a virtual IP follow
+from the keepalived of kubeadm's guide: a check every 3 seconds, ten failures and two passes.
 """
 
 from __future__ import annotations
@@ -11,13 +12,17 @@ from collections.abc import Iterator
 
 from wavetank.model.cluster.api_client import is_api_client
 from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
+from wavetank.model.cluster.control_plane_config import FIXED_HOST, PORT, VIRTUAL_IP
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.hosts import (
     balanced_servers,
     infrastructure_of,
+    topology_of,
     why_host_not_running,
     with_infrastructure,
 )
+from wavetank.model.cluster.routes import OUTSIDE_CLIENTS, has_routes
+from wavetank.model.cluster.routes import servers_in_rotation as servers_in_rotation
 from wavetank.model.cluster.servers import close_client_watches, move_process, stop_api_server
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -26,15 +31,25 @@ from wavetank.model.values import frozen
 
 REFUSES = "refuses connections"
 UNREADY = "is not ready"
+FAILS_CHECK = "fails its health check"
 READY = "is ready"
+IP_FAILS_CHECK = "fails the check of the virtual IP"
+IP_HAS_NO_POWER = "has no power"
+IP_PASSES_CHECK = "passes the check of the virtual IP"
 UNHEALTHY = "fails its liveness probe"
 LEADERLESS = "has no etcd leader"
 
 SECONDS_BY_CONDITION = {
     REFUSES: 5,
-    # Each check also waits for its own timeout.
+    # Each check also waits for 2 seconds.
+    FAILS_CHECK: 12,
+    # The same in traces before format 11, which assumed a longer wait.
     UNREADY: 16,
     READY: 4,
+    IP_FAILS_CHECK: 30,
+    # The other hosts miss three VRRP advertisements.
+    IP_HAS_NO_POWER: 4,
+    IP_PASSES_CHECK: 6,
     # Eight probes in 80 seconds, and then a graceful shutdown that waits for hanging requests.
     UNHEALTHY: 97,
     # etcd ends a watch after three election timeouts, and the watch cache retries for 30 seconds.
@@ -44,7 +59,11 @@ SECONDS_BY_CONDITION = {
 _CONSEQUENCES = {
     REFUSES: "the balancer drops it",
     UNREADY: "the balancer drops it",
+    FAILS_CHECK: "the balancer drops it",
     READY: "the balancer takes it back",
+    IP_FAILS_CHECK: "the virtual IP prefers the other hosts",
+    IP_HAS_NO_POWER: "the virtual IP prefers the other hosts",
+    IP_PASSES_CHECK: "its host can hold the virtual IP again",
     UNHEALTHY: "it is restarted",
     LEADERLESS: "its watch cache ends all watches",
 }
@@ -77,25 +96,36 @@ def _is_running(plane: ControlPlane, server: str) -> bool:
     return is_up and why_host_not_running(plane, plane.host_of(server)) is None
 
 
-def servers_in_rotation(plane: ControlPlane) -> tuple[str, ...]:
-    """Return the API servers to which the balancer sends new connections."""
-    dropped = infrastructure_of(plane).dropped
-    return tuple(name for name in balanced_servers(plane) if name not in dropped)
+def _endpoint_conditions(plane: ControlPlane, server: str, is_server_ready: bool) -> list[str]:
+    """Return the conditions of an API server that the endpoint's health check is timing now."""
+    topology = topology_of(plane)
+    if topology.endpoint == FIXED_HOST:
+        return []
+    # The kernel of a paused host still accepts connections.
+    is_listening = plane.servers[server].cache is not None
+    passes = is_listening if topology.health_check == PORT else is_server_ready
+    is_virtual = topology.endpoint == VIRTUAL_IP
+    if server in infrastructure_of(plane).dropped:
+        return [IP_PASSES_CHECK if is_virtual else READY] if passes else []
+    if passes:
+        return []
+    has_power = not plane.is_powered_off(plane.host_of(server))
+    if is_virtual:
+        return [IP_FAILS_CHECK if has_power else IP_HAS_NO_POWER]
+    failing = FAILS_CHECK if has_routes(plane) else UNREADY
+    is_host_running = why_host_not_running(plane, plane.host_of(server)) is None
+    return [failing, REFUSES] if is_host_running and not is_listening else [failing]
 
 
 def _present_conditions(plane: ControlPlane) -> Iterator[tuple[str, str]]:
     """Yield each condition that a health check is timing now, with its API server."""
-    dropped = infrastructure_of(plane).dropped
     for name, server in plane.servers.items():
-        if is_ready(plane, name):
-            if name in dropped:
-                yield READY, name
+        is_server_ready = is_ready(plane, name)
+        for condition in _endpoint_conditions(plane, name, is_server_ready):
+            yield condition, name
+        if is_server_ready:
             continue
         host = plane.host_of(name)
-        if name not in dropped:
-            yield UNREADY, name
-            if server.cache is None and why_host_not_running(plane, host) is None:
-                yield REFUSES, name
         if _is_running(plane, name):
             from wavetank.model.cluster.etcd_endpoints import sees_only_leaderless_members
 
@@ -145,19 +175,21 @@ def _act_on(
         plane = plane.with_api_server(evolve(plane.servers[server], is_initializing=True))
         return Transition(close_client_watches(registry, plane, server))
     dropped = {*infrastructure_of(plane).dropped, server}
-    if condition == READY:
+    if condition in (READY, IP_PASSES_CHECK):
         dropped.remove(server)
     return Transition(with_infrastructure(plane, dropped=tuple(sorted(dropped))))
 
 
 def _rebalance(registry: ControllerRegistry, plane: ControlPlane) -> ControlPlane:
-    """Move the clients of dropped API servers to the others. kubectl first awaits its responses."""
-    dropped = infrastructure_of(plane).dropped
+    """Move the clients that keep no connection into the rotation. kubectl awaits its responses."""
     rotation = servers_in_rotation(plane)
+    dropped = {*infrastructure_of(plane).dropped, *balanced_servers(plane)} - {*rotation}
     if not dropped or not rotation:
         return plane
     for index, name in enumerate(plane.names):
         if plane.connections[name] not in dropped or plane.host_of(name) or is_api_client(name):
+            continue
+        if has_routes(plane) and name not in OUTSIDE_CLIENTS:
             continue
         if name == KUBECTL and any(key[0] == name for key in plane.server_of(name).handling):
             continue

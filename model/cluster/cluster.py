@@ -402,6 +402,8 @@ class ControlPlane(ClusterQueries):
             return infrastructure.member_hosts.get(MemberId(component), "")
         process = self.processes.get(ProcessName(component))
         if process is not None and process.candidacy is not None:
+            if process.candidacy.component in infrastructure.pod_controllers:
+                return ""
             component = self.connections[process.name]
         for host, server in zip(config.hosts, api_server_names(len(config.hosts)), strict=True):
             if server == component:
@@ -410,6 +412,17 @@ class ControlPlane(ClusterQueries):
             if component and joined.server == component:
                 return joined.name
         return ""
+
+    def api_server_of(self, client: str) -> str:
+        """Return the API server that a process uses, or the kubelet of a node, such as ``api-2``.
+
+        A client without a connection keeps the name of its last API server.
+        """
+        process = kubelet_process_name(client) if client in self.nodes else ProcessName(client)
+        if process not in self.names:
+            hint = valid_names_hint(str(client), {*self.nodes, *self.names})
+            raise QueryError(f"no node or process {client!r:.100} exists{hint}")
+        return self.connections[process]
 
     def is_powered_off(self, host: str) -> bool:
         """Return whether a host of the control plane or of its etcd has no power, or is booting."""

@@ -19,6 +19,11 @@ from wavetank.model.cluster.host_outages import end_due_boots
 from wavetank.model.cluster.hosts import infrastructure_of, topology_of, with_infrastructure
 from wavetank.model.cluster.idle_leases import skip_idle_attempts
 from wavetank.model.cluster.processes import queue_response
+from wavetank.model.cluster.reconnections import (
+    reconnect_due_clients,
+    reconnection_delays,
+    record_unready_servers,
+)
 from wavetank.model.cluster.request_deadlines import (
     READ_TIMEOUT_RESPONSE,
     WRITE_TIMEOUT_RESPONSE,
@@ -36,6 +41,7 @@ def control_plane_delays(plane: ControlPlane) -> Iterator[int]:
     """Yield the seconds until each timer of the requests, the health checks, boots and etcd."""
     yield from request_delays(plane)
     yield from api_server_check_delays(plane)
+    yield from reconnection_delays(plane)
     for stop in infrastructure_of(plane).planned_stops.values():
         if stop.boot_ends is not None:
             yield stop.boot_ends - plane.clock
@@ -53,7 +59,7 @@ def control_plane_delays(plane: ControlPlane) -> Iterator[int]:
 
 def before_time_passes(plane: ControlPlane, seconds: int) -> ControlPlane:
     """Account for the next ``seconds``, during which the present state lasts."""
-    plane = record_conditions(skip_idle_attempts(plane, seconds))
+    plane = record_unready_servers(record_conditions(skip_idle_attempts(plane, seconds)))
     if plane.etcd is None:
         return plane
     from wavetank.model.cluster.replicated_etcd import advance_peer_links  # slow to import
@@ -83,6 +89,7 @@ def after_time_passed(registry: ControllerRegistry, plane: ControlPlane) -> Clus
                 plane = queue_response(plane, name, number, response)
     booted = end_due_boots(_without_abandoned_work(plane))
     done = run_due_checks(registry, booted.state).preceded_by(*booted.observed)
+    done = reconnect_due_clients(registry, done.state).preceded_by(*done.observed)
     deadline = infrastructure_of(plane).etcdctl_deadline
     if deadline is None or plane.clock < deadline:
         return done

@@ -19,6 +19,7 @@ from wavetank.model.client.election_state import (
     RETRY_PERIOD,
 )
 from wavetank.model.cluster.edits import one_of_validator
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.unset_count import UnsetCount, unless_stated
 from wavetank.model.values import frozen
 
@@ -30,6 +31,18 @@ HOST_BOOT_SECONDS = 30
 
 SPARE_MEMBERS = 3
 MAX_SPARE_MEMBERS = 9
+
+BALANCER = "balancer"
+VIRTUAL_IP = "virtual_ip"
+FIXED_HOST = "host"
+"""The kinds of control-plane endpoint."""
+
+READINESS = "readiness"
+PORT = "port"
+"""What an endpoint's health check tests."""
+
+ALL_CLIENTS = "*"
+"""The key of ``routes`` under which one API server for all clients is stored."""
 
 
 @frozen
@@ -97,6 +110,21 @@ def _to_bytes(given: int | str) -> int:
     return size
 
 
+def _to_routes(given: str | Mapping[str, str]) -> FrozenMap[str, str]:
+    routes = {ALL_CLIENTS: given} if isinstance(given, str) else given
+    if isinstance(routes, Mapping) and all(isinstance(e, str) for e in (*routes, *routes.values())):
+        return FrozenMap(routes)
+    raise ValueError(
+        f'routes: expected a host, or the host of each node as in {{"n1": "cp1"}}; '
+        f"found {given!r:.60}"
+    )
+
+
+def _validate_bool(config: Any, attribute: Any, value: object) -> None:
+    if type(value) is not bool:
+        raise ValueError(f"{attribute.name}: expected True or False; found {value!r:.60}")
+
+
 def _validate_seconds(config: Any, attribute: Any, seconds: Any) -> None:
     if type(seconds) not in (int, UnsetCount) or not 1 <= seconds <= MAX_SECONDS:
         raise ValueError(
@@ -136,6 +164,15 @@ class ControlPlaneConfig:
       one whose controllers acquire the Leases first. Without them, a machine's search tries each
       distinct host, and a plain test starts with the first.
     - ``spare_members``: how many members a run can add to an etcd with hosts. Each slows the run.
+    - ``endpoint``: what is at the address of kubectl, the kubelets and kube-proxy: a ``balancer``,
+      a ``virtual_ip`` that one host holds at a time, or one fixed ``host``.
+    - ``endpoint_host``: that fixed host, or the one that holds the virtual IP whenever it passes
+      the health check. By default it is the first.
+    - ``health_check``: what the balancer or the virtual IP tests: ``readiness``, or only the
+      ``port``.
+    - ``closes_connections``: the balancer closes the connections to an API server that it drops.
+    - ``routes``: the host or API server on which the kubelet and kube-proxy of each node start, as
+      in ``{"n1": "cp2"}``, or one for all clients. By default they take the API servers in turn.
     """
 
     hosts: tuple[Host, ...] = field(default=(), converter=_to_control_plane_hosts)
@@ -151,6 +188,13 @@ class ControlPlaneConfig:
     etcd_leader: str = ""
     lease_holder: str = ""
     spare_members: int = field(default=SPARE_MEMBERS, validator=_validate_spares)
+    endpoint: str = field(
+        default=BALANCER, validator=one_of_validator(BALANCER, VIRTUAL_IP, FIXED_HOST)
+    )
+    endpoint_host: str = ""
+    health_check: str = field(default=READINESS, validator=one_of_validator(READINESS, PORT))
+    closes_connections: bool = field(default=False, validator=_validate_bool)
+    routes: FrozenMap[str, str] = field(default=FrozenMap(), converter=_to_routes)
 
     def __attrs_post_init__(self) -> None:
         names = [each.name for each in self.all_hosts]
@@ -163,6 +207,20 @@ class ControlPlaneConfig:
             raise ValueError("lease_duration: must be greater than renew_deadline")
         if self.renew_deadline <= JITTER_FACTOR * self.retry_period:
             raise ValueError("renew_deadline: must be greater than 1.2 times retry_period")
+        self._validate_endpoint()
+
+    def _validate_endpoint(self) -> None:
+        if self.endpoint == BALANCER:
+            if self.endpoint_host:
+                raise ValueError('endpoint_host: needs endpoint="host" or endpoint="virtual_ip"')
+            return
+        conflict = f'cannot be set with endpoint="{self.endpoint}"'
+        if self.closes_connections:
+            raise ValueError(f"closes_connections: {conflict}, which has no balancer")
+        if self.routes:
+            raise ValueError(f"routes: {conflict}, whose clients all start on endpoint_host")
+        if self.endpoint == FIXED_HOST and self.health_check != READINESS:
+            raise ValueError(f"health_check: {conflict}, which nothing checks")
 
     @property
     def all_hosts(self) -> tuple[Host, ...]:
@@ -188,6 +246,18 @@ class ControlPlaneConfig:
     def first_holder(self) -> int:
         """The position of the host that acquires the Leases first, from 0."""
         return _position(self.hosts, self.lease_holder, "lease_holder")
+
+    @property
+    def endpoint_position(self) -> int:
+        """The position of ``endpoint_host`` among the hosts, from 0."""
+        return _position(self.hosts, self.endpoint_host, "endpoint_host")
+
+    @property
+    def hosts_of_routes(self) -> set[str]:
+        """The hosts that the endpoint or ``routes`` may prefer to the others."""
+        if self.endpoint != BALANCER and self.hosts:
+            return {self.hosts[self.endpoint_position].name}
+        return {each.name for each in self.hosts} if self.routes else set()
 
     @property
     def etcd_request_timeout(self) -> int:

@@ -22,7 +22,6 @@ from wavetank.model.apiserver.requests import Create, Response, Update
 from wavetank.model.apiserver.server import start_handler
 from wavetank.model.apiserver.watch_cache import WatchCache, init_watch_cache
 from wavetank.model.cluster.api_client import API_CLIENT_PREFIX
-from wavetank.model.cluster.balancer import servers_in_rotation
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.cluster.endpoint_lag import LAGGING_PROCESS_PREFIXES
@@ -35,6 +34,7 @@ from wavetank.model.cluster.hosts import (
 )
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind, describe_obstacles
 from wavetank.model.cluster.request_deadlines import MAX_WRITE_SECONDS
+from wavetank.model.cluster.routes import endpoint_obstacle, has_routes, servers_in_rotation
 from wavetank.model.cluster.webhook_delays import admission_seconds, with_hanging_webhooks
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
@@ -79,18 +79,30 @@ def is_outage_response(response: Response) -> bool:
 def write_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
     """Return why no API server in the balancer's rotation can store a new ConfigMap, or ()."""
     balanced = balanced_servers(plane)
-    # A balancer that has dropped every server tries them all.
-    rotation = (servers_in_rotation(plane) if is_timed(plane) else ()) or balanced
+    rotation = servers_in_rotation(plane) if is_timed(plane) else balanced
+    if not rotation and has_routes(plane) and len(balanced) > 1:
+        return _obstacles_of_empty_rotation(plane)
+    rotation = rotation or balanced  # a sole API server needs no balancer
     obstacles = []
     for server in rotation:
         if (obstacle := server_obstacle(plane, server, CLIENT_WRITE)) is None:
             return ()
         obstacles.append(obstacle)
+    if has_routes(plane) and (obstacle := endpoint_obstacle(plane)):
+        return (*obstacles, obstacle)
     for server in balanced:
         if server not in rotation and not is_removed(plane, plane.host_of(server)):
             text = f"the balancer has dropped {server}"
             obstacles.append(Obstacle(ObstacleKind.OUT_OF_ROTATION, text, server=server))
     return tuple(dict.fromkeys(obstacles))
+
+
+def _obstacles_of_empty_rotation(plane: ControlPlane) -> tuple[Obstacle, ...]:
+    """Return why every API server is broken, or else that the balancer has yet to take one back."""
+    obstacles = [server_obstacle(plane, each, CLIENT_WRITE) for each in balanced_servers(plane)]
+    if None in obstacles:
+        return (Obstacle(ObstacleKind.OUT_OF_ROTATION, "the balancer has dropped all API servers"),)
+    return tuple(dict.fromkeys(filter(None, obstacles)))
 
 
 @memoize_last_call

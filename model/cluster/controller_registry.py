@@ -41,6 +41,7 @@ class ControllerRegistry:
     - ``brought``: kinds of objects that may appear although the initial state has none; None for
       any kind.
     - ``on_nodes``: the processes that run on each node besides its kubelet.
+    - ``in_pods``: the names of the controllers that run in pods, as those of users do.
     """
 
     def __init__(
@@ -49,7 +50,9 @@ class ControllerRegistry:
         on_request: Iterable[Controller] = (),
         brought: frozenset[str] | None = frozenset(),
         on_nodes: NodeControllerFactories = NO_NODE_CONTROLLERS,
+        in_pods: tuple[ProcessName, ...] = (),
     ) -> None:
+        self.in_pods = in_pods
         self._on_nodes = {KUBELET_PREFIX: kubelet_controller, **on_nodes}
         self._on_nodes_with_lag = {**self._on_nodes, KUBE_PROXY_PREFIX: kube_proxy} | self._on_nodes
         self.on_request, self.brought = tuple(on_request), brought

@@ -1,7 +1,7 @@
 """Which host runs each API server and process, and which of them can be reached.
 
-As under kubeadm, a controller uses only the API server on its own host. Kubelets and kubectl run
-elsewhere, and use the balancer. So does every process of a control plane without hosts.
+As under kubeadm, a controller uses only the API server on its own host. ``routes.py`` covers the
+other clients, which include every process of a control plane without hosts.
 """
 
 from __future__ import annotations
@@ -100,7 +100,9 @@ def why_host_not_running(plane: ControlPlane, host: str) -> str | None:
 
 def is_on_sole_host(plane: ControlPlane, process: ProcessName) -> bool:
     """Return whether a process is one of the two replicas that stand for a sole host's process."""
-    return bool(plane.host_of(process)) and len(topology_of(plane).hosts) == 1
+    if not is_timed(plane) or plane.processes[process].candidacy is None:
+        return False
+    return len(topology_of(plane).hosts) == 1
 
 
 def why_api_server_is_silent(plane: ControlPlane, process: ProcessName) -> str | None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from wavetank.model.cluster.control_plane_config import Host
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.semantic_types import MemberId, Moment
+from wavetank.model.semantic_types import MemberId, Moment, ProcessName
 from wavetank.model.values import frozen
 
 POWER_LOSS = "power loss"
@@ -61,6 +61,9 @@ class Infrastructure:
     - ``joined``: the hosts that users have added, oldest first. A removed one stays in the list.
     - ``planned_stops``: by host, the stops that users have caused.
     - ``erased_members``: the etcd members whose disk has gone with a removed host, sorted.
+    - ``disconnected``: the clients whose API server has stopped since they connected, sorted.
+    - ``pod_controllers``: the controllers that run in pods, and not on the hosts.
+    - ``unready_since``: if there are such controllers, when each API server ceased to be ready.
     """
 
     outages: FrozenMap[tuple[str, str], Moment] = FrozenMap()
@@ -72,6 +75,9 @@ class Infrastructure:
     joined: tuple[JoinedHost, ...] = ()
     planned_stops: FrozenMap[str, PlannedStop] = FrozenMap()
     erased_members: tuple[MemberId, ...] = ()
+    disconnected: tuple[ProcessName, ...] = ()
+    pod_controllers: tuple[ProcessName, ...] = ()
+    unready_since: FrozenMap[str, Moment] = FrozenMap()
 
     def has(self, kind: str, target: str) -> bool:
         """Return whether the target has an outage of this kind."""

@@ -49,6 +49,7 @@ from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.hosts import balanced_servers
 from wavetank.model.cluster.infrastructure import Infrastructure
 from wavetank.model.cluster.processes import crash_process, start_process, start_reconcile
+from wavetank.model.cluster.routes import Route, first_server, has_routes, route_of
 from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
 from wavetank.model.controllers.topology_hints import TOPOLOGY_MODE_ANNOTATIONS, has_automatic_hints
 from wavetank.model.etcd.mvcc import Store
@@ -143,7 +144,7 @@ def initial_control_plane(
         clock=begins,
         user_operations_left=config.max_user_operations,
         faults=Faults(config.faults),
-        infrastructure=_initial_infrastructure(config),
+        infrastructure=_initial_infrastructure(config, cast.in_pods),
     )
     kinds = {obj.kind for obj in (*config.assumed_objects, *config.objects, *config.edits)}
     extra_names = (*SCHEDULER_PROCESS_NAMES[1 : len(config.schedulers)], *config.extra_controllers)
@@ -162,7 +163,9 @@ def _with_holder_first(config: KubeConfig, names: Iterable[ProcessName]) -> Iter
     return sorted(names, key=lambda each: replica_index_of(each) != holder) if holder else names
 
 
-def _initial_infrastructure(config: KubeConfig) -> Infrastructure | None:
+def _initial_infrastructure(
+    config: KubeConfig, in_pods: tuple[ProcessName, ...] = ()
+) -> Infrastructure | None:
     topology = config.control_plane
     if topology is None:
         return None
@@ -174,7 +177,8 @@ def _initial_infrastructure(config: KubeConfig) -> Infrastructure | None:
             "a machine's option control_plane sets both"
         )
     hosts = {MemberId(number): host.name for number, host in enumerate(topology.member_hosts, 1)}
-    return Infrastructure(member_hosts=FrozenMap(hosts))
+    pod_controllers = in_pods if config.precise_outages else ()
+    return Infrastructure(member_hosts=FrozenMap(hosts), pod_controllers=pod_controllers)
 
 
 def _store_with_assumed_objects(config: KubeConfig, now: Moment) -> Store:
@@ -364,8 +368,10 @@ def _initial_candidacy(config: KubeConfig, name: ProcessName) -> ElectionState:
     )
 
 
-def _first_api_server(plane: ControlPlane, name: ProcessName, is_controller: bool) -> str:
-    """Return the API server on a new process's host, or else the next in turn.
+def _first_api_server(
+    plane: ControlPlane, name: ProcessName, is_controller: bool, node: str = ""
+) -> str:
+    """Return the API server on a new process's host, or else the one that its route leads to.
 
     The servers that are reserved for external clients are left out.
     """
@@ -374,6 +380,8 @@ def _first_api_server(plane: ControlPlane, name: ProcessName, is_controller: boo
     servers = balanced_servers(plane)
     topology = plane.config.control_plane
     is_on_host = is_controller and topology is not None and bool(topology.hosts)
+    if has_routes(plane) and (not is_on_host or route_of(plane, name) is Route.SERVICE):
+        return first_server(plane, name, node)
     if not is_on_host:
         return servers[len(plane.names) % len(servers)]
     configured = plane.config.api_servers
@@ -407,7 +415,7 @@ def _add_process(
     is_controller = not (controller.node or name == KUBECTL or is_api_client(name))
     uses_election = is_controller and plane.config.controller_replicas > 1
     candidacy = _initial_candidacy(plane.config, name) if uses_election else None
-    connected_to = _first_api_server(plane, name, is_controller)
+    connected_to = _first_api_server(plane, name, is_controller, controller.node)
     plane = evolve(
         plane,
         connections=plane.connections.set(name, connected_to),

@@ -18,6 +18,7 @@ class ObstacleKind(Enum):
     HOST_DOWN = "a host is not running"
     SERVER_DOWN = "an API server is down"
     OUT_OF_ROTATION = "the balancer has dropped an API server"
+    ROUTE = "a client cannot leave its API server"
 
     NO_QUORUM = "etcd has no quorum"
     NO_ETCD_LEADER = "etcd has no leader"

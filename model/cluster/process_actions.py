@@ -29,6 +29,7 @@ from wavetank.model.cluster.informers import deliver_watch_event, relist
 from wavetank.model.cluster.leadership import Campaign, leadership_rules, why_not_campaign
 from wavetank.model.cluster.processes import deliver_api_response, start_process, start_reconcile
 from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
+from wavetank.model.cluster.reconnections import connect_on_start
 from wavetank.model.cluster.request_handling import advance_request_handler, why_request_waits
 from wavetank.model.cluster.servers import can_catch_up_with_etcd, etcd_catch_up_actions
 from wavetank.model.cluster.subjects import OfProcess
@@ -368,7 +369,8 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
         return advance_request_handler(plane, cast[action.process], number, True)
 
     def on_restart(plane: ControlPlane, action: Restart) -> ClusterTransition:
-        return Transition(start_process(plane, cast[action.process]))
+        connected = connect_on_start(cast, plane, action.process)
+        return Transition(start_process(connected.state, cast[action.process]), connected.observed)
 
     return (
         Schedule(

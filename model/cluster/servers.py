@@ -20,6 +20,12 @@ from wavetank.model.cluster.hosts import is_timed, why_host_not_running
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.processes import queue_response
 from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE, with_request_handler
+from wavetank.model.cluster.routes import (
+    available_servers,
+    has_routes,
+    route_of,
+    with_closed_connections,
+)
 from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
@@ -201,7 +207,7 @@ def stop_api_server(
 ) -> ClusterTransition:
     """Stop an API server: its cache is lost, its watches close and its requests fail."""
     before = plane.servers[server]
-    plane = close_client_watches(registry, plane, server)
+    plane = close_client_watches(registry, with_closed_connections(plane, server), server)
     for name, number in before.handling:
         plane = queue_response(plane, name, number, SERVER_DOWN_RESPONSE)
     plane = plane.with_api_server(ApiServer(server, member=before.member))
@@ -277,6 +283,10 @@ def _why_not_switch_server(plane: ControlPlane, action: Reconnect) -> str | None
         return "the process knows only one API server"
     if plane.servers[action.server].cache is None:
         return "that API server is down"
+    if has_routes(plane):
+        route = route_of(plane, action.process)
+        if action.server not in available_servers(plane, route):
+            return "the process's route does not lead to that API server"
     is_waiting = any(each.sent for each in plane.processes[action.process].running.values())
     return "the process is waiting for a response" if is_waiting else None
 

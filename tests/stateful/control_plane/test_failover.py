@@ -110,7 +110,7 @@ def test_a_cluster_with_short_leases_converges(full):
 
 
 @pytest.mark.parametrize(
-    ("fault", "seconds"), [(("crash_api_server", "api-2"), 5), (("crash", 2), 16)]
+    ("fault", "seconds"), [(("crash_api_server", "api-2"), 5), (("crash", 2), 12)]
 )
 def test_the_balancer_drops_a_server_and_takes_it_back(full, fault, seconds):
     cluster = full()

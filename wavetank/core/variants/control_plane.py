@@ -25,12 +25,21 @@ from wavetank.core.variants.restrictions import (
     with_cluster_config,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.model.api.queries import valid_names_hint
 from wavetank.model.client.flags import FLAG_DEFAULTS, GRACE_PERIOD_FLAG
+from wavetank.model.cluster.cluster import api_server_names
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
-from wavetank.model.cluster.control_plane_config import MAX_HOSTS, ControlPlaneConfig, Host
+from wavetank.model.cluster.control_plane_config import (
+    ALL_CLIENTS,
+    BALANCER,
+    MAX_HOSTS,
+    ControlPlaneConfig,
+    Host,
+)
 from wavetank.model.cluster.control_plane_config import SPARE_MEMBERS as SPARE_MEMBERS
 from wavetank.model.cluster.host_faults import DEFAULT_HOST_FAULTS, TIMED_FAULTS
 from wavetank.model.cluster.node_copies import zone_of
+from wavetank.model.cluster.routes import describe_endpoint
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
 from wavetank.model.interface import Model
 from wavetank.model.unset_count import UnsetCount
@@ -76,6 +85,7 @@ def with_control_plane(
     with errors_at("control_plane", ValueError):
         topology = _with_all_hosts(topology, cluster, has_raft)
         _ = topology.first_leader, topology.first_holder  # each rejects an unknown host
+        _validate_routes(topology, cluster)
     hosts = len(topology.member_hosts)
     if has_raft and hosts and not _agrees(config.raft.members, hosts):
         conflict = (
@@ -92,6 +102,23 @@ def with_control_plane(
         )
     config = with_cluster_config(config, **_cluster_fields(cluster, topology))
     return evolve(config, raft=_raft_config(config, topology)) if has_raft else config
+
+
+def _validate_routes(topology: ControlPlaneConfig, cluster: KubeConfig) -> None:
+    """Raise ``ValueError`` if the endpoint or the routes name what the cluster does not have."""
+    hosts = [each.name for each in topology.hosts]
+    if topology.endpoint != BALANCER and not hosts:
+        raise ValueError(f'endpoint: "{topology.endpoint}" needs hosts, as in hosts=3')
+    _ = topology.endpoint_position  # rejects an unknown host
+    nodes = [each.metadata.name for each in (*cluster.nodes, *cluster.spare_nodes)]
+    targets = [*hosts, *api_server_names(len(hosts) or cluster.api_servers)]
+    for node, target in topology.routes.items():
+        if node in hosts:
+            raise ValueError(f"routes: the kubelet of host {node} uses only its own API server")
+        if node not in (*nodes, ALL_CLIENTS):
+            raise ValueError(f"routes: no node {node!r:.60} exists{valid_names_hint(node, nodes)}")
+        if target not in targets:
+            raise ValueError(f"routes: expected one of {', '.join(targets)}; found {target!r:.60}")
 
 
 def _needs_control_plane(model: Model[Any], restrictions: Restrictions) -> bool:
@@ -214,6 +241,8 @@ def describe_control_plane(config: Any) -> Iterator[str]:
     elif cluster is not config and _control_plane_nodes(cluster):
         yield "control plane: no hosts, because the control-plane Nodes do not fit `config`"
     yield f"control plane: assumed {describe_timeouts(config)}"
+    if cluster.precise_outages and cluster.api_servers > 1:
+        yield f"control-plane endpoint: {describe_endpoint(topology)}"
     if "restore_snapshot" in (*(cluster.user_operations or ()), *cluster.extra_operations):
         yield "after a restore, the built-in safety invariants of Kubernetes are not checked"
 

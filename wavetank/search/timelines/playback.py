@@ -25,6 +25,7 @@ from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.leadership import leaders
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.programs import OfProgram
+from wavetank.model.cluster.routes import keeps_connection
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.fault_impact import impact_of
 from wavetank.model.interface import Action
@@ -218,6 +219,7 @@ def control_plane_roles(plane: ControlPlane) -> object:
         plane.etcd and plane.etcd.leader(),
         [each.name for each in leaders(plane)],
         plane.infrastructure.dropped,
+        [server for name, server in plane.connections.items() if keeps_connection(plane, name)],
         store.membership,
         store.alarms,
         store.compact_revision if plane.etcd else 0,

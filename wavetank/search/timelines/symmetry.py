@@ -18,6 +18,7 @@ from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import ZONE_LABEL, Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.heartbeats import can_send_heartbeat
 from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Action
 from wavetank.model.scheduler.spread import HOSTNAME_LABEL
@@ -76,6 +77,7 @@ def _node_classes(plane: ControlPlane) -> dict[str, Hashable]:
             node.spec,
             node.status.allocatable,
             node.status.ready,
+            plane.infrastructure and can_send_heartbeat(plane, name),
             sorted(roles.get(name, ())),
         )
         previous, first = view, first if view == previous else name

@@ -73,5 +73,6 @@ class Relevance:
             nodes = named & {each.metadata.name for each in self._cluster.nodes}
             # The faults of nodes hit only the hosts that are Nodes.
             named = nodes if self.has_pods or nodes != named else set()
+        named |= topology.hosts_of_routes
         roles = (ETCD_LEADER, LEASE_HOLDER) if has_leases else (ETCD_LEADER,)
         return LeaderSpace(topology, roles, frozenset(named), loses_zones, self.has_pods)
