@@ -20,7 +20,11 @@ from wavetank.model.cluster.control_plane_config import (
     VIRTUAL_IP,
     ControlPlaneConfig,
 )
-from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
+from wavetank.model.cluster.controller_registry import (
+    KUBELET_PREFIX,
+    component_name_of,
+    replica_index_of,
+)
 from wavetank.model.cluster.hosts import (
     balanced_servers,
     infrastructure_of,
@@ -121,9 +125,9 @@ def available_servers(plane: ControlPlane, route: Route) -> list[str]:
 
 
 def server_in_turn(plane: ControlPlane, process: ProcessName, servers: list[str]) -> str:
-    """Return a process's share of these servers. Successive nodes get successive ones."""
-    if len(servers) == 1:
-        return servers[0]
+    """Return a process's share of these servers. Successive nodes or replicas differ."""
+    if len(servers) == 1 or route_of(plane, process) is Route.SERVICE:
+        return servers[replica_index_of(process) % len(servers)]
     earlier = takewhile(lambda name: name != process, plane.names)
     turn = sum(not name.startswith(KUBE_PROXY_PREFIX) for name in earlier)
     return servers[turn % len(servers)]
@@ -203,10 +207,11 @@ def describe_endpoint(topology: ControlPlaneConfig) -> str:
         host = topology.hosts[topology.endpoint_position].name
         if topology.endpoint == VIRTUAL_IP:
             return f"a virtual IP that prefers {host} and checks {checks}"
-        return f"host {host} alone, without a balancer"
+        return f"host {host} alone as the endpoint"
     connections = "closes" if topology.closes_connections else "keeps"
     balancer = f"a balancer that checks {checks} and {connections} open connections"
     if ALL_CLIENTS in topology.routes:
-        return f"{balancer}; all clients start on {topology.routes[ALL_CLIENTS]}"
-    start = "start as `routes` says" if topology.routes else "start evenly spread"
-    return f"{balancer}; kubelets {start}, and no other `routes` are tried"
+        return f"{balancer}, with all clients on {topology.routes[ALL_CLIENTS]} at the start"
+    if topology.routes:
+        return f"{balancer}, with the kubelets placed by `routes` at the start"
+    return f"{balancer}, with the kubelets spread evenly at the start (`routes` sets others)"

@@ -16,7 +16,7 @@ from wavetank.core.proofs.refinement import (
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
-from wavetank.core.variants.control_plane import describe_timeouts
+from wavetank.core.variants.control_plane import describe_routes, describe_timeouts
 from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.inside_summary import InsideCoverage
@@ -502,7 +502,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     if setup.assumptions is not None:
         assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
     if getattr(cluster_config(run.config), "control_plane", None):
-        assumed.append(describe_timeouts(run.config))
+        assumed += [describe_timeouts(run.config), *describe_routes(run.config)]
     line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
     unmodelled = setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled
     accepted = describe_accepted({*_acceptances_of(machine)})

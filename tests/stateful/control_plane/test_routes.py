@@ -5,11 +5,14 @@ import re
 import pytest
 
 from tests.stateful.control_plane.observe import not_ready, seconds_until
-from wavetank import ControlPlaneConfig, FullConfig, KubeConfig, controller
+from wavetank import ControlPlaneConfig, CrashHost, FullConfig, KubeConfig, Restrictions, controller
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.control_plane import describe_control_plane, with_control_plane
+from wavetank.invariants.checker import Checker
 from wavetank.model.api.kind_names import QueryError
-from wavetank.model.assembled.full import full_model
+from wavetank.model.assembled.kube import kube_model
 from wavetank.model.cluster.control_plane_health import why_writes_fail
 from wavetank.model.cluster.routes import route_obstacle
 from wavetank.stateful import FullMachine
@@ -159,22 +162,29 @@ def reconcile_nothing(view, key):
     yield from ()
 
 
-class WithOperator(FullMachine):
-    control_plane = ControlPlaneConfig(hosts=3, endpoint="host")
-    model = full_model([controller("operator", "ConfigMap", reconcile_nothing)])
-    start_converged = True
-
-
 @slow
-def test_a_users_controller_goes_through_the_kubernetes_service(tank_simulation):
-    cluster = tank_simulation("web.yaml", machine=WithOperator)
+def test_a_users_controller_goes_through_the_kubernetes_service():
+    model = kube_model([controller("operator", "ConfigMap", reconcile_nothing)])
+    topology = ControlPlaneConfig(hosts=3, etcd="external", endpoint="host")
+    config = with_control_plane(KubeConfig(), topology)
+    config = Restrictions(True, {"crash_host": 1}).apply(model, config)
+    run = Run(model, config, Checker.of(model, ()))
+    schedule = FairSchedule(model, lambda: run.state)
+
+    def take(actions):
+        for action in actions:
+            before = run.state
+            run.step(action)
+            schedule.note(before, action, run.state)
+
     replicas = ["operator", "operator#2", "operator#3"]
-    assert {cluster.state.host_of(each) for each in replicas} == {""}
-    client = next(each for each in replicas if cluster.state.api_server_of(each) == "api-1")
-    assert cluster.inject("crash_host", "cp1")
-    assert seconds_until_move(cluster, client) <= 45
-    assert cluster.run_until(lambda state: state.controller_leader("operator"), within=20)
-    assert set(servers(cluster)) == {"api-1"}
+    client = next(each for each in replicas if run.state.api_server_of(each) == "api-1")
+    take([CrashHost("cp1")])
+    assert run.state.processes[client].up
+    take(schedule.run_for(45))
+    assert run.state.api_server_of(client) != "api-1"
+    assert run.state.controller_leader("operator")
+    assert run.state.api_server_of("n1") == "api-1"
 
 
 @slow
@@ -214,10 +224,10 @@ def test_a_bad_endpoint_is_rejected(options, message):
 @pytest.mark.parametrize(
     ("options", "words"),
     [
-        ({}, "checks readiness and keeps open connections; kubelets start evenly spread, and no"),
+        ({}, "checks readiness and keeps open connections, with the kubelets spread evenly"),
         (
             {"health_check": "port", "routes": "cp2"},
-            "only the port and keeps open connections; all",
+            "only the port and keeps open connections",
         ),
         ({"endpoint": "virtual_ip"}, "a virtual IP that prefers cp1 and checks readiness"),
         ({"endpoint": "host", "endpoint_host": "cp3"}, "host cp3 alone"),

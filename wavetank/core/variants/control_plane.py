@@ -241,10 +241,16 @@ def describe_control_plane(config: Any) -> Iterator[str]:
     elif cluster is not config and _control_plane_nodes(cluster):
         yield "control plane: no hosts, because the control-plane Nodes do not fit `config`"
     yield f"control plane: assumed {describe_timeouts(config)}"
-    if cluster.precise_outages and cluster.api_servers > 1:
-        yield f"control-plane endpoint: {describe_endpoint(topology)}"
+    yield from (f"control plane: assumed {each}" for each in describe_routes(config))
     if "restore_snapshot" in (*(cluster.user_operations or ()), *cluster.extra_operations):
         yield "after a restore, the built-in safety invariants of Kubernetes are not checked"
+
+
+def describe_routes(config: Any) -> Iterator[str]:
+    """Yield how the clients of a control plane reach its API servers, if it has several."""
+    cluster = cluster_config(config)
+    if cluster and cluster.control_plane and cluster.precise_outages and cluster.api_servers > 1:
+        yield describe_endpoint(cluster.control_plane)
 
 
 def describe_timeouts(config: Any) -> str:
