@@ -90,7 +90,7 @@ def test_an_election_counts_to_the_second(full):
 
 def test_a_takeover_counts_to_the_second(full):
     def crash_holder(limit):
-        cluster = full()
+        cluster = full(closes_connections=True)
         cluster.claim(controllers_reconcile(within=limit))
         assert cluster.inject("crash", 1)
         return cluster
