@@ -14,6 +14,7 @@ from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from tests.apart import ProcessResult, run_in_fork
+from tests.cause_oracle import cause_complaints, causes_are_checked  # noqa: F401
 from tests.clock import HANG_SECONDS, ManualClock
 from tests.real_programs import find_program, require_program
 from tests.registries import restored_registries

@@ -101,6 +101,11 @@ def fails(state):
     assert state is None
 
 
+def has_quorum(state):
+    has_quorum = state is None
+    assert has_quorum
+
+
 def test_a_lost_quorum_is_the_cause_and_not_the_node(start):
     cluster = start(machine=FullMachine)
     assert cluster.inject("crash", 2) and cluster.inject("crash", 3)
@@ -285,7 +290,7 @@ def test_a_refused_member_change_and_a_removal(full):
     assert cause.endswith("member 3 on cp3 in zone-c is down") and "remove a dead member" in remedy
     assert cluster.etcdctl.member_remove(3) and cluster.inject("cut_host", "cp2")
     cluster.run_for(1)
-    assert lines(cluster, fails)[1] == (
+    assert lines(cluster, has_quorum)[1] == (
         "etcd has no quorum, which needs 2 of 2 members since the removal of member 3: "
         "member 2 on cp2 in zone-b is cut off from the other hosts"
     )
@@ -395,7 +400,7 @@ def test_durable(tank_simulation):
 def test_no_query(tank_simulation):
     cluster = tank_simulation("app.yaml", machine=FullMachine)
     cluster.inject("pause_member", 2) and cluster.inject("crash", 3)
-    assert cluster.state.clock < 0
+    assert cluster.state.leader() == 2
 """
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 
 from attrs import evolve
@@ -76,6 +77,7 @@ def _behind_need(history: History, cause: Cause, seen: frozenset[str]) -> Iterat
     else:
         names = [workload_of(history.plane, needed)]
         causes = explain_workload(then, names[0])
+    causes = _seen_from(history, then, causes)
     if not seen.isdisjoint(names):
         text = f"the start waits for itself: {cause.needs} cannot answer until that probe passes"
         yield Cause(
@@ -111,8 +113,18 @@ def _behind_overload(history: History, cause: Cause, seen: frozenset[str]) -> It
         trigger = (then if index is None else then.until(index)).last_disturbance(bool)
         first = [evolve(each, trigger=trigger) for each in first]
     yield from first
-    yield from with_cascade(then, lost, seen)
+    yield from _seen_from(history, then, with_cascade(then, lost, seen))
     yield from explain_inactive_autoscaler(then.plane, workload)
+
+
+def _seen_from(history: History, then: History, causes: Sequence[Cause]) -> tuple[Cause, ...]:
+    """Return the causes of an earlier state, with each ``20 s ago`` counted from the present."""
+    elapsed = history.plane.clock - then.plane.clock
+
+    def shift(match: re.Match[str]) -> str:
+        return f"{int(match[1].replace(',', '')) + elapsed:,} s ago"
+
+    return tuple(evolve(e, text=re.sub(r"(\d[\d,]*) s ago", shift, e.text)) for e in causes)
 
 
 def _cpu_load_in(plane: ControlPlane, name: str) -> int:

@@ -123,6 +123,7 @@ class Cause:
     - ``advice``: a change that it calls for and that no remedy makes, such as more nodes, or "".
     - ``seconds``: how long a container has been starting.
     - ``shortage``, ``needs``: the overload of the pod, and the key of a Service that a probe lacks.
+    - ``details``: the causes in other objects that are behind this one, such as a neighbour's.
     """
 
     kind: CauseKind
@@ -137,6 +138,12 @@ class Cause:
     seconds: int = 0
     shortage: CpuShortage | None = None
     needs: str = ""
+    details: tuple[Cause, ...] = ()
+
+    @property
+    def identity(self) -> tuple[object, ...]:
+        """What two causes share if they state the same fact, perhaps at different times."""
+        return (self.kind, self.pod, self.workload) if self.pod else (self.text,)
 
     def __str__(self) -> str:
         place = self.location

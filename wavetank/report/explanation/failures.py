@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cache, partial
 from typing import Any
 
 from attrs import evolve, frozen
@@ -19,10 +20,12 @@ from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.objects_read import (
     BLOCKED_DRAIN,
+    CONTROL_PLANE_CLAIMS,
     FAILED_CALLS,
     FAILED_WAIT,
     REJECTED_CALL,
     REQUEST_QUERY,
+    SERVICE_QUERIES,
     Query,
     Reads,
 )
@@ -32,19 +35,23 @@ from wavetank.core.traces.trace import CAUSE_TITLE, Trace, with_section
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import origin_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.control_plane_health import is_outage_response
 from wavetank.model.cluster.failing_requests import DENIED
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.restore import RestoreEtcd
 from wavetank.model.cluster.users import Drain
+from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Called, Continued, FailingRequest, Requested
 from wavetank.report.explanation.autoscalers import explain_inactive_autoscaler
+from wavetank.report.explanation.blockers import with_blockers
 from wavetank.report.explanation.budgets import explain_refused_eviction
 from wavetank.report.explanation.cascades import with_cascade
 from wavetank.report.explanation.causes import (
@@ -60,6 +67,11 @@ from wavetank.report.explanation.causes import (
 from wavetank.report.explanation.containers import explain_restarts
 from wavetank.report.explanation.control_plane_checks import explain_call, explain_failover
 from wavetank.report.explanation.deletions import explain_scaling, last_spec_change
+from wavetank.report.explanation.earlier_events import (
+    describe_effect,
+    explain_past_obstacles,
+    surviving_disturbances,
+)
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.lost_writes import explain_lost_write, explain_restore
 from wavetank.report.explanation.outages import (
@@ -82,6 +94,11 @@ from wavetank.report.explanation.workloads import (
 from wavetank.report.relevance import EvidenceMatcher
 
 MAX_LINES = 5
+"""The most lines for the headline, the main causes and their triggers."""
+
+MAX_DETAILS = 3
+MAX_EFFECTS = 3
+MAX_TRIGGERS = 6
 MAX_LINE_LENGTH = 300
 MAX_SUBJECTS = 50
 
@@ -101,6 +118,19 @@ _SIDE_EFFECTS_OF_DRAIN = (
 )
 """These say why other pods have left, and not why a drain is blocked."""
 
+_REFUSALS = {CauseKind.EVICTION_REFUSED, CauseKind.UNREADY_EVICTION_REFUSED, CauseKind.REJECTED}
+"""One of these gets a line even if it is not among the main causes, since it names an object."""
+
+_RETRY = re.compile(r"\bretry\b")
+
+_CONTROL_PLANE_WORD = re.compile(
+    r"leader|election|holder|(^|_)lease|quorum|reconcil|api_server|alarm|^term$", re.IGNORECASE
+)
+"""A statement with such a word asks whether the control plane works."""
+
+_STATUS_WORDS = frozenset({"status", "ready", "conditions", "taints", "deletion_timestamp"})
+"""A statement with one of these words reads what controllers write."""
+
 _COUNTING_WORDS = frozenset({"len", "sum", "replicas", "status"})
 """A statement with one of these words may depend on how many pods there are, or are up."""
 
@@ -119,56 +149,99 @@ _NAMED_TRIGGERS = {CauseKind.EVICTED: Drain, CauseKind.NODE_DOWN: CrashNode}
 class Explanation:
     """What a failed check saw, as a ``headline``, and its ``causes``, the main one first.
 
-    ``advice`` is like that of a cause, for a headline that says the cause itself.
+    - ``advice``: like that of a cause, for a headline that says the cause itself.
+    - ``past``: the obstacles that have passed, but have prolonged the failure.
+    - ``is_about_call``: a client's call has failed, so that a retry might have helped.
     """
 
     headline: str
     causes: tuple[Cause, ...] = ()
     advice: str = ""
+    past: tuple[Cause, ...] = ()
+    is_about_call: bool = False
 
-    def lines(self) -> tuple[str, ...]:
-        """Return at most five lines: the headline, the causes, and what triggered them.
+    def lines(
+        self,
+        disturbances: Sequence[Sequence[Action]] = (),
+        describe: Callable[[Action], str] = lambda action: "",
+    ) -> tuple[str, ...]:
+        """Return the headline, the main causes with their details, and what triggered them.
 
-        A sixth has the remedy for a cause in the control plane, since no fix is searched for that.
+        The text mentions one of each group of ``disturbances``. If that has triggered no cause, its
+        line is what ``describe`` returns. A cause in the control plane ends with its usual remedy,
+        since no fix is searched for that.
         """
-        named = {
-            e.trigger for e in self.causes if isinstance(e.trigger, _NAMED_TRIGGERS.get(e.kind, ()))
-        }
-        triggers = dict.fromkeys(
-            each.trigger.sentence()
-            for each in self.causes
-            if each.trigger is not None and each.trigger not in named
-        )
-        last = [f"triggered by: {'; '.join(list(triggers)[:3])}"] if triggers else []
-        room = MAX_LINES - 1 - len(last)
-        lines = _merge_alike(self.causes, by_text=True)
-        if len(lines) > room:
-            lines = _merge_alike(self.causes, by_text=False)
-        slow = next((each for each in self.causes if each.seconds), None)
-        if slow and any(each.startswith(slow.text) for each in lines[room:]):
-            lines[0] += f"; {slow}"  # it says why the outage lasts, and has no line of its own
-        remedies = [each.advice for each in self.causes if each.advice]
-        if remedies and is_in_control_plane(self.causes):
-            last.append(f"usual remedy: {remedies[-1]}")
-        return tuple(" ".join(each.split()) for each in (self.headline, *lines[:room], *last))
+        rows = list(self._rows())
+        lines = [self.headline, *(text for _, text in rows)]
+        named = {cause.trigger for cause, _ in rows if _names_its_trigger(cause)}
+        causes = (*self.causes, *(cause for cause, _ in rows))
+        triggers = [each.trigger for each in causes if each.trigger is not None]
+        unexplained = [group[0] for group in disturbances if set(triggers).isdisjoint(group)]
+        for index, action in enumerate(dict.fromkeys(unexplained)):
+            if index < MAX_EFFECTS and (effect := describe(action)):
+                lines.append(effect)
+            else:
+                triggers.append(action)
+        if sentences := [*dict.fromkeys(e.sentence() for e in triggers if e not in named)]:
+            lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")
+        if remedy := self._remedy():
+            lines.append(f"usual remedy: {remedy}")
+        return tuple(re.sub(r"(?<=\S)\s+", " ", each).rstrip() for each in lines)
+
+    def _main_causes(self) -> list[Cause]:
+        details = {detail for each in self.causes for detail in each.details}
+        return [each for each in self.causes if each not in details]
+
+    def _rows(self) -> Iterator[tuple[Cause, str]]:
+        """Yield each cause that gets a line, with that line."""
+        causes = self._main_causes()
+        named = {each.trigger for each in causes if _names_its_trigger(each)}
+        has_trigger_line = any(each.trigger not in (None, *named) for each in causes)
+        room = MAX_LINES - (2 if has_trigger_line else 1)
+        rows = _merge_alike(causes, by_text=True)
+        if len(rows) > room:
+            rows = _merge_alike(causes, by_text=False)
+        slow = next((each for each in causes if each.seconds), None)
+        if slow and any(text.startswith(slow.text) for _, text in rows[room:]):
+            # It says why the outage lasts, and has no line of its own.
+            rows[0] = (rows[0][0], f"{rows[0][1]}; {slow}")
+        kinds = {cause.kind for cause, _ in rows[:room]}
+        refusals = [row for row in rows[room:] if row[0].kind in _REFUSALS - kinds]
+        for cause, text in (*rows[:room], *refusals[:1], *_merge_alike(self.past, by_text=True)):
+            yield cause, text
+            details = _merge_alike(cause.details, by_text=False)[:MAX_DETAILS]
+            yield from ((detail, f"  {line}") for detail, line in details)
+
+    def _remedy(self) -> str:
+        """Return the usual remedy for the control plane, without what cannot help this check."""
+        remedies = [each.advice for each in self._main_causes() if each.advice]
+        if not remedies or not is_in_control_plane(self.causes):
+            return ""
+        clauses = remedies[-1].split("; ")
+        kept = (each for each in clauses if self.is_about_call or not _RETRY.search(each))
+        return "; ".join(kept).removeprefix("or ")
 
 
-def _merge_alike(causes: Iterable[Cause], *, by_text: bool) -> list[str]:
-    """Return a line for each cause, in which pods with the same cause follow the first."""
+def _names_its_trigger(cause: Cause) -> bool:
+    return isinstance(cause.trigger, _NAMED_TRIGGERS.get(cause.kind, ()))
+
+
+def _merge_alike(causes: Iterable[Cause], *, by_text: bool) -> list[tuple[Cause, str]]:
+    """Return each cause with its line, in which pods with the same cause follow the first."""
     groups: dict[object, list[Cause]] = {}
     for each in causes:
         text = each.text.replace(_pod_name(each), "") if each.pod else each.text
         is_about_pod = each.pod and _pod_name(each) in each.text.split()
         key = (each.kind, each.about, each.field, text if by_text or not is_about_pod else "")
         groups.setdefault(key, []).append(each)
-    lines = []
+    rows = []
     for first, *others in groups.values():
         names = [name for name in dict.fromkeys(map(_pod_name, others)) if name != _pod_name(first)]
         if len(first.text) > MAX_LINE_LENGTH:
             first = evolve(first, text=f"{first.text[: MAX_LINE_LENGTH - 3]}...")
         also = names[0] if len(names) == 1 else format_count(len(names), "other pod")
-        lines.append(f"{first}; likewise {also}" if any(names) else str(first))
-    return lines
+        rows.append((first, f"{first}; likewise {also}" if any(names) else str(first)))
+    return rows
 
 
 def _pod_name(cause: Cause) -> str:
@@ -200,13 +273,48 @@ def explain_failure_in(
         if asserted or query.state.clock == history.plane.clock:
             headline, causes = explain_call(history, query)
             if causes:
-                return _with_webhook_outage(history, Explanation(headline, tuple(causes)))
+                is_call = query.name not in CONTROL_PLANE_CLAIMS
+                found = Explanation(headline, tuple(causes), is_about_call=is_call)
+                return _with_blockers(history, found)
     words = reads.last_statement_words()
     names = words | {each for query in queries for each in query.args if isinstance(each, str)}
-    found = _with_earlier_causes(history, _explain_check(history, reads, requests), names)
-    if found is None and (causes := explain_failover(history, words)):
+    if found := _explain_check(history, reads, requests):
+        return _with_earlier_causes(history, found, names)
+    causes = list(with_outage(history, (), names))
+    if causes and causes[0].kind in (CauseKind.RESTORE, CauseKind.LOST_WRITE):
+        return Explanation("etcd has lost writes", tuple(causes))
+    if causes and _depends_on_control_plane(history, queries, words):
+        return _with_blockers(history, Explanation("the control plane does not work", (*causes,)))
+    if causes := explain_failover(history, words):
         return Explanation("the control plane has failed over", tuple(causes))
-    return found
+    return None
+
+
+def _depends_on_control_plane(history: History, queries: Sequence[Query], words: set[str]) -> bool:
+    """Return whether a check has read something that an outage of the control plane can change.
+
+    That is the control plane's own state, a status, or a workload that waits for a controller.
+    """
+    if any(map(_CONTROL_PLANE_WORD.search, words)):
+        return True
+    if any(each.name in (*FAILED_CALLS, REQUEST_QUERY, *SERVICE_QUERIES) for each in queries):
+        return True
+    if queries and not words.isdisjoint(_STATUS_WORDS):
+        return True
+    plane = history.plane
+    read = (o for each in queries for o in (each.subject(), *_objects_returned(each)) if o)
+    workloads = {workload_of(plane, e) for e in read if e.kind in (Pod.kind, *WORKLOAD_DEPENDENTS)}
+    answers = (e.response for _, e in history.observations(Answered) if e.process == KUBECTL)
+    if workloads and any(map(is_outage_response, answers)):  # the test's change was not stored
+        return True
+    return any(_awaits_controller(plane, each) for each in workloads)
+
+
+def _awaits_controller(plane: ControlPlane, name: str) -> bool:
+    workload, pods = object_named(plane, name), pods_of_workload(plane, name)
+    if len(pods) != desired_pods(workload) or not all(is_pod_serving(plane, e) for e in pods):
+        return True
+    return bool(workload.status.observed_generation != workload.metadata.generation)
 
 
 def _explain_check(history: History, reads: Reads, requests: Sequence[Any]) -> Explanation | None:
@@ -360,27 +468,17 @@ def _explain_guarantee(run: Run[Any], defect: Defect | None) -> Explanation | No
     return Explanation(finding.evidence[0], tuple(causes)) if causes else None
 
 
-def _with_earlier_causes(
-    history: History, found: Explanation | None, names: set[str]
-) -> Explanation | None:
-    causes = tuple(
-        with_outage(history, with_cascade(history, found.causes if found else ()), names)
-    )
-    if found is None and not causes:
-        return None
-    found = evolve(found or Explanation("the control plane does not work"), causes=causes)
-    return _with_webhook_outage(history, found)
+def _with_earlier_causes(history: History, found: Explanation, names: set[str]) -> Explanation:
+    causes = tuple(with_outage(history, with_cascade(history, found.causes), names))
+    past = tuple(explain_past_obstacles(history, causes))
+    return _with_blockers(history, evolve(found, causes=causes, past=past))
 
 
-def _with_webhook_outage(history: History, found: Explanation | None) -> Explanation | None:
-    """If a request is rejected because a webhook does not answer, add why it does not."""
-    for cause in found.causes if found else ():
-        if found and (service := failing_webhook_service(history.plane, cause)):
-            known = {(each.kind, each.workload, each.pod) for each in found.causes}
-            more = explain_service(history, service, is_pod_ready)
-            new = (each for each in more if (each.kind, each.workload, each.pod) not in known)
-            return evolve(found, causes=(*found.causes, *dict.fromkeys(new)))
-    return found
+def _with_blockers(history: History, found: Explanation) -> Explanation:
+    """Add the objects in the way. Those behind a webhook are also causes, so they get fixes."""
+    causes = with_blockers(history, found.causes)
+    webhooks = (each for each in causes if failing_webhook_service(history.plane, each))
+    return evolve(found, causes=(*causes, *(e for each in webhooks for e in each.details)))
 
 
 def _explain_queries(history: History, queries: Sequence[Query]) -> Explanation | None:
@@ -509,9 +607,21 @@ def with_cause(trace: Trace, run: Run[Any], reads: Reads | None = None) -> Trace
         else:  # an injected defect is the cause, and not a workload
             found = explain_no_convergence(run) if trace.defect is None else None
             found = found or _explain_guarantee(run, defect_of(trace))
+        lines = _format_cause(trace, run, found) if found else ()
     except Exception as error:  # the failure itself must still be reported
         return with_section(trace, CAUSE_TITLE, [f"unknown: wavetank raised {error!r:.200}"])
-    return trace if found is None else with_section(trace, CAUSE_TITLE, found.lines())
+    return with_section(trace, CAUSE_TITLE, lines) if lines else trace
+
+
+def _format_cause(trace: Trace, run: Run[Any], found: Explanation) -> tuple[str, ...]:
+    """Return the lines of a trace's cause, which mention each disturbance that it needs."""
+    history = cache(partial(History.of_run, run))  # most causes need no second look at the run
+    workloads = {
+        e.workload for cause in (*found.causes, *found.past) for e in (cause, *cause.details)
+    }
+    return found.lines(
+        surviving_disturbances(trace), lambda each: describe_effect(history(), each, workloads)
+    )
 
 
 def explain_trace(trace: Trace) -> Trace:

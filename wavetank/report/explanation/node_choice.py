@@ -62,6 +62,17 @@ def blocking_taints(plane: ControlPlane, pod: Pod) -> str:
     return join_first(keys, separator=" or ") if keys and all(taints) else ""
 
 
+def eligible_nodes(plane: ControlPlane, pod: Pod) -> list[Node]:
+    """Return the nodes whose labels and taints admit a pod, apart from the taints of conditions."""
+    eligible = []
+    for node in plane.stored_objects(Node.kind):
+        taints = [e for e in node.spec.taints if not e.key.startswith("node.kubernetes.io/")]
+        is_tolerated = not find_untolerated_taint(taints, pod.spec.tolerations)
+        if is_tolerated and matches_required_node_affinity(pod, node):
+            eligible.append(node)
+    return eligible
+
+
 def _describe_term(term: NodeSelectorTerm, nodes: Sequence[Node]) -> str:
     """Return the first requirement that no node meets, or else the whole term."""
     unmet: list[Requirement] = [

@@ -16,6 +16,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_pairs
 from wavetank.model.scheduler.cache import build_cycle_snapshot
+from wavetank.model.scheduler.filters import insufficient_message
 from wavetank.model.scheduler.memory import SchedulerMemory
 from wavetank.model.scheduler.node_selection import select_node
 from wavetank.model.scheduler.queue import profile_for_pod
@@ -34,6 +35,7 @@ from wavetank.report.explanation.causes import (
 from wavetank.report.explanation.node_choice import (
     blocking_taints,
     describe_unmatched_selector,
+    eligible_nodes,
     explain_lost_capacity,
 )
 from wavetank.report.explanation.node_supply import explain_node_supply
@@ -71,7 +73,7 @@ def explain_pending(
     field = next((path for text, path in _FIELD_BY_REJECTION.items() if text in message), "")
     if "node affinity/selector" in message and not field:
         field = "spec.nodeSelector" if pod.spec.node_selector else "spec.affinity.nodeAffinity"
-    short = [name for name in pod_requests(pod) if f"Insufficient {name}" in message]
+    short = [name for name in lacking_resources(pod, message) if name != "pods"]
     requests = f"; it requests {describe_requests(pod)}" if short else ""
     volumes = list(_explain_claims(plane, pod, message))
     text = f"is Pending: {message}{requests}"
@@ -89,7 +91,14 @@ def explain_pending(
     yield from explain_node_supply(plane, pod)
     if short:
         yield from explain_lost_capacity(start or plane, plane, pod, short[0])
-        yield from _explain_shortage(plane, pod, short[0])
+    for resource in lacking_resources(pod, message)[:1]:
+        yield from explain_shortage(plane, pod, resource)
+
+
+def lacking_resources(pod: Pod, message: str) -> list[str]:
+    """Return the resources of a pod, ``pods`` last, that nodes lack according to a message."""
+    names = (*pod_requests(pod).discard("pods"), "pods")
+    return [each for each in names if insufficient_message(each) in message]
 
 
 def _scheduler_message(plane: ControlPlane, pod: Pod) -> str:
@@ -137,25 +146,33 @@ def _explain_claims(plane: ControlPlane, pod: Pod, message: str) -> Iterator[Cau
             yield Cause(kind=CauseKind.UNSCHEDULABLE, text=text, workload=workload, pod=key_of(pod))
 
 
-def _explain_shortage(plane: ControlPlane, pending: Pod, resource: str) -> Iterator[Cause]:
-    """Yield the workload that has requested the most of a resource."""
-    placed = (e for e in plane.stored_objects(Pod.kind) if e.spec.node_name and not is_terminal(e))
+def explain_shortage(
+    plane: ControlPlane, pending: Pod, resource: str, *, by_others: bool = False
+) -> Iterator[Cause]:
+    """Yield the workload that has requested the most of a resource on the nodes that a pod may use.
+
+    With ``by_others``, it is not the pod's own workload, and it holds enough for that pod.
+    """
+    nodes, workload = eligible_nodes(plane, pending), workload_of(plane, pending)
+    placed = (e for node in nodes for e in plane.pods_on_node(node) if not is_terminal(e))
     amounts = group_pairs(
         (workload_of(plane, pod), pod_requests(pod)[resource])
         for pod in placed
         if pod_requests(pod).get(resource)
     )
+    if by_others:
+        wanted = pod_requests(pending)[resource]
+        amounts = {k: each for k, each in amounts.items() if k != workload and sum(each) >= wanted}
     if not amounts:
         return
     name = max(amounts, key=lambda each: sum(amounts[each]))
-    nodes = plane.stored_objects("Node")
     total = sum(each.status.allocatable.get(resource, 0) for each in nodes)
     used, allocatable = (format_resource_quantity(resource, n) for n in (sum(amounts[name]), total))
     text = (
         f"{display_name(name)} holds the most {resource}: {used} of the nodes' {allocatable}, in "
         f"{format_count(len(amounts[name]), 'pod')}"
     )
-    workload, owner = workload_of(plane, pending), object_named(plane, name)
+    owner = object_named(plane, name)
     if isinstance(owner, CronJob) and (overlap := describe_overlap(owner)):
         kind, field = CauseKind.OVERLAPPING_JOBS, "spec.concurrencyPolicy"
         yield object_cause(kind, plane, owner, f"{text}; {overlap}", field, workload=workload)

@@ -30,7 +30,7 @@ from wavetank.report.explanation.causes import (
     pod_cause,
     template_cause,
 )
-from wavetank.report.explanation.containers import sandbox_of
+from wavetank.report.explanation.containers import explain_restarts, sandbox_of
 from wavetank.report.explanation.cron_jobs import explain_blocked_schedule
 from wavetank.report.explanation.deletions import explain_scaling, last_spec_change
 from wavetank.report.explanation.failed_jobs import explain_failed_job
@@ -53,6 +53,15 @@ PodTest = Callable[[ControlPlane, Pod], bool]
 
 NODE_LOSSES = (CauseKind.NODE_DOWN, CauseKind.NODE_UNREACHABLE, CauseKind.EVICTED)
 _DISRUPTIONS = (*NODE_LOSSES, CauseKind.DELETED, CauseKind.ROLLOUT)
+
+_CONTAINER_FAILURES = (
+    CauseKind.OOM_KILLED,
+    CauseKind.EXITED,
+    CauseKind.HUNG,
+    CauseKind.LIVENESS_PROBE,
+    CauseKind.STARTUP_PROBE,
+    CauseKind.READINESS_PROBE,
+)
 
 _LEAST_TELLING = (CauseKind.ROLLOUT, CauseKind.STARTING)
 
@@ -262,7 +271,10 @@ def _explain_exposure(
 
 
 def _with_rollout(history: History, workload: Any, cause: Cause) -> Cause:
-    """Give a cause the user operation that led to the creation of its pod, if it has no trigger."""
+    """Give a cause the user operation that led to the creation of its pod, if it has no trigger.
+
+    An operation is not blamed for a problem that the workload's earlier pods had too.
+    """
     pod = history.plane.stored_object(Pod.kind, cause.pod) if cause.pod else None
     if cause.trigger is not None or pod is None or workload.kind == Pod.kind:
         return cause
@@ -271,8 +283,20 @@ def _with_rollout(history: History, workload: Any, cause: Cause) -> Cause:
         older = object_named(history.steps[index].before, kind_and_key_of(pod))
         is_new = older is None or older.metadata.uid != pod.metadata.uid
         if is_new and (operation := history.operation_behind(index, write)):
+            if _had_problem(history.steps[index].before, cause):
+                return cause
             return evolve(cause, trigger=operation)
     return cause
+
+
+def _had_problem(before: ControlPlane, cause: Cause) -> bool:
+    """Return whether a workload's containers failed in the same way in an earlier state."""
+    if cause.kind not in _CONTAINER_FAILURES:
+        return False
+    then = History(before)
+    pods = pods_of_workload(before, cause.workload)[:MAX_PODS_EXPLAINED]
+    earlier = (c for pod in pods for c in (*explain_pod(then, pod), *explain_restarts(then, pod)))
+    return any((each.kind, each.field) == (cause.kind, cause.field) for each in earlier)
 
 
 def _explain_absence(history: History, name: str) -> Iterator[Cause]:

@@ -150,8 +150,8 @@ def build_plain_test_trace(
     failure: MachineFailure, defect: str | None, test: str, reads: Reads | None
 ) -> Trace:
     """Return the trace of a machine that the plain test with this pytest ID has driven."""
-    trace, run = _build_trace(failure, defect, observe_plain_test(failure, reads)), failure.run
-    assert trace.machine is not None
+    trace = _build_trace(failure, defect, observe_plain_test(failure, reads), test)
+    run = failure.run
     has_users_actions = any(not type(a).__module__.startswith("wavetank.") for a in run.actions)
     has_users_defect = defect is not None and is_user_defect(defect_named(defect))
     needs_code = has_users_actions or has_users_defect or has_user_extensions(run.model.name)
@@ -159,12 +159,14 @@ def build_plain_test_trace(
         trace,
         driver="plain test",
         made_by=trace.made_by if needs_code else describe_provenance(),
-        machine=evolve(trace.machine, test=test),
     )
 
 
 def _build_trace(
-    failure: MachineFailure, defect: str | None, observed: tuple[Run[Any], Reads] | None
+    failure: MachineFailure,
+    defect: str | None,
+    observed: tuple[Run[Any], Reads] | None,
+    test: str = "",
 ) -> Trace:
     """``observed`` is a run that fails in the same way, with the queries of the failed check."""
     run, file = failure.run, source_file(failure.machine)
@@ -192,6 +194,7 @@ def _build_trace(
         else " ".join((check.__doc__ or "").split()),
         fair_time=failure.fair_time,
         assumptions=failure.start.words() if isinstance(failure.start, Assumptions) else (),
+        test=test,
         needs=tuple(observed[1].needs().items()) if observed else (),
     )
     ends_in_teardown = failure.ends and not failure.is_built_in
