@@ -324,9 +324,12 @@ class Checker(Generic[W]):
         parts = self._component_states(state)
         extra = 0
         if getattr(parts.get("kube"), "infrastructure", None) is not None:
-            from wavetank.invariants.kube.oracle.convergence import rounds_for_boots
+            from wavetank.invariants.kube.oracle.convergence import (
+                rounds_for_back_offs,
+                rounds_for_boots,
+            )
 
-            extra = rounds_for_boots(parts["kube"])
+            extra = rounds_for_boots(parts["kube"]) + rounds_for_back_offs(parts["kube"])
         liveness = self.of_kind(Kind.EVENTUALLY)
         return {each.name: extra + each.rounds(parts[each.component]) for each in liveness}
 

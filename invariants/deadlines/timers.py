@@ -44,6 +44,8 @@ def has_cluster_changed(before: ControlPlane, after: ControlPlane) -> bool:
     new = after.infrastructure
     if old is not new and old and new and old.planned_stops != new.planned_stops:
         return True
+    if old and old.restarts and _has_server_returned(before, after):
+        return True
     if before.machines is not after.machines and before.machines != after.machines:
         return True
     if before.store is after.store:
@@ -52,6 +54,12 @@ def has_cluster_changed(before: ControlPlane, after: ControlPlane) -> bool:
         return True
     events = after.store.events_after(before.store.revision)
     return any(not event.current.key.startswith(_LEASE_KEY_PREFIX) for event in events)
+
+
+def _has_server_returned(before: ControlPlane, after: ControlPlane) -> bool:
+    """An API server can return minutes after the last repair, when its back-off has ended."""
+    stopped = (name for name, server in before.servers.items() if server.cache is None)
+    return any(after.servers[name].cache is not None for name in stopped)
 
 
 def seconds_until_all_polled(plane: ControlPlane) -> int:

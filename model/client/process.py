@@ -306,6 +306,15 @@ def resume_with_response(
     )
 
 
+def resume_without_request(
+    process: Process, around: ProcessEnvironment, running: RunningProgram, response: Response
+) -> ProcessStepResult:
+    """Resume a program whose request is no longer its own, with a stand-in for the response."""
+    step: ProgramStep = resume_program(running.waiting, response)
+    name = running.waiting.program
+    return _run_program(process, around, running.key, name, step, (), beside=running.beside)
+
+
 def _run_program(
     process: Process,
     environment: ProcessEnvironment,

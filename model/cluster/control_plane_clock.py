@@ -31,6 +31,7 @@ from wavetank.model.cluster.request_deadlines import (
     request_delays,
 )
 from wavetank.model.cluster.request_handling import with_request_handler
+from wavetank.model.cluster.restarts import exit_servers_without_etcd, restart_delays
 from wavetank.model.evolve import evolve
 
 MAX_ELECTION_TIMEOUTS_PER_STEP = 4
@@ -38,10 +39,11 @@ MAX_ELECTION_TIMEOUTS_PER_STEP = 4
 
 
 def control_plane_delays(plane: ControlPlane) -> Iterator[int]:
-    """Yield the seconds until each timer of the requests, the health checks, boots and etcd."""
+    """Yield the seconds until each timer of requests, health checks, restarts, boots and etcd."""
     yield from request_delays(plane)
     yield from api_server_check_delays(plane)
     yield from reconnection_delays(plane)
+    yield from restart_delays(plane)
     for stop in infrastructure_of(plane).planned_stops.values():
         if stop.boot_ends is not None:
             yield stop.boot_ends - plane.clock
@@ -87,7 +89,7 @@ def after_time_passed(registry: ControllerRegistry, plane: ControlPlane) -> Clus
                 response = READ_TIMEOUT_RESPONSE if is_read(running) else WRITE_TIMEOUT_RESPONSE
                 plane = with_request_handler(plane, name, number, None)
                 plane = queue_response(plane, name, number, response)
-    booted = end_due_boots(_without_abandoned_work(plane))
+    booted = end_due_boots(exit_servers_without_etcd(_without_abandoned_work(plane)))
     done = run_due_checks(registry, booted.state).preceded_by(*booted.observed)
     done = reconnect_due_clients(registry, done.state).preceded_by(*done.observed)
     deadline = infrastructure_of(plane).etcdctl_deadline

@@ -7,7 +7,7 @@ rotation is enough, and so is one working etcd member behind it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.meta import ObjectMeta
@@ -34,6 +34,7 @@ from wavetank.model.cluster.hosts import (
 )
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind, describe_obstacles
 from wavetank.model.cluster.request_deadlines import MAX_WRITE_SECONDS
+from wavetank.model.cluster.restarts import back_off_end, why_backing_off
 from wavetank.model.cluster.routes import endpoint_obstacle, has_routes, servers_in_rotation
 from wavetank.model.cluster.webhook_delays import admission_seconds, with_hanging_webhooks
 from wavetank.model.etcd.mvcc import Store
@@ -121,8 +122,7 @@ def controller_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
         leaders = [ProcessName(each) for each in plane.controller_leaders(component)]
         obstacles = list(filter(None, map(obstacle, leaders)))
         if not leaders:
-            has_election = plane.processes[replicas[0]].candidacy is not None
-            stalled.append((_NO_LEASE_HOLDER if has_election else _PROCESS_DOWN, component))
+            stalled.append((_leaderless_obstacle(plane, replicas), component))
         elif len(obstacles) == len(leaders):
             stalled.append((obstacles[0], component))
     return tuple(
@@ -154,9 +154,26 @@ def server_obstacle(
         # An API server cannot start without etcd, so that obstacle comes first.
         if obstacle := storage_obstacle(plane, server, request.obj):
             return obstacle
+    if reason := why_backing_off(plane, server):
+        return _back_off_obstacle(f"API server {reason}", host, server)
     if cache is None:
         return Obstacle(ObstacleKind.SERVER_DOWN, f"API server {server} is down", server=server)
     return _webhook_obstacle(plane, cache, request, timeout)
+
+
+def _back_off_obstacle(text: str, host: str, server: str = "") -> Obstacle:
+    remedy = f"restart the kubelet of {host} after the repair, which resets the back-off"
+    return Obstacle(ObstacleKind.RESTART_BACK_OFF, text, server, host, remedy=remedy)
+
+
+def _leaderless_obstacle(plane: ControlPlane, replicas: Sequence[ProcessName]) -> Obstacle:
+    """Return why none of a component's replicas leads."""
+    ends = {back_off_end(plane, each) or 0: each for each in replicas}
+    if end := min(ends):
+        text = f"every replica is in its restart back-off until t={end} s"
+        return _back_off_obstacle(text, plane.host_of(ends[end]))
+    has_election = plane.processes[replicas[0]].candidacy is not None
+    return _NO_LEASE_HOLDER if has_election else _PROCESS_DOWN
 
 
 def _webhook_obstacle(

@@ -61,12 +61,14 @@ class RestoreSnapshot(Action):
 
     - ``snapshot``: the number of the snapshot, from 0 in the order of saving.
     - ``bump``: the value of ``--bump-revision``, which goes with ``--mark-compacted``; 0 for none.
+    - ``ends_back_offs``: whether the user also restarts what is in its restart back-off.
     """
 
     replaces_history: ClassVar[bool] = True
 
     snapshot: int = 0
     bump: int = 0
+    ends_back_offs: bool = False
 
     def sentence(self) -> str:
         how = "with" if self.bump else "without"
@@ -147,6 +149,8 @@ def _restore(plane: ControlPlane, action: RestoreSnapshot) -> ClusterTransition:
     plane = with_infrastructure(
         plane, member_hosts=member_hosts, outages=outages, erased_members=()
     )
+    if action.ends_back_offs:
+        plane = with_infrastructure(plane, restarts=FrozenMap())
     return Transition(apply_outages_to_etcd(plane))
 
 
@@ -162,7 +166,7 @@ BACKUP_RULES: tuple[Rule[ControlPlane], ...] = (
     Rule(
         RestoreSnapshot,
         _restore,
-        lambda plane: (range(len(plane.etcd_snapshots)), (0, DEFAULT_REVISION_BUMP)),
+        lambda plane: (range(len(plane.etcd_snapshots)), (0, DEFAULT_REVISION_BUMP), (False,)),
         _why_not_restore,
         weight=2,
         allowed=allows_etcd_operation(RestoreSnapshot),

@@ -20,6 +20,7 @@ from wavetank.model.cluster.etcd_endpoints import (
     CONNECTION_CLOSED_RESPONSE,
     connected_endpoints,
     is_open,
+    is_watch_connected,
     replicated_etcd_of,
     silence_of,
     working_endpoints,
@@ -123,7 +124,7 @@ def member_to_watch(plane: ControlPlane, server: ApiServer) -> MemberId:
     if why_host_not_running(plane, plane.host_of(server.name)):
         return NO_MEMBER
     etcd = replicated_etcd_of(plane)
-    is_connected = server.member in connected_endpoints(plane, server.name)
+    is_connected = is_watch_connected(plane, server.name)
     node = etcd.group.node(server.member)
     if is_connected and not server.is_initializing:
         if not is_open(plane, server.name, server.member):
@@ -140,6 +141,9 @@ def etcd_call_delays(plane: ControlPlane) -> Iterator[int]:
         for member in connected:
             if silence := silence_of(plane, name, member):
                 yield silence.closes - plane.clock
+        silence = silence_of(plane, name, server.member, of_watch=True)
+        if silence and server.cache is not None and is_watch_connected(plane, name):
+            yield silence.closes - plane.clock
         for handling in server.handling.values():
             if handling.call or len(connected) > 1:
                 yield handling.attempt_ends - plane.clock

@@ -70,8 +70,14 @@ def endpoints_of(plane: ControlPlane, server: str) -> tuple[MemberId, ...]:
     return tuple(member for member in voters if plane.host_of(member) in hosts)
 
 
-def silence_of(plane: ControlPlane, server: str, member: MemberId) -> Silence | None:
-    """Return why a member neither answers nor refuses an API server, or None if it does either."""
+def silence_of(
+    plane: ControlPlane, server: str, member: MemberId, *, of_watch: bool = False
+) -> Silence | None:
+    """Return why a member neither answers nor refuses an API server, or None if it does either.
+
+    ``of_watch`` asks about the connection of a watch. It sends no data that could stay
+    unacknowledged, so only the keepalive closes it.
+    """
     infrastructure = infrastructure_of(plane)
     outages = infrastructure.outages
     if not outages and not infrastructure.planned_stops:
@@ -80,8 +86,9 @@ def silence_of(plane: ControlPlane, server: str, member: MemberId) -> Silence | 
     losses = [(POWER_LOSS, host)]
     if host != server_host:
         losses += [(PARTITION, host), (PARTITION, server_host)]
+    timeout = KEEPALIVE_TIMEOUT if of_watch and plane.config.precise_outages else TCP_USER_TIMEOUT
     silences = [
-        Silence(outages[each] + TCP_USER_TIMEOUT, CONNECTION_TIMEOUT_RESPONSE)
+        Silence(outages[each] + timeout, CONNECTION_TIMEOUT_RESPONSE)
         for each in losses
         if each in outages
     ]
@@ -106,8 +113,17 @@ def connected_endpoints(plane: ControlPlane, server: str) -> tuple[MemberId, ...
     return tuple(each for each in endpoints_of(plane, server) if _seems_open(plane, server, each))
 
 
-def _seems_open(plane: ControlPlane, server: str, member: MemberId) -> bool:
-    silence = silence_of(plane, server, member)
+def is_watch_connected(plane: ControlPlane, server: str) -> bool:
+    """Return whether an API server believes that the member with its watch is connected."""
+    member = plane.servers[server].member
+    is_known = member in endpoints_of(plane, server)
+    return is_known and _seems_open(plane, server, member, of_watch=True)
+
+
+def _seems_open(
+    plane: ControlPlane, server: str, member: MemberId, *, of_watch: bool = False
+) -> bool:
+    silence = silence_of(plane, server, member, of_watch=of_watch)
     if silence is not None:
         return plane.clock < silence.closes
     return replicated_etcd_of(plane).server(member) is not None

@@ -19,6 +19,7 @@ from wavetank.model.cluster.infrastructure import (
     SLOW_DISK,
 )
 from wavetank.model.cluster.request_handling import terminate_process
+from wavetank.model.cluster.restarts import forget_restarts
 from wavetank.model.cluster.servers import stop_api_server
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Observation, Transition
@@ -143,7 +144,7 @@ def stop_host_components(
     cast: ControllerRegistry, plane: ControlPlane, host: str
 ) -> ClusterTransition:
     """Stop the controllers, the API server and the etcd member of a host that is powered off."""
-    plane = end_pauses_of_stopped(plane)
+    plane = forget_restarts(end_pauses_of_stopped(plane), host)
     for name in plane.names:
         if plane.host_of(name) == host and plane.processes[name].up:
             plane = terminate_process(cast, plane, name)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from wavetank.model.cluster.control_plane_config import Host
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.containers import BackOff
 from wavetank.model.semantic_types import MemberId, Moment, ProcessName
 from wavetank.model.values import frozen
 
@@ -48,6 +49,20 @@ class JoinedHost(Host):
 
 
 @frozen
+class Restarts:
+    """What the kubelet of a host knows about the restarts of one static pod (``restarts.py``).
+
+    - ``back_off``: its back-off, or None before its first restart.
+    - ``exited_at``: when it exited, unless it has been started again.
+    - ``exits_at``: when it gives up, if it is an API server that has started and waits for etcd.
+    """
+
+    back_off: BackOff | None = None
+    exited_at: Moment | None = None
+    exits_at: Moment | None = None
+
+
+@frozen
 class Infrastructure:
     """The hosts and the balancer of a control plane.
 
@@ -64,6 +79,7 @@ class Infrastructure:
     - ``disconnected``: the clients whose API server has stopped since they connected, sorted.
     - ``pod_controllers``: the controllers that run in pods, and not on the hosts.
     - ``unready_since``: if there are such controllers, when each API server ceased to be ready.
+    - ``restarts``: the restarts of API servers and controllers, by host and component.
     """
 
     outages: FrozenMap[tuple[str, str], Moment] = FrozenMap()
@@ -78,6 +94,7 @@ class Infrastructure:
     disconnected: tuple[ProcessName, ...] = ()
     pod_controllers: tuple[ProcessName, ...] = ()
     unready_since: FrozenMap[str, Moment] = FrozenMap()
+    restarts: FrozenMap[tuple[str, str], Restarts] = FrozenMap()
 
     def has(self, kind: str, target: str) -> bool:
         """Return whether the target has an outage of this kind."""

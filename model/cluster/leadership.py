@@ -22,6 +22,7 @@ from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.observed import StoppedLeading
 from wavetank.model.cluster.processes import spawn_in_process, start_process, with_process
 from wavetank.model.cluster.request_handling import terminate_process
+from wavetank.model.cluster.restarts import back_off_end, record_exit
 from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
@@ -113,11 +114,22 @@ def terminate_expired_leaders(cast: ControllerRegistry, plane: ControlPlane) -> 
     observations: list[Observation] = []
     for leader in leaders(plane):
         if leader.until is not None and leader.until <= plane.clock:
-            plane = terminate_process(cast, plane, leader.name)
+            plane = _exit_leader(cast, plane, leader)
             observations.append(
                 StoppedLeading(leader.name, "it did not renew its Lease before the deadline")
             )
     return Transition(plane, tuple(observations))
+
+
+def _exit_leader(
+    registry: ControllerRegistry, plane: ControlPlane, leader: ElectionState
+) -> ControlPlane:
+    """End a leader. On a sole host, the replica that stands for its restart shares the back-off."""
+    plane = record_exit(terminate_process(registry, plane, leader.name), leader.name, plane.clock)
+    for each in tuple(election_candidates(plane)):
+        if each.component == leader.component and back_off_end(plane, each.name) is not None:
+            plane = terminate_process(registry, plane, each.name)
+    return plane
 
 
 def _stop_leader(

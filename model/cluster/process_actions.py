@@ -4,6 +4,7 @@ Each action's class, guard and step function are defined here. A guard (``why_no
 reason why the action is not enabled, or None. A ``weight`` sets how often a random run picks the
 action. Processes are named as in ``ControlPlane.names``, informers as in ``ControlPlane.streams``.
 A kubelet on a partitioned node keeps working from its cache, but neither sends nor receives.
+A :class:`Reconcile` of a kubelet first continues a pod sync that is blocked (``blocked_syncs.py``).
 """
 
 from __future__ import annotations
@@ -14,10 +15,15 @@ from itertools import filterfalse
 
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import idle_queued_keys, why_not_reconcile
+from wavetank.model.cluster.blocked_syncs import (
+    can_go_on_without_response,
+    continue_sync,
+    earlier_write,
+)
 from wavetank.model.cluster.choices import informer_choices, process_choices
 from wavetank.model.cluster.clock import clock_rules
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane, split_informer_name
-from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, ControllerRegistry
 from wavetank.model.cluster.endpoint_lag import has_deliverable_event, is_lagging
 from wavetank.model.cluster.heartbeats import awaits_heartbeat
 from wavetank.model.cluster.hosts import (
@@ -31,10 +37,13 @@ from wavetank.model.cluster.processes import deliver_api_response, start_process
 from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
 from wavetank.model.cluster.reconnections import connect_on_start
 from wavetank.model.cluster.request_handling import advance_request_handler, why_request_waits
+from wavetank.model.cluster.restarts import record_start, why_backing_off
 from wavetank.model.cluster.servers import can_catch_up_with_etcd, etcd_catch_up_actions
 from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.domains import Domains, UnboundedDomain
+from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Row, Rule, Schedule, Steps, Transition
+from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY
 from wavetank.model.scheduler.memory import SchedulerMemory
 from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.model.values import frozen
@@ -155,7 +164,7 @@ def _reconcile_candidates(plane: ControlPlane) -> Iterator[Action]:
     return (
         Reconcile(process, key)
         for process in plane.names
-        if plane.processes[process].queue
+        if plane.processes[process].queue or _blocked_sync(plane, process) is not None
         for key in _queued_key_names(plane, process)
     )
 
@@ -199,7 +208,12 @@ def _why_not_reconcile_key(
 ) -> str | None:
     """Return why the process cannot reconcile ``key`` (or any key). It must have listed first."""
     name, informers = controller.name, plane.informers
-    reason = why_not_reconcile(controller, plane.processes[name], key)
+    process = plane.processes[name]
+    if len(process.running) >= controller.workers and _is_independent_kubelet(plane, name):
+        # A real kubelet has a worker for each pod, so one that is blocked holds up no other.
+        blocked = sum(_is_request_blocked(plane, name, number) for number in process.running)
+        controller = evolve(controller, workers=controller.workers + blocked)
+    reason = why_not_reconcile(controller, process, key)
     for stream in () if reason else plane.watched_by(controller):
         if not informers[stream][name].position:
             return "the informer caches have not synced yet"
@@ -222,6 +236,8 @@ def why_not_send_request(plane: ControlPlane, process: ProcessName, number: int)
         return "the API server is down"
     if running.deadline is not None and (reason := why_request_waits(plane, process, number)):
         return reason
+    if len(programs) > 1 and _follows_write_of_pod(plane, process, number):
+        return "an earlier write of the pod has not ended"
     return why_process_is_cut_off(plane, process)
 
 
@@ -230,6 +246,54 @@ def _why_not_receive_response(plane: ControlPlane, process: ProcessName, number:
     if running is None or running.answer is None:
         return "no response is in flight"
     return why_process_is_cut_off(plane, process)
+
+
+def _is_independent_kubelet(plane: ControlPlane, process: ProcessName) -> bool:
+    """Return whether a process is a kubelet that works on containers without its API server."""
+    return plane.config.precise_outages and process.startswith(KUBELET_PREFIX)
+
+
+def _follows_write_of_pod(plane: ControlPlane, name: ProcessName, number: int) -> bool:
+    if not _is_independent_kubelet(plane, name):
+        return False
+    process = plane.processes[name]
+    return earlier_write(process, process.running[number]) is not None
+
+
+def _is_request_blocked(plane: ControlPlane, process: ProcessName, number: int) -> bool:
+    """Return whether only time or a repair can bring a program its response."""
+    running = plane.processes[process].running[number]
+    if not running.sent:
+        return why_not_send_request(plane, process, number) is not None
+    if running.answer is not None or plane.etcd is None:
+        return why_process_is_cut_off(plane, process) is not None
+    from wavetank.model.etcd.quiescence import is_quiescent  # slow to import
+
+    return is_quiescent(plane.etcd)
+
+
+def _blocked_sync(plane: ControlPlane, process: ProcessName, key: str = "") -> int | None:
+    """Return the number of a blocked pod sync that can go on, for ``key`` or for any pod."""
+    programs = plane.processes[process].running
+    if not programs or not _is_independent_kubelet(plane, process):
+        return None
+    machine = plane.machines[_node_of_process(process)]
+    for number, running in programs.items():
+        can_go_on = key in ("", running.key) and can_go_on_without_response(machine, running)
+        if can_go_on and _is_request_blocked(plane, process, number):
+            return number
+    return None
+
+
+def _has_work_on_containers(controller: Controller, plane: ControlPlane) -> bool:
+    """Return whether a kubelet has work that needs no API server."""
+    name = controller.name
+    if not _is_independent_kubelet(plane, name):
+        return False
+    if _blocked_sync(plane, name) is not None:
+        return True
+    has_pod = any(key != HEARTBEAT_QUEUE_KEY for key in idle_queued_keys(plane.processes[name]))
+    return has_pod and _why_not_reconcile_key(controller, plane) is None
 
 
 PROGRAMS_WITH_REQUEST = ProgramSelector(
@@ -256,7 +320,7 @@ def _why_not_restart(plane: ControlPlane, action: Restart) -> str | None:
         return "a user has stopped its host"
     if reason := why_host_not_running(plane, plane.host_of(action.process)):
         return reason
-    return why_process_is_cut_off(plane, action.process)
+    return why_backing_off(plane, action.process) or why_process_is_cut_off(plane, action.process)
 
 
 def _why_not_catch_up(
@@ -267,7 +331,8 @@ def _why_not_catch_up(
         return "the process is down"
     if not _has_pending_work(registry[name], plane):
         return "the process has no pending work"
-    return why_process_is_cut_off(plane, name)
+    reason = why_process_is_cut_off(plane, name)
+    return None if reason and _has_work_on_containers(registry[name], plane) else reason
 
 
 def _has_pending_work(controller: Controller, plane: ControlPlane) -> bool:
@@ -285,6 +350,8 @@ def _has_pending_work(controller: Controller, plane: ControlPlane) -> bool:
     ):
         return True
     if process.running and any(each.answer is not None for each in process.running.values()):
+        return True
+    if process.running and _blocked_sync(plane, name) is not None:
         return True
     return can_catch_up_with_etcd(plane, plane.connections[name])
 
@@ -310,20 +377,23 @@ def _catch_up(
 
     The API server and the informers receive their events, and the process campaigns if that is due.
     It then reconciles each queued key at most once, sending its requests and receiving the
-    responses.
+    responses. A kubelet that is cut off only syncs its pods.
     """
     controller = registry[action.process]
     name = controller.name
     server = plane.connections[name]
-    plane = yield from etcd_catch_up_actions(plane, server)
-    for stream in plane.watched_by(controller):
-        while has_deliverable_event(plane, name, stream):
-            plane = yield _receive_event_action(name, stream)
+    reconciled: set[Hashable] = set()
+    if why_process_is_cut_off(plane, name):
+        reconciled.add(HEARTBEAT_QUEUE_KEY)
+    else:
+        plane = yield from etcd_catch_up_actions(plane, server)
+        for stream in plane.watched_by(controller):
+            while has_deliverable_event(plane, name, stream):
+                plane = yield _receive_event_action(name, stream)
     if plane.processes[name].candidacy is not None:
         campaign = Campaign(name)
         if why_not_campaign(plane, campaign) is None:
             plane = yield campaign
-    reconciled: set[Hashable] = set()
     for _ in range(MAX_CATCH_UP_RECONCILES):
         while plane.processes[name].running:
             receive_answer, send = _first_program_actions(name)
@@ -331,6 +401,8 @@ def _catch_up(
                 plane = yield receive_answer
             elif PROGRAMS_WITH_REQUEST.refuse(plane, send) is None:
                 plane = yield send
+            elif (blocked := _blocked_sync(plane, name)) is not None:
+                plane = yield Reconcile(name, str(plane.processes[name].running[blocked].key))
             else:
                 break
         process = plane.processes[name]
@@ -358,6 +430,17 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
         name, stream = split_informer_name(action.informer)
         return relist(plane, cast[name], stream)
 
+    def on_reconcile(plane: ControlPlane, action: Reconcile) -> ClusterTransition:
+        blocked = _blocked_sync(plane, action.process, action.key)
+        if blocked is not None:
+            return continue_sync(plane, cast[action.process], blocked)
+        return start_reconcile(plane, cast[action.process], action.key)
+
+    def why_not_reconcile_now(plane: ControlPlane, action: Reconcile) -> str | None:
+        reason = _why_not_reconcile_key(cast[action.process], plane, action.key)
+        can_go_on = reason and _blocked_sync(plane, action.process, action.key) is not None
+        return None if can_go_on else reason
+
     def on_answer(plane: ControlPlane, action: ReceiveAnswer) -> ClusterTransition:
         number = PROGRAMS_WITH_RESPONSE.target(plane, action)
         response = plane.processes[action.process].running[number].answer
@@ -369,6 +452,7 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
         return advance_request_handler(plane, cast[action.process], number, True)
 
     def on_restart(plane: ControlPlane, action: Restart) -> ClusterTransition:
+        plane = record_start(plane, action.process)
         connected = connect_on_start(cast, plane, action.process)
         return Transition(start_process(connected.state, cast[action.process]), connected.observed)
 
@@ -384,9 +468,9 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
         Rule(Receive, on_receive, informer_choices, _why_not_receive, weight=12),
         Rule(
             Reconcile,
-            lambda plane, action: start_reconcile(plane, cast[action.process], action.key),
+            on_reconcile,
             _reconcile_choices,
-            lambda plane, action: _why_not_reconcile_key(cast[action.process], plane, action.key),
+            why_not_reconcile_now,
             weight=8,
             candidates=_reconcile_candidates,
         ),

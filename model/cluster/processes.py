@@ -17,6 +17,7 @@ from wavetank.model.client.process import (
     Process,
     ProcessEnvironment,
     ProcessStepResult,
+    RunningProgram,
     enqueue,
     with_program_fields,
 )
@@ -114,6 +115,16 @@ def deliver_api_response(
         process, process_environment(plane, controller), number, response
     )
     return _apply_process_step(plane, controller, result, seen)
+
+
+def resume_unanswered(
+    plane: ControlPlane, controller: Controller, running: RunningProgram, stand_in: Response
+) -> ClusterTransition:
+    """Resume a program whose request has been handed to another program, or dropped."""
+    environment = process_environment(plane, controller)
+    process = plane.processes[controller.name]
+    result = steps.resume_without_request(process, environment, running, stand_in)
+    return _apply_process_step(plane, controller, result)
 
 
 def crash_process(plane: ControlPlane, controller: Controller) -> ControlPlane:

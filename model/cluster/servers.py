@@ -20,6 +20,14 @@ from wavetank.model.cluster.hosts import is_timed, why_host_not_running
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.processes import queue_response
 from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE, with_request_handler
+from wavetank.model.cluster.restarts import (
+    ETCD_WAIT_SECONDS,
+    QUORUM_WAIT_SECONDS,
+    has_back_off,
+    record_start,
+    restarts_of,
+    why_backing_off,
+)
 from wavetank.model.cluster.routes import (
     available_servers,
     has_routes,
@@ -70,7 +78,8 @@ class CrashServer(OfApiServer):
 class RestartServer(OfApiServer):
     """An API server that is down restarts and lists all objects from etcd.
 
-    If an earlier list is still pending, the server abandons it and lists again.
+    If an earlier list is still pending, the server abandons it and lists again. A server on a host
+    also starts without etcd, and then exits unless it can list in time (``restarts.py``).
     """
 
     def sentence(self) -> str:
@@ -220,14 +229,19 @@ def stop_api_server(
 
 def _restart_api_server(plane: ControlPlane, action: RestartServer) -> ClusterTransition:
     server = plane.servers[action.server]
+    if plane.config.precise_outages:  # the new process opens a new watch
+        plane = evolve(plane, stalled=tuple(each for each in plane.stalled if each != server.name))
     if plane.etcd is not None:
         from wavetank.model.cluster.replicated_etcd import start_etcd_list
 
         if is_timed(plane):
             from wavetank.model.cluster.etcd_endpoints import working_endpoints
 
-            member = working_endpoints(plane, server.name)[0]
-            connected = plane.with_api_server(evolve(server, member=member))
+            members = working_endpoints(plane, server.name)
+            if not members:
+                return Transition(_start_without_etcd(plane, server.name))
+            plane = record_start(plane, server.name)
+            connected = plane.with_api_server(evolve(server, member=members[0]))
             return start_etcd_list(connected, action.server)
         if server.listing not in plane.etcd.client(server.name).calls:
             return start_etcd_list(plane, action.server)
@@ -235,6 +249,14 @@ def _restart_api_server(plane: ControlPlane, action: RestartServer) -> ClusterTr
         listing = start_etcd_list(evolve(plane, etcd=given_up.state), action.server)
         return listing.preceded_by(*given_up.observed)
     return Transition(plane.with_api_server(start_api_server(server, plane.store)))
+
+
+def _start_without_etcd(plane: ControlPlane, server: str) -> ControlPlane:
+    from wavetank.model.cluster.etcd_endpoints import endpoints_of, is_open
+
+    is_reached = any(is_open(plane, server, member) for member in endpoints_of(plane, server))
+    waits = QUORUM_WAIT_SECONDS if is_reached else ETCD_WAIT_SECONDS
+    return record_start(plane, server, waits=waits)
 
 
 def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
@@ -246,13 +268,23 @@ def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
     if plane.etcd is None:
         return None
     if is_timed(plane):
-        from wavetank.model.cluster.etcd_endpoints import working_endpoints
-
-        if server.listing:
-            return "the API server is already starting"
-        return None if working_endpoints(plane, server.name) else "it cannot read from etcd"
+        return _why_not_restart_timed(plane, server)
     down = plane.etcd.server(server.member) is None
     return "the API server's etcd member is down" if down else None
+
+
+def _why_not_restart_timed(plane: ControlPlane, server: ApiServer) -> str | None:
+    from wavetank.model.cluster.etcd_endpoints import endpoints_of, working_endpoints
+
+    if server.listing:
+        return "the API server is already starting"
+    if reason := why_backing_off(plane, server.name):
+        return reason
+    if not endpoints_of(plane, server.name):  # ``kubeadm join`` starts it together with its member
+        return "it cannot read from etcd"
+    if has_back_off(plane, server.name) and restarts_of(plane, server.name).exits_at is None:
+        return None
+    return None if working_endpoints(plane, server.name) else "it cannot read from etcd"
 
 
 def _switch_api_server(

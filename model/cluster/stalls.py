@@ -2,7 +2,7 @@
 
 Only the watch stalls; reads and writes that go to etcd still work. Connected processes receive no
 new events, and a process that restarts against this server starts from stale state
-(kubernetes/kubernetes issue 59848).
+(kubernetes/kubernetes issue 59848). A restart of the API server ends the stall.
 """
 
 from __future__ import annotations

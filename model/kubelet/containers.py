@@ -50,12 +50,14 @@ class KubeletMemory:
     - ``has_begun``: whether it has run admission for the pods that existed at startup.
     - ``refused``: the rejection reasons from that admission, by pod UID.
     - ``untold``: rejected pods whose status write failed, with that status, by key.
+    - ``unreported``: the keys of other pods whose latest sync could not store their status.
     """
 
     back_offs: BackOffs = FrozenMap()
     has_begun: bool = False
     refused: FrozenMap[Uid, str] = FrozenMap()
     untold: FrozenMap[ObjectKey, Pod] = FrozenMap()
+    unreported: tuple[ObjectKey, ...] = ()
 
 
 def _backoff_delay(back_off: BackOff | None, finished_at: int) -> int:

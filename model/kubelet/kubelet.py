@@ -3,8 +3,9 @@
 Models ``syncLoop``, pod admission, the status manager and the lease controller (pkg/kubelet). The
 kubelet is modelled as a controller whose keys are pod keys or :data:`HEARTBEAT_QUEUE_KEY`. It works
 from its own cache, even while partitioned, and discovers the running containers when it starts. It
-reports the current state before changing it. It deletes a Pod object only after the containers have
-stopped, and only if the UID still matches. Its in-memory state is defined in ``containers.py``.
+reports the current state before changing it, unless the write is blocked (``status_manager.py``).
+It deletes a Pod object only after the containers have stopped, and only if the UID still matches.
+Its in-memory state is defined in ``containers.py``.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from wavetank.model.client.effects import (
     Reconciled,
     Reconciling,
     Remember,
+    try_again,
 )
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -119,7 +121,12 @@ def reconcile(view: View, key: str) -> Reconciling:
     if not memory.has_begun:
         yield from admit_pods_on_startup(view, memory)
     if key == HEARTBEAT_QUEUE_KEY:
+        if memory.unreported:
+            yield Enqueue(memory.unreported)
         return (yield from heartbeat(view))
+    if key in memory.unreported:
+        memory = evolve(memory, unreported=tuple(each for each in memory.unreported if each != key))
+        yield Remember(memory)
     # Retry the status write of a rejected pod, without running admission again.
     if unreported := memory.untold.get(key):
         yield Remember(evolve(memory, untold=memory.untold.discard(key)))
@@ -299,9 +306,18 @@ def sync_running_pod(
         return None
     if any(containers_to_start(pod, sandbox.containers)):
         waits.append((yield from start_containers(pod, sandbox)))
+        starts = _starts_of(sandbox)
         sandbox = (yield InspectMachine()).pods.get(sandbox.uid, sandbox)
+        has_started = _starts_of(sandbox) != starts
+        if has_started and sandbox.key in (yield Recall()).unreported:
+            # No event of the pod will cause the sync that follows each start of a container.
+            return try_again("its status is not stored")
     due = [*filter(None, waits), *seconds_until_probe_changes(pod, sandbox, now)]
     return Reconciled(min(due)) if due else None
+
+
+def _starts_of(sandbox: Sandbox) -> list[tuple[int | None, int]]:
+    return [(run.started_at, run.restarts) for run in sandbox.containers]
 
 
 def reject_pod(pod: Pod, reason: str, now: int) -> Program[Effect, Any, None]:

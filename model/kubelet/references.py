@@ -59,12 +59,14 @@ class ConfigReference:
 class ResolvedReferences:
     """Result of reading references: the ``versions`` found, and a message if any is ``missing``.
 
-    ``config_maps`` has the data of the ConfigMaps among them.
+    ``config_maps`` has the data of the ConfigMaps among them. ``is_unknown`` says that the API
+    server gave no answer about one.
     """
 
     versions: ResourceVersions = FrozenMap()
     missing: str = ""
     config_maps: ConfigMapData = FrozenMap()
+    is_unknown: bool = False
 
 
 def has_refreshable_volume(pod: Pod) -> bool:
@@ -149,7 +151,7 @@ def resolve_references(
             if isinstance(answer.obj, ConfigMap):
                 config_maps = config_maps.set(answer.obj.metadata.name, answer.obj.data)
         elif answer.code != 404:
-            return ResolvedReferences(versions, f"{each.name}: {answer.reason}")
+            return ResolvedReferences(versions, f"{each.name}: {answer.reason}", is_unknown=True)
         elif not each.optional:
             name = each.key.partition("/")[2]
             return ResolvedReferences(versions, f'{each.kind.lower()} "{name}" not found')

@@ -196,6 +196,11 @@ def resolve_start_prerequisites(
             blocked_by[run.name] = f"{reason}: {container.image}: not found"
             continue
         resolved = yield from resolve_references(env_references(pod, container), machine.granted)
+        if resolved.is_unknown and machine.precise_outages and run.started_at is not None:
+            # The previous environment stands for the kubelet's cache of ConfigMaps and Secrets.
+            env_versions[run.name] = run.given
+            config_maps[run.name] = run.hook_config
+            continue
         env_versions[run.name] = resolved.versions
         if data := config_for_hooks(container, resolved.config_maps):
             config_maps[run.name] = data

@@ -131,7 +131,8 @@ class Machine:
     - ``gone``: whether the machine has been removed permanently.
     - ``restarts``: restart counts by pod and container, which survive a power failure on disk.
     - ``allocations``: the allocated sizes of resized pods at the last power failure, also on disk.
-    - ``durations``, ``precise_kubelet``, ``fails_interrupted_runs``: as in ``KubeConfig``.
+    - ``durations``, ``precise_kubelet``, ``fails_interrupted_runs``, ``precise_outages``: as in
+      ``KubeConfig``.
     - ``shutdown_since``: when its graceful shutdown began, on the node's clock, or None.
     - ``quorum_members``: the images and workload keys whose scripted containers wait for a quorum.
     """
@@ -155,6 +156,7 @@ class Machine:
     fails_interrupted_runs: bool = field(default=False, metadata={"digest": False})
     shutdown_since: Moment | None = None
     quorum_members: frozenset[str] = field(default=frozenset(), metadata={"digest": False})
+    precise_outages: bool = field(default=False, metadata={"digest": False})
 
     @property
     def name(self) -> str:

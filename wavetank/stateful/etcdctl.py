@@ -25,7 +25,7 @@ from wavetank.model.cluster.etcdctl import (
     next_spare_member,
     resolve_endpoint,
 )
-from wavetank.model.cluster.hosts import all_hosts, topology_of
+from wavetank.model.cluster.hosts import all_hosts, infrastructure_of, topology_of
 from wavetank.model.cluster.replicated_etcd import ETCDCTL_CLIENT
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.etcd.backend import db_size, size_in_use
@@ -205,7 +205,8 @@ class Etcdctl:
                 f"snapshot_restore: expected the answer of snapshot_save(), found {snapshot!r:.80}"
             )
         checked_count("snapshot_restore", "bump_revision", bump_revision)
-        restore = RestoreSnapshot(snapshot.snapshot or 0, bump_revision)
+        ends_back_offs = restart_api_servers and bool(infrastructure_of(self._plane).restarts)
+        restore = RestoreSnapshot(snapshot.snapshot or 0, bump_revision, ends_back_offs)
         if not take_extra_operation(self._execution, restore):
             raise BadInput("snapshot_restore: none of etcd's hosts has power; heal one first")
         for name, server in self._plane.servers.items() if restart_api_servers else ():

@@ -83,6 +83,20 @@ def rounds_for_boots(plane: ControlPlane) -> int:
     return ceil(max(waits, default=0) / SECONDS_PER_ROUND)
 
 
+def rounds_for_back_offs(plane: ControlPlane) -> int:
+    """Return the rounds until every API server and controller that has exited can have started.
+
+    An API server that waits for etcd may exit once more, and then has its next delay.
+    """
+    restarts = plane.infrastructure.restarts.values() if plane.infrastructure else ()
+    ends = (
+        since + each.back_off.seconds
+        for each in restarts
+        if each.back_off is not None and (since := each.exits_at or each.exited_at)
+    )
+    return ceil((max((plane.clock, *ends)) - plane.clock) / SECONDS_PER_ROUND)
+
+
 @memoize_last_call
 def rounds_for_slow_containers(plane: ControlPlane) -> int:
     """Return the rounds that start-up and shutdown add if a workload's pods go one by one.

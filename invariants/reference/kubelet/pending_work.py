@@ -46,7 +46,8 @@ LEASE_RENEW_INTERVAL = 10
 
 
 def _is_queued_or_syncing(process: Process, key: str) -> bool:
-    return key in process.queue or process.works_on(key)
+    """A write that a sync has left behind counts as part of that sync."""
+    return key in process.queue or any(each.key == key for each in process.running.values())
 
 
 def _next_sync_time(process: Process, key: str) -> int | None:
@@ -215,12 +216,14 @@ def kubelet_does_not_hot_loop(
     after: ControlPlane,
     observed: tuple[Answered | ReconcileRan, ...],
 ) -> Iterator[str]:
-    """A kubelet syncs a pod again immediately only after a failed request."""
+    """A kubelet syncs a pod again immediately only after a failed or a blocked request."""
     if any(isinstance(each, Answered) and not each.response.ok for each in observed):
         return
     for event in observed:
-        if isinstance(event, ReconcileRan) and event.requeue_after is not None:  # noqa: SIM102
-            if event.requeue_after <= 0:
+        if isinstance(event, ReconcileRan) and event.requeue_after is not None:
+            programs = after.processes[event.process].running.values()
+            is_blocked = any(each.beside and each.key == event.key for each in programs)
+            if event.requeue_after <= 0 and not is_blocked:
                 yield f"{event.sentence()}, and syncs it again at once, although no request failed"
 
 

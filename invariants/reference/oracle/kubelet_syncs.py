@@ -73,7 +73,7 @@ def view_for_pod_sync(before: ControlPlane, node: str, key: str) -> View:
     """
     process = before.processes[ProcessName(KUBELET_PREFIX + node)]
     for running in process.running.values():
-        if running.key == key:
+        if running.key == key and not running.beside:
             # The first argument of a sync's program is its view of the caches.
             view: View = running.waiting.arguments[0]
             return view
@@ -179,6 +179,8 @@ def _live_and_deleted_pod_syncs(
         if pod is None:
             continue
         if event.key in process.queue:  # the pod changed during the sync
+            continue
+        if process.works_on(event.key):  # only a write that an earlier sync left behind has ended
             continue
         if not is_terminal(pod):
             sandbox = machine.pods.get(pod.metadata.uid)

@@ -97,7 +97,7 @@ def test_caches_keep_answering_until_they_give_up_on_a_leaderless_member(full):
     cluster.run_for(60)
     assert other.list(cached=True).code == 503  # its liveness probe has stopped it
     cluster.heal()
-    cluster.run_for(10)
+    cluster.run_for(12)  # the API servers restart at 111 s
     assert other.create("new")
     assert cluster.run_until(lambda: survivor.watched() == ("new", "old"), within=0)
     assert scales(cluster)

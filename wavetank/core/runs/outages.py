@@ -16,6 +16,8 @@ from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.host_faults import OfHost
 from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.programs import OfProgram
+from wavetank.model.cluster.servers import RestartServer
+from wavetank.model.cluster.stalls import ResumeServer
 from wavetank.model.fault_impact import impact_of
 from wavetank.model.interface import Action, Model
 
@@ -51,6 +53,8 @@ class ActiveOutages:
             for repair in {*all_repairs(self._model, before)} - {*all_repairs(self._model, after)}:
                 self.release(repair)
             return True
+        if isinstance(action, RestartServer):
+            self._forget_ended_stall(control_plane_of(after), action.server)
         if self.late:
             self.late.pop(action, None)
         if self._unready_pod_uids:
@@ -92,6 +96,10 @@ class ActiveOutages:
                     relist.informer not in old_plane.streams or self._model.why_not(before, relist)
                 )
             )
+
+    def _forget_ended_stall(self, plane: ControlPlane, server: str) -> None:
+        if server not in plane.stalled:
+            self.release(ResumeServer(server))
 
     def _forget_replaced_pods(self, plane: ControlPlane) -> None:
         """End the failing probes of pods that are gone. A successor may have the same name."""

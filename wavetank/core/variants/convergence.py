@@ -48,7 +48,8 @@ def pending_work(state: Any) -> list[str]:
     """Return what keeps a state from being converged; empty if it is.
 
     A cluster is converged when its workloads are rolled out and available, the proxies know their
-    endpoints and no host is booting. A Raft group is converged when it has a leader.
+    endpoints, no host is booting and no restart back-off is pending. A Raft group is converged
+    when it has a leader.
     """
     plane = getattr(state, "plane", state)
     if isinstance(plane, ControlPlane):
@@ -56,9 +57,24 @@ def pending_work(state: Any) -> list[str]:
         if not pending and any(propagation_delays(plane)):
             return ["endpoint changes have not reached kube-proxy"]
         stops = plane.infrastructure.planned_stops.items() if plane.infrastructure else ()
-        return pending + [f"host {host} is booting" for host, stop in stops if stop.boot_ends]
+        pending += [f"host {host} is booting" for host, stop in stops if stop.boot_ends]
+        return [*pending, *_pending_restarts(plane)]
     group = getattr(state, "group", state)
     return [] if group.leaders() else ["no leader is elected"]
+
+
+def _pending_restarts(plane: ControlPlane) -> Iterator[str]:
+    """Yield what has exited and will start again. An API server without etcd would only exit."""
+    restarts = plane.infrastructure.restarts if plane.infrastructure else {}
+    for (host, name), each in restarts.items():
+        if each.exited_at is None and each.exits_at is None:
+            continue
+        if name in plane.servers:
+            from wavetank.model.cluster.etcd_endpoints import working_endpoints  # slow to import
+
+            if not working_endpoints(plane, name):
+                continue
+        yield f"{name} on {host} is waiting for its restart"
 
 
 def pending_objects(plane: ControlPlane) -> list[tuple[str, str]]:

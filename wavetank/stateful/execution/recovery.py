@@ -9,7 +9,10 @@ from wavetank.core.runs.run import Run
 from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.kube.oracle.convergence import rounds_for_slow_containers
+from wavetank.invariants.kube.oracle.convergence import (
+    rounds_for_back_offs,
+    rounds_for_slow_containers,
+)
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.execution.application_recovery import check_recovered, play_out_recovery
@@ -116,6 +119,8 @@ def converge_before_teardown(execution: Execution[Any]) -> None:
 def _converge(execution: Execution[Any], limit: int, is_extended: bool) -> bool:
     """Take at most ``limit`` rounds; if ``is_extended``, also those that slow containers need."""
     was_converged, rounds, extra = False, 0, 0
+    if limit >= DEFAULT_ROUNDS and cluster_config(execution.run.config) is not None:
+        limit += rounds_for_back_offs(control_plane_of(execution.run.state))
     while rounds < limit + extra:
         if is_extended:  # the limit does not shrink when a slow pod has gone
             extra = max(extra, rounds_for_slow_containers(control_plane_of(execution.run.state)))
