@@ -21,7 +21,7 @@ from wavetank.model.cluster.hosts import (
     why_host_not_running,
     with_infrastructure,
 )
-from wavetank.model.cluster.restarts import SHUTDOWN_SECONDS, record_exit
+from wavetank.model.cluster.restarts import record_failed_probe
 from wavetank.model.cluster.routes import OUTSIDE_CLIENTS, has_routes
 from wavetank.model.cluster.routes import servers_in_rotation as servers_in_rotation
 from wavetank.model.cluster.servers import close_client_watches, move_process, stop_api_server
@@ -171,8 +171,7 @@ def _act_on(
     registry: ControllerRegistry, plane: ControlPlane, condition: str, server: str
 ) -> ClusterTransition:
     if condition == UNHEALTHY:
-        plane = record_exit(plane, server, plane.clock + SHUTDOWN_SECONDS)
-        return stop_api_server(registry, plane, server)
+        return stop_api_server(registry, record_failed_probe(plane, server), server)
     if condition == LEADERLESS:
         plane = plane.with_api_server(evolve(plane.servers[server], is_initializing=True))
         return Transition(close_client_watches(registry, plane, server))

@@ -55,11 +55,18 @@ class Restarts:
     - ``back_off``: its back-off, or None before its first restart.
     - ``exited_at``: when it exited, unless it has been started again.
     - ``exits_at``: when it gives up, if it is an API server that has started and waits for etcd.
+    - ``killed_at``: when it is killed for its failed liveness probe, unless it has been restarted.
     """
 
     back_off: BackOff | None = None
     exited_at: Moment | None = None
     exits_at: Moment | None = None
+    killed_at: Moment | None = None
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether it has stopped, and does not work again yet."""
+        return (self.exited_at, self.exits_at, self.killed_at) != (None, None, None)
 
 
 @frozen

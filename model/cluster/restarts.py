@@ -30,7 +30,7 @@ QUORUM_WAIT_SECONDS = 62
 SHUTDOWN_SECONDS = 14
 """Seconds from when an API server that has failed its liveness probe stops serving, until SIGKILL.
 
-Its hanging requests use up the grace period. Recordings have the exit 107 to 111 s after the fault.
+Its hanging requests use up the grace period. Recordings have the exit 104 to 112 s after the fault.
 """
 
 _NO_RESTARTS = Restarts()
@@ -62,6 +62,8 @@ def _with_restarts(plane: ControlPlane, name: str, restarts: Restarts) -> Contro
 
 
 def _seconds_left(restarts: Restarts, now: Moment) -> int:
+    if restarts.killed_at is not None:
+        return max(restarts.killed_at - now, 0)
     if restarts.exited_at is None:
         return 0
     return remaining_backoff_seconds(restarts.back_off, restarts.exited_at, now)
@@ -76,12 +78,26 @@ def back_off_end(plane: ControlPlane, name: str) -> Moment | None:
 def why_backing_off(plane: ControlPlane, name: str) -> str | None:
     """Return that an API server or a process is in its back-off, and until when; or None."""
     end = back_off_end(plane, name)
-    return None if end is None else f"{name} is in its restart back-off until t={end} s"
+    if end is None:
+        return None
+    if restarts_of(plane, name).killed_at is not None:
+        return f"{name} has failed its liveness probe, and shuts down until t={end} s"
+    return f"{name} is in its restart back-off until t={end} s"
 
 
 def record_exit(plane: ControlPlane, name: str, at: Moment) -> ControlPlane:
     """Record that an API server or a process exits ``at`` that time."""
     return _with_restarts(plane, name, Restarts(restarts_of(plane, name).back_off, exited_at=at))
+
+
+def record_failed_probe(plane: ControlPlane, server: str) -> ControlPlane:
+    """Record that an API server stops serving because of its liveness probe.
+
+    As for any container, the sync that kills it also restarts it, and adds no back-off.
+    """
+    back_off = restarts_of(plane, server).back_off
+    killed = Restarts(back_off, killed_at=plane.clock + SHUTDOWN_SECONDS)
+    return _with_restarts(plane, server, killed)
 
 
 def record_start(plane: ControlPlane, name: str, *, waits: int = 0) -> ControlPlane:

@@ -90,9 +90,9 @@ def rounds_for_back_offs(plane: ControlPlane) -> int:
     """
     restarts = plane.infrastructure.restarts.values() if plane.infrastructure else ()
     ends = (
-        since + each.back_off.seconds
+        since + (each.back_off.seconds if each.back_off else 0)
         for each in restarts
-        if each.back_off is not None and (since := each.exits_at or each.exited_at)
+        if (since := each.exits_at or each.exited_at or each.killed_at)
     )
     return ceil((max((plane.clock, *ends)) - plane.clock) / SECONDS_PER_ROUND)
 

@@ -24,8 +24,8 @@ def lose_the_only_member(full, seconds):
     return cluster
 
 
-# Killed at 111 s. It then starts at 111, 141, 181, 241, 341, 521 and 841 s, and exits 20 s later.
-@pytest.mark.parametrize(("repair", "returns"), [(100, 111), (170, 181), (600, 841), (850, 850)])
+# Killed at 111 s. It then starts at 111, 131, 161, 201, 261, 361, 541 and 861 s, and exits 20 s later.
+@pytest.mark.parametrize(("repair", "returns"), [(100, 111), (190, 201), (600, 861), (870, 870)])
 def test_an_api_server_returns_when_its_back_off_ends(full, repair, returns):
     cluster = lose_the_only_member(full, repair)
     cluster.heal()
@@ -35,14 +35,14 @@ def test_an_api_server_returns_when_its_back_off_ends(full, repair, returns):
 def test_an_api_server_waits_longer_for_a_member_without_a_quorum(full):
     cluster = full(hosts=2)
     assert cluster.inject("crash", 2)
-    cluster.run_for(600)
+    cluster.run_for(700)
     cluster.heal()
-    assert 600 + seconds_until(cluster, lambda state: state.plane.servers["api-1"].cache) == 731
+    assert 700 + seconds_until(cluster, lambda state: state.plane.servers["api-1"].cache) == 793
 
 
 def test_the_obstacle_names_the_back_off_and_converge_waits_for_it(full):
-    cluster = lose_the_only_member(full, 545)
-    end = cluster.state.clock - 545 + 841
+    cluster = lose_the_only_member(full, 565)
+    end = cluster.state.clock - 565 + 861
     cluster.heal()
     cluster.run_for(5)
     obstacle = write_obstacles(cluster.state.plane)[0]

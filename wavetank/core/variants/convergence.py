@@ -67,7 +67,7 @@ def _pending_restarts(plane: ControlPlane) -> Iterator[str]:
     """Yield what has exited and will start again. An API server without etcd would only exit."""
     restarts = plane.infrastructure.restarts if plane.infrastructure else {}
     for (host, name), each in restarts.items():
-        if each.exited_at is None and each.exits_at is None:
+        if not each.is_pending:
             continue
         if name in plane.servers:
             from wavetank.model.cluster.etcd_endpoints import working_endpoints  # slow to import
