@@ -32,7 +32,7 @@ def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
         str(tmp_path),
     )
     assert code == 0, out
-    assert out.splitlines()[-1].startswith("no errors, 1 note; checked ")
+    assert out.splitlines()[-1].startswith("no errors in 1 workload, 1 note; ")
     assert "[node-loss-outage,zone-loss-outage]" in out
 
 

@@ -40,9 +40,9 @@ def test_notes_name_their_workloads_and_agree_with_the_summary(check):
     init = {"initContainers": [container("init", image="example/main:1")]}
     database = workload_with_service("db", kind="StatefulSet", pod=init)
     out = check([*workload_with_service("api"), *database, budget("db", maxUnavailable=1)]).out
-    findings = out.partition("\nService ")[0]
+    findings = out.partition("\noperation timelines: ")[0]
     notes = [" ".join(each.split()) for each in findings.split("note: ")[1:]]
-    assert f"no errors, {len(notes)} notes;" in out
+    assert f"no errors in 2 workloads, {len(notes)} notes;" in out
     assert all(" would " in each and " fix: " in each and each.endswith("]") for each in notes)
     (one_pod,) = (each for each in notes if "one pod" in each)
     assert "(1 also in a rollout): api (stateless), db (stateful)" in one_pod

@@ -135,7 +135,7 @@ def test_named_path_may_not_go_through_a_tracked_link(check, flags):
 def test_named_path_may_be_the_users_own_link(check):
     write_files({"../rendered/shop.yaml": IDLE})
     link("built", "../rendered")
-    assert "checked 1 workload" in check("built")[1]
+    assert "no errors in 1 workload" in check("built")[1]
 
 
 def test_old_version_is_confined_too(check):

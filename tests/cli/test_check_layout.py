@@ -88,7 +88,7 @@ def test_the_last_screen_has_the_table_and_the_verdict(terminal, check, tmp_path
     lines = STYLE.sub("", check()[1]).splitlines()
     assert [each for each in lines if len(each) > 70] == []
     screen = "\n".join(lines[-23:])
-    assert "\nService " in f"\n{screen}" and "\nweb " in screen and "\nno errors, " in screen
+    assert "\nService " in f"\n{screen}" and "\nweb " in screen and "\nno errors in " in screen
     assert "+  replicas: 2" not in lines
     assert "+  replicas: 2" in (tmp_path / "traces/fixes.patch").read_text()
 
@@ -104,7 +104,7 @@ def test_an_interrupt_of_the_patch_keeps_the_report_and_its_exit_code(check, mon
     report, rest = out.split("\npatch: interrupted")
     assert code == 1 and "down 7 min" in report
     *lines, verdict = report.splitlines()
-    assert verdict == "no errors, 2 notes; searching for a patch"
+    assert verdict == "no errors in 1 workload, 2 notes; searching for a patch"
     code, out = check("--no-patch")
     assert code == 0 and out.splitlines() == [*lines, rest.splitlines()[-1]]
     assert not (tmp_path / "traces/fixes.patch").exists()

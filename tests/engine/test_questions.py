@@ -293,7 +293,7 @@ def test_the_last_line_counts_undecided_cells(check, monkeypatch):
     monkeypatch.setattr("wavetank.checks.runner.QUESTION_STEPS_FACTOR", 0)
     code, out = check(app(replicas=1), "--no-patch")
     assert code == 0
-    assert ", 6 undecided cells; checked 1 workload" in out.splitlines()[-1]
+    assert ", 6 undecided cells; " in out.splitlines()[-1]
     answers = json.loads(check(app(replicas=1), "--format", "json", "--no-patch")[1])["answers"]
     assert answers[0]["drain"]["survives"] is None
 

@@ -33,6 +33,7 @@ from wavetank.manifests.documents import digest_of
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
 from wavetank.manifests.inventory.kinds import describe_unchecked_input
 from wavetank.manifests.inventory.prepared_input import prepare_manifests as prepare_manifests
+from wavetank.manifests.inventory.prepared_input import prepare_without_templates
 from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedError, SourceLocation
 from wavetank.manifests.read import InputCompleteness
@@ -64,7 +65,7 @@ def check_environments(
         prepared = []
         for environment in repository.environments:
             renderer.on_progress(f"validating {environment.name}")
-            manifests = prepare_manifests(environment)
+            manifests = prepare_without_templates(environment)
             prepared.append(
                 (environment.name, evolve(manifests, passed_over=repository.passed_over))
             )

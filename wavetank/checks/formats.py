@@ -48,6 +48,8 @@ UNREAD_INPUT_ENTRY_TYPES = (
 )
 """The names and severities under which unread input is reported. Neither can be accepted."""
 
+_HEADLINES = {"skipped-input": "Could not be read", "invalid-document": "Invalid manifest"}
+
 MAX_SARIF_DESCRIPTION = 1024
 """The most characters that GitHub accepts in the description of a rule."""
 
@@ -76,6 +78,11 @@ class ReportEntry:
     fix: str = ""
     story: tuple[str, ...] = ()
     is_verified: bool = False
+
+    @property
+    def headline(self) -> str:
+        """What its type of finding is, in a few words."""
+        return _HEADLINES.get(self.name) or finding_type(self.name).headline
 
     @property
     def text(self) -> str:

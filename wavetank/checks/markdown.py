@@ -13,22 +13,28 @@ from wavetank.checks.formats import ReportEntry, report_entries
 from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import (
     describe_acceptances,
+    describe_missing_rows,
     describe_unmodelled_input,
+    format_not_read,
     format_scope,
+    format_workloads,
+    has_no_errors_in_what_was_read,
     pass_verdict_caveats,
 )
 from wavetank.checks.severities import ROUTINE_NOTES
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.secret_texts import hide_in_message
-from wavetank.invariants.plurals import abbreviate_names, format_count
+from wavetank.invariants.plurals import abbreviate_names, first_items, format_count
 from wavetank.manifests.origins import format_location
 from wavetank.model.grouping import group_by
 
 MAX_TYPES, MAX_PER_TYPE, MAX_CHARS = 8, 3, 600
 """The most types of finding, findings of each, and characters of one statement."""
 
+MAX_CAUSES = 6
+"""The most lines below a finding."""
+
 _MARKUP_FREE_PATTERN = re.compile(r"(?!.*(www\.|gh-\d))[a-z0-9(),.;'\"%/=?-]+:?", re.IGNORECASE)
-_HEADLINES = {"skipped-input": "Could not be read", "invalid-document": "Invalid manifest"}
 
 _UNFOLDED_LABELS = (
     *("not checked", "changed, but not checked", "changed, and assumed to be true"),
@@ -52,6 +58,8 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
         lines.append("")
     if checked.table.rows:
         lines += (*_format_table(checked.table), "")
+    if checked.next_command:
+        lines += (f"To get a verdict, run: {_code_span(checked.next_command)}", "")
     rows = list(_coverage_rows(checked))
     if to_review := [each for each in rows if each[0] in _UNFOLDED_LABELS]:
         lines += (*_format_list(to_review), "")
@@ -89,6 +97,9 @@ def _format_verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_o
     counts = [*count_by_severity(severities, new), *checked.table.count_undecided()]
     if any(each.reaches(fail_on) for each in severities):
         return f"failed, {', '.join(counts)}"
+    if has_no_errors_in_what_was_read(checked):
+        found = ", ".join((f"no errors in {format_workloads(checked)}", *counts))
+        return f"undecided: {found}; {format_not_read(checked)}" if checked.skipped else found
     if checked.is_undecided or checked.result.interrupted:
         return f"undecided, part of the {'change' if new else 'input'} was not checked"
     counts += pass_verdict_caveats(checked)
@@ -97,8 +108,7 @@ def _format_verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_o
 
 
 def _format_heading(entry: ReportEntry) -> str:
-    headline = _HEADLINES.get(entry.name) or finding_type(entry.name).headline
-    return f"{entry.weight.label.capitalize()}: {_escape_markdown(headline)}"
+    return f"{entry.weight.label.capitalize()}: {_escape_markdown(entry.headline)}"
 
 
 def _format_one_line(entries: Sequence[ReportEntry]) -> str:
@@ -129,12 +139,11 @@ def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
     has_same_fix = len(set(fixes)) == 1
     for each, fix in zip(shown, fixes, strict=True):
         location = format_location(each.place, with_template=False) if each.place else "input"
-        # If all have the same fix, only the first entry is explained in full.
-        lines = (each.story or each.lines[:1])[
-            : None if each is shown[0] or not has_same_fix else 1
-        ]
-        explanation = "; ".join(line.rstrip(":") for line in lines if line)
-        yield f"- {_code_span(location)}: {_escape_markdown(explanation)}"
+        first, *rest_of_story = (line.rstrip(":") for line in each.story or each.lines[:1])
+        causes = list(filter(None, rest_of_story))
+        yield f"- {_code_span(location)}: {_escape_markdown(first)}"
+        if each is shown[0] or not has_same_fix:  # entries with one fix have similar causes
+            yield from (f"  - {_escape_markdown(e)}" for e in first_items(causes, MAX_CAUSES))
         if not has_same_fix:
             yield f"  - {fix}"
     if rest := entries[MAX_PER_TYPE:]:
@@ -152,6 +161,7 @@ def _coverage_rows(checked: CheckResult) -> Iterator[tuple[str, str]]:
         nodes = ", on generated nodes" if checked.made_up else ""
         yield "operations", f"{checked.days}{nodes}"
     yield from (("answers", each) for each in checked.table.describe_scope())
+    yield from (("answers", each) for each in describe_missing_rows(checked))
     if checked.timelines:
         yield "operation timelines", checked.timelines.describe()
     if (hunt := checked.result).episodes:
@@ -164,8 +174,9 @@ def _coverage_rows(checked: CheckResult) -> Iterator[tuple[str, str]]:
 def _escape_markdown(text: str) -> str:
     """Put each word that could be markup, a link or a mention into a code span."""
     text = hide_in_message(text)
-    words = (text if len(text) <= MAX_CHARS else f"{text[:MAX_CHARS]} ...").split()
-    return " ".join(map(_escape_token, words))
+    if len(text) > MAX_CHARS:
+        text = f"{text[: MAX_CHARS + 1].rsplit(maxsplit=1)[0]} ..."
+    return " ".join(map(_escape_token, text.split()))
 
 
 def _escape_token(word: str) -> str:

@@ -37,6 +37,7 @@ class CheckResult:
     - ``timelines``: the timelines that were played and left out, or None if nothing was simulated.
     - ``unused_acceptances``: the entries of the configuration file that matched no finding.
     - ``table``: the answers to the default questions.
+    - ``next_command``: if input was not read, a command line that can give a verdict, or "".
     """
 
     paths: tuple[str, ...]
@@ -56,6 +57,7 @@ class CheckResult:
     timelines: TimelineScope | None = field(default=None, kw_only=True)
     unused_acceptances: tuple[str, ...] = field(default=(), kw_only=True)
     table: AnswerTable = field(default=AnswerTable(), kw_only=True, repr=False, eq=False)
+    next_command: str = field(default="", kw_only=True)
 
     @property
     def problems(self) -> int:
@@ -95,5 +97,10 @@ class CheckResult:
     @property
     def is_undecided(self) -> bool:
         """Whether no problem was found but something was left unchecked."""
+        return not self.problems and bool(self.has_open_questions or self.skipped or self.invalid)
+
+    @property
+    def has_open_questions(self) -> bool:
+        """Whether something was left undecided in the input that was read."""
         left_open = any(finding.undecided for finding in self.causes) or self.result.traces
-        return not self.problems and bool(left_open or self.gaps or self.skipped or self.invalid)
+        return bool(left_open or self.gaps)

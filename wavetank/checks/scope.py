@@ -9,17 +9,25 @@ from typing import Any
 from wavetank.checks.result import CheckResult
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
-from wavetank.manifests.inventory.custom_pods import find_pod_field
+from wavetank.manifests.inventory.custom_pods import (
+    find_pod_field,
+    may_have_services,
+    selector_refers_to,
+)
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
+from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads
+from wavetank.manifests.resource import Resource
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.grouping import group_by
 
 
 def format_unread_counts(unread: Iterable[UnreadInput]) -> str:
     """Return numbers such as ``2 releases and 1 file``, or ""."""
-    distinct = {each.identity: each for each in unread}
-    nouns = Counter(each.noun for each in distinct.values())
-    return " and ".join(format_count(count, noun) for noun, count in nouns.most_common())
+    return _count_nouns({each.identity: each.noun for each in unread}.values())
+
+
+def _count_nouns(nouns: Iterable[str]) -> str:
+    return " and ".join(format_count(count, noun) for noun, count in Counter(nouns).most_common())
 
 
 def pass_verdict_caveats(checked: CheckResult) -> list[str]:
@@ -68,22 +76,74 @@ def format_scope(checked: CheckResult) -> str:
     """Return the part of the summary that counts what was checked, skipped and excluded."""
     if checked.change and checked.change.why_empty:
         return checked.change.why_empty
-    manifests, environments = checked.manifests, len(checked.environments)
+    parts = [f"checked {format_workloads(checked)}"]
+    if checked.skipped:
+        parts.append(f"skipped {format_unread_counts(checked.skipped)}")
+    return ", ".join((*parts, *describe_limits(checked)))
+
+
+def format_workloads(checked: CheckResult) -> str:
+    """Return what was checked, such as ``25 workloads in 2 environments``."""
+    environments = len(checked.environments)
     within = f" in {environments:,} environments" if environments > 1 else ""
-    parts = [f"checked {format_count(checked.workloads, 'workload')}{within}"]
-    excluded = [each for each in manifests.unread if each.obstacle is UnreadReason.EXCLUDED]
-    for verb, unread in (("skipped", checked.skipped), ("left out", excluded)):
-        parts += [f"{verb} {format_unread_counts(unread)}"] if unread else []
+    return format_count(checked.workloads, "workload") + within
+
+
+def format_not_read(checked: CheckResult) -> str:
+    """Return a clause such as ``10 remote releases and 1 file were not read``, or ""."""
+    nouns = {e.identity: f"remote {e.noun}" if e.is_remote else e.noun for e in checked.skipped}
+    verb = "was" if len(nouns) == 1 else "were"
+    return f"{_count_nouns(nouns.values())} {verb} not read" if nouns else ""
+
+
+def describe_limits(checked: CheckResult) -> Iterator[str]:
+    """Yield a clause for each limit of the check that does not make it undecided."""
+    manifests = checked.manifests
+    if excluded := [each for each in manifests.unread if each.obstacle is UnreadReason.EXCLUDED]:
+        yield f"left out {format_unread_counts(excluded)}"
     if with_pods := _custom_resources_with_pods(checked):
-        parts.append(f"not the pods of {format_count(len(with_pods), 'custom resource')}")
-    return ", ".join(parts)
+        yield f"not the pods of {format_count(len(with_pods), 'custom resource')}"
+    if charts := [each.release for each in manifests.places if " with ci/" in each.release]:
+        yield f"rendered {abbreviate_names(charts, 2)}"
+
+
+def has_no_errors_in_what_was_read(checked: CheckResult) -> bool:
+    """Return whether workloads were checked, and only unread input stands in the way of a pass.
+
+    A comparison counts only the workloads that it simulates, so its verdict does not name them.
+    """
+    if checked.change:
+        return False
+    is_complete = not (checked.has_open_questions or checked.result.interrupted or checked.invalid)
+    return is_complete and checked.workloads > 0 and not checked.problems
+
+
+def describe_missing_rows(checked: CheckResult) -> Iterator[str]:
+    """Yield why the table lacks the Services that depend on the controllers of custom resources."""
+    manifests = checked.manifests
+    resources = _written_resources(checked)
+    for service in manifests.of_kind("Service"):
+        owners = [each.title for each in resources if selector_refers_to(manifests, service, each)]
+        if owners and not selected_workloads(manifests, service):
+            yield (
+                f"no row for {kind_and_key_of(service)}: its pods come from the controller of "
+                f"{owners[0]}, which is not simulated"
+            )
+    if owners := [each.title for each in resources if may_have_services(manifests, each)]:
+        yield (
+            f"no row for any Service that a controller creates for {abbreviate_names(owners)}: "
+            "such controllers are not simulated"
+        )
+
+
+def _written_resources(checked: CheckResult) -> list[Resource]:
+    """Return the custom resources that are not from a dump, and in a comparison have changed."""
+    written = (each for each in checked.manifests.resources if not each.get("metadata.uid"))
+    return [e for e in written if not checked.change or e.title in checked.change.unmodelled]
 
 
 def _custom_resources_with_pods(checked: CheckResult) -> list[str]:
-    written = (each for each in checked.manifests.resources if not each.get("metadata.uid"))
-    if change := checked.change:
-        written = (each for each in written if each.title in change.unmodelled)
-    return [each.title for each in written if find_pod_field(checked.manifests, each)]
+    return [e.title for e in _written_resources(checked) if find_pod_field(checked.manifests, e)]
 
 
 def encode_scope(checked: CheckResult) -> dict[str, Any]:
@@ -94,6 +154,7 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
         "operation_timelines": checked.timelines and checked.timelines.as_json(),
         "environments": list(checked.environments),
         "pods_not_simulated": _custom_resources_with_pods(checked),
+        "next_command": checked.next_command or None,
         "unmodelled": [
             {"type": each.topic.name.lower(), "name": each.name, "object": each.owner}
             for each in _unmodelled(checked)

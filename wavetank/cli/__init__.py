@@ -265,7 +265,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _run_with_error_handling(arguments: Sequence[str] | None) -> int:
     """Run one command, and turn each kind of failure into one line and an exit code."""
     try:
-        options = _parse_arguments(sys.argv[1:] if arguments is None else arguments)
+        words = tuple(sys.argv[1:] if arguments is None else arguments)
+        options = _parse_arguments(words)
+        options.command_line = words
         if arguments is None:  # not for a caller, whose garbage would never be collected
             gc.freeze()  # the command's modules stay, so the collector need not traverse them
         _reject_null_characters(options)

@@ -42,8 +42,9 @@ from wavetank.cli.check_report import (
     SEPARATELY_SIMULATED_KINDS,
     CheckProgress,
     SavedTraces,
+    announce_patch,
     format_summary,
-    print_report,
+    print_details,
     print_summary,
     report_width,
 )
@@ -273,6 +274,14 @@ def run(options: argparse.Namespace) -> int:
     checked = _apply_acceptances(checked, options.accept, settings.accept)
     if options.write_accepted:
         checked = _accept_failing_findings(checked, fail_on, options)
+    is_violated = checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes)
+    lacks_input = checked.skipped or (checked.manifests.unread and not checked.workloads)
+    has_ended_otherwise = is_violated or checked.invalid or checked.result.interrupted
+    if lacks_input and checked.is_undecided and not has_ended_otherwise:
+        from wavetank.cli.next_command import with_next_command
+
+        with reading.in_effect():
+            checked = with_next_command(checked, options, renderer, folder)
     wanted = [each for each in checked.causes if options.save_all or each.weight is Severity.WRONG]
     traces = (*_traces_of(wanted), *checked.result.traces)
     kept = save_traces(traces, folder)
@@ -280,9 +289,10 @@ def run(options: argparse.Namespace) -> int:
     kept = evolve(kept, paths=tuple(map(saved.get, _all_traces(checked))))
     is_text = options.format not in OUTPUT_FORMATTERS
     wants_patch = options.patch and is_text and not checked.result.interrupted
-    awaits_patch = wants_patch and not is_quiet() and any(each.planned for each in checked.causes)
     printed = evolve(checked, table=checked.table._replace(is_printed=tables.has_printed))
-    _print_result(printed, kept, fail_on, options, awaits_patch)
+    _print_result(printed, kept, fail_on, options)
+    if wants_patch and not is_quiet() and any(each.planned for each in checked.causes):
+        announce_patch(checked)
     warn_if_unsaved(kept)
     _write_summary(options.summary, options.summary and format_markdown(checked, fail_on))
     if html is not None:
@@ -296,12 +306,12 @@ def run(options: argparse.Namespace) -> int:
         tries_notes = options.questions or is_verbose()
         with reading.in_effect():
             offer_patch(printed, folder, tries_notes, 1 if loaded_extensions() else jobs)
-    if awaits_patch:
-        print_summary(printed)
+    if is_text:
+        print_summary(checked, fail_on)
     if checked.invalid:
         return 2
     return exit_code(
-        violated=checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes),
+        violated=is_violated,
         interrupted=checked.result.interrupted,
         undecided=checked.is_undecided,
     )
@@ -375,7 +385,9 @@ def _all_traces(checked: CheckResult) -> tuple[Trace, ...]:
 
 def _is_whole(checked: CheckResult) -> bool:
     has_gaps = checked.change or checked.not_hunted or checked.skipped or checked.invalid
-    return not has_gaps and not any(cause.undecided for cause in checked.causes)
+    if has_gaps or any(each.is_template for each in checked.manifests.unread):
+        return False
+    return not any(cause.undecided for cause in checked.causes)
 
 
 def _linter_verdicts(checked: CheckResult) -> dict[str, str]:
@@ -384,11 +396,7 @@ def _linter_verdicts(checked: CheckResult) -> dict[str, str]:
 
 
 def _print_result(
-    checked: CheckResult,
-    kept: SaveResult,
-    fail_on: Severity,
-    options: argparse.Namespace,
-    awaits_patch: bool,
+    checked: CheckResult, kept: SaveResult, fail_on: Severity, options: argparse.Namespace
 ) -> None:
     if options.format == "junit":
         print(format_junit(checked, fail_on))
@@ -400,7 +408,7 @@ def _print_result(
         for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
             print_line(f"{name}: {_VERDICT_LABELS.get(verdict, verdict)}")
         saved = dict(zip(_all_traces(checked), kept.paths, strict=True))
-        print_report(checked, saved, awaits_patch=awaits_patch)
+        print_details(checked, saved)
 
 
 def _encode_finding(

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from wavetank.checks.patch import RENDERED, CheckPatch, TrialBudget, plan_patch, trial_steps
 from wavetank.checks.runner import CheckResult
-from wavetank.cli.check_report import format_summary, report_width
+from wavetank.cli.check_report import format_ending, report_width
 from wavetank.cli.check_table import layout_table, print_answer_table
 from wavetank.cli.terminal import (
     is_verbose,
@@ -72,7 +72,7 @@ def offer_patch(checked: CheckResult, folder: Path | None, tries_notes: bool, jo
 def _lines_left_on_screen(checked: CheckResult, patch: list[str]) -> int:
     """Return the room that the table and all text after it leave for a diff. It may be negative."""
     width = report_width()
-    texts = (*checked.table.describe_scope(), *patch, format_summary(checked))
+    texts = (*checked.table.describe_scope(), *patch, *format_ending(checked))
     used = sum(len(wrap_line(each, width, is_prose=True).splitlines()) for each in texts)
     return terminal_height() - SPARE_SCREEN_LINES - len(layout_table(checked.table, width)) - used
 

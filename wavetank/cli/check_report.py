@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
@@ -20,11 +21,16 @@ from wavetank.checks.notes import collect_notes, format_note
 from wavetank.checks.runner import WHOLE_CLUSTER_SECONDS_PER_POD, CheckResult
 from wavetank.checks.scope import (
     describe_acceptances,
+    describe_limits,
+    describe_missing_rows,
     describe_unmodelled_input,
-    format_scope,
+    format_not_read,
     format_unread_counts,
+    format_workloads,
+    has_no_errors_in_what_was_read,
     pass_verdict_caveats,
 )
+from wavetank.cli.check_failures import list_failures
 from wavetank.cli.check_table import print_answer_table
 from wavetank.cli.options import format_skipped
 from wavetank.cli.terminal import (
@@ -103,10 +109,20 @@ def print_report(
     *,
     awaits_patch: bool = False,
 ) -> None:
-    """Print the findings, the table of answers, what was not checked, and the summary.
+    """Print the findings, what was not checked, the table of answers, and the summary.
 
     With ``awaits_patch``, it ends with only the verdict, and the caller prints the summary later.
     """
+    print_details(checked, saved)
+    before_summary()
+    if awaits_patch:
+        announce_patch(checked)
+    else:
+        print_summary(checked)
+
+
+def print_details(checked: CheckResult, saved: SavedTraces) -> None:
+    """Print the findings, what was not checked, and the table of answers."""
     index = object_index(checked.manifests)
     for severity in Severity:
         if severity is Severity.NOTE:
@@ -118,26 +134,33 @@ def print_report(
             if (finding := finding_of_counterexample(trace)).weight is severity:
                 lines = _format_counterexample(finding, trace, index, saved)
                 _print_block(_format_heading(finding), lines, is_wrapped=True)
-    width, is_terminal = report_width(), sys.stdout.isatty()
-    coverage = [wrap_line(each, width) for each in format_coverage(checked)]
-    if is_terminal:  # the table belongs on the last screen
-        print_lines(coverage)
+    width = report_width()
+    print_lines(wrap_line(each, width) for each in format_coverage(checked))
     if checked.table.rows:
         print_line()
         print_answer_table(checked.table, width)
     print_lines(wrap_line(each, width) for each in checked.table.describe_scope())
-    if not is_terminal:
-        print_lines(coverage)
-    before_summary()
-    if awaits_patch:
-        print_result(f"{format_verdict(checked)}; searching for a patch", style="bold")
-    else:
-        print_summary(checked)
 
 
-def print_summary(checked: CheckResult) -> None:
-    """Print the summary, which is the last line of a report."""
+def announce_patch(checked: CheckResult) -> None:
+    """Print the verdict, so that nobody has to wait for the patch."""
+    print_result(f"{format_verdict(checked)}; searching for a patch", style="bold")
+
+
+def print_summary(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> None:
+    """Print the end of a report: what fails the check, the summary, and the command to run next."""
+    print_lines(list_failures(checked, fail_on, report_width()))
     print_result(format_summary(checked), style="bold")
+    if checked.next_command:
+        print_line(f"to get a verdict, run:\n  {checked.next_command}")
+    elif checked.is_undecided and not checked.workloads:
+        fixes = (each.fix for each in checked.manifests.unread if each.fix)
+        print_lines([*dict.fromkeys(fixes)][:MAX_PRINTED_UNREAD], "to get a verdict: ")
+
+
+def format_ending(checked: CheckResult) -> list[str]:
+    """Return the errors and the summary, for which the last screen must have room."""
+    return [*list_failures(checked, Severity.WRONG, report_width()), format_summary(checked)]
 
 
 def group_findings(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFinding]]:
@@ -241,7 +264,9 @@ def _format_unread(checked: CheckResult) -> Iterator[str]:
         groups[None] = excluded
     for fix, group in groups.items():
         yield f"{'left out' if fix is None else 'skipped'} {format_unread_counts(group)}:"
-        lines = [each.describe() for each in distinct_unread_inputs(group)]
+        counts = Counter(each.reason for each in group)  # many of a kind must not hide the others
+        parts = sorted(distinct_unread_inputs(group), key=lambda each: counts[each.reason])
+        lines = [each.describe() for each in parts]
         limit = len(lines) if is_verbose() else MAX_PRINTED_UNREAD
         yield from (f"  {line}" for line in lines[:limit])
         if lines[limit:]:
@@ -289,6 +314,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
             f"this large cluster was simulated in parts, one per workload type ({days.parts:,}); "
             f"to check capacity after a drain or a zone loss, use --timeout {seconds}s"
         )
+    yield from describe_missing_rows(checked)
 
 
 def _format_simulations(checked: CheckResult) -> Iterator[str]:
@@ -314,14 +340,19 @@ def format_verdict(checked: CheckResult) -> str:
 
 
 def format_summary(checked: CheckResult) -> str:
-    """Return the last line: the verdict, the numbers of findings, and what was simulated."""
+    """Return the verdict, the numbers of findings, and what was read and simulated."""
     result, days = checked.result, checked.days
     if checked.change and checked.change.why_empty and not result.interrupted:
         return f"{checked.change.why_empty}; nothing was simulated"
     new = "" if checked.change is None else "new "
+    coverage = [f"checked {format_workloads(checked)}", *describe_limits(checked)]
     if checked.problems or checked.invalid:
         failures = (len(checked.invalid), "invalid document"), (checked.problems, "error")
         counts = [format_count(number, new + noun) for number, noun in failures if number]
+    elif has_no_errors_in_what_was_read(checked):
+        undecided = "undecided: " if checked.is_undecided else ""
+        counts = [f"{undecided}no errors in {format_workloads(checked)}"]
+        del coverage[0]
     elif checked.is_undecided or result.interrupted:
         counts = ["undecided, the check is incomplete"]
     else:
@@ -343,4 +374,5 @@ def format_summary(checked: CheckResult) -> str:
     where = f" on {nodes}" if len(checked.environments) < 2 else ""
     scope = f"simulated {' and '.join(done)}{where}" if done else "nothing was simulated"
     suffix = ", interrupted" if result.interrupted else ""
-    return f"{', '.join(counts)}; {format_scope(checked)}; {scope}, seed {result.seed}{suffix}"
+    parts = ", ".join(counts), format_not_read(checked), ", ".join(coverage), scope
+    return f"{'; '.join(filter(None, parts))}, seed {result.seed}{suffix}"

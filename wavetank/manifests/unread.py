@@ -46,6 +46,7 @@ class UnreadInput:
     - ``digest``: changes whenever its definition does.
     - ``message``, ``defect``: for bad input, the whole error message and its type.
     - ``kinds``: the only kinds that it is expected to hold, if that is known.
+    - ``is_template``: it is another tool's template, and no Flux or Argo CD object deploys it.
     - ``document``: the object as it is written or, if it does not parse, its kind and names.
     """
 
@@ -60,6 +61,7 @@ class UnreadInput:
     message: str = field(default="", kw_only=True)
     defect: InputErrorType = field(default=InputErrorType.OTHER, kw_only=True)
     kinds: tuple[str, ...] = field(default=(), kw_only=True)
+    is_template: bool = field(default=False, kw_only=True)
     document: Document | None = field(default=None, kw_only=True, eq=False, repr=False)
 
     @classmethod
@@ -94,6 +96,11 @@ class UnreadInput:
         return self.title, file
 
     @property
+    def is_remote(self) -> bool:
+        """Whether ``--download`` would fetch it."""
+        return self.fix.startswith("pass --download")
+
+    @property
     def noun(self) -> str:
         """What a summary counts it as."""
         nouns = ("file", "unused file", "path", "variable", "field")
@@ -116,6 +123,11 @@ class UnreadInput:
             return True
         own_kind, _, key = self.title.partition(" ")
         return kind in ("", own_kind) and name in ("", key.rpartition("/")[2])
+
+
+def left_out_if_template(unread: UnreadInput) -> UnreadInput:
+    """Return another tool's template as left out. In a comparison, a changed one stays skipped."""
+    return evolve(unread, obstacle=UnreadReason.EXCLUDED) if unread.is_template else unread
 
 
 def distinct_unread_inputs(unread: Iterable[UnreadInput]) -> tuple[UnreadInput, ...]:

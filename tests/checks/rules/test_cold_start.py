@@ -175,6 +175,11 @@ def members(policy="Parallel", probe=TCP, **fields):
     )
 
 
+def four_letter_probe(*words):
+    script = " && ".join(f"echo {each} | nc localhost 2181" for each in words)
+    return {"exec": {"command": ["sh", "-c", script]}}
+
+
 BOOTSTRAP = ["--bootstrap=http://web-0.peers:80", "--advertise=http://$(POD).peers:80"]
 
 
@@ -186,6 +191,8 @@ BOOTSTRAP = ["--bootstrap=http://web-0.peers:80", "--advertise=http://$(POD).pee
         (members(args=["--join", "web-0.peers,web-1.peers"]), False, "warning"),
         (members(args=BOOTSTRAP), True, None),
         (members(args=BOOTSTRAP, probe=None), False, None),
+        (members(args=BOOTSTRAP, probe=four_letter_probe("ruok")), False, None),
+        (members(args=BOOTSTRAP, probe=four_letter_probe("ruok", "srvr")), False, "warning"),
         (members("OrderedReady", args=BOOTSTRAP), False, "note"),
         (members(env=variables(RETRY_JOIN="peers.default.svc")), False, "note"),
         (members(args=BOOTSTRAP[:1]), False, None),

@@ -394,7 +394,7 @@ def test_plain_manifests_beside_a_remote_application_get_their_verdict(check):
     commit({"argo/shop.yaml": shop()})
     code, out = check({})
     assert code == 0 and "Application ops/web: chart db is remote, so it was not checked" in out
-    assert "checked 1 workload, left out 1 release" in out
+    assert "no errors in 1 workload; left out 1 release" in out
     newer = application(source=REMOTE_CHART | {"targetRevision": "2.0.0"})
     assert check(newer, "--base=HEAD")[0] == 3
 

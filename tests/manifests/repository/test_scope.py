@@ -1,6 +1,7 @@
 """``check`` says what it read, and does not pass on what it did not."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 from xml.etree import ElementTree as Xml
@@ -28,6 +29,8 @@ PARTLY_REMOTE = {
     "k8s/db/release.yaml": REMOTE,
     "app.yaml": gitops_object("Application", f"source: {{repoURL: '{URL}', path: k8s}}"),
 }
+VERDICT = "undecided: no errors in 1 workload.*; 1 remote release was not read"
+SCOPE = "checked 1 workload, skipped 1 release"
 
 
 @pytest.fixture
@@ -42,17 +45,18 @@ def check(capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("form", "scope_of"),
+    ("form", "scope_of", "pattern"),
     [
-        ("text", lambda out: out.splitlines()[-1]),
-        ("json", lambda out: json.loads(out)["summary"]),
-        ("sarif", lambda out: json.loads(out)["runs"][0]["properties"]["scope"]),
-        ("junit", lambda out: Xml.fromstring(out).findtext("system-out")),
+        ("text", lambda out: out.splitlines()[-3], VERDICT),
+        ("markdown", lambda out: out.splitlines()[0], VERDICT),
+        ("json", lambda out: json.loads(out)["summary"], VERDICT),
+        ("sarif", lambda out: json.loads(out)["runs"][0]["properties"]["scope"], SCOPE),
+        ("junit", lambda out: Xml.fromstring(out).findtext("system-out"), SCOPE),
     ],
 )
-def test_a_skipped_release_is_undecided_in_every_format(check, form, scope_of):
+def test_a_skipped_release_is_undecided_in_every_format(check, form, scope_of, pattern):
     code, out, _ = check(PARTLY_REMOTE, "--format", form)
-    assert code == 3 and "checked 1 workload, skipped 1 release" in scope_of(out)
+    assert code == 3 and re.search(pattern, scope_of(out))
     assert "k8s/db/release.yaml" in out and "--skip-remote" in out
 
 
@@ -60,7 +64,7 @@ def test_a_skipped_release_is_undecided_in_every_format(check, form, scope_of):
 @pytest.mark.parametrize("option", ["--skip-remote", "--exclude=db", "--exclude=HelmRelease ops/*"])
 def test_an_explicit_choice_passes_unless_nothing_is_left(check, option):
     code, out, _ = check(PARTLY_REMOTE, option)
-    assert code == 0 and "checked 1 workload, left out 1 " in out
+    assert code == 0 and re.search("\nno errors in 1 workload.*; left out 1 ", out)
     assert check({}, option, "--exclude=**/shop.yaml")[0] == 3
 
 
@@ -102,7 +106,7 @@ def test_a_finding_names_its_environments_and_is_accepted_in_one(check):
     files = {"a/shop.yaml": paused, "b/shop.yaml": accepted.replace("ID", "deployment-paused")}
     code, out, _ = check(files, "--strict")
     assert code == 1 and "found in a\n" in out and "1 accepted" in out
-    assert "checked 2 workloads in 2 environments" in out
+    assert "no errors in 2 workloads in 2 environments" in out
 
 
 @pytest.mark.slow

@@ -55,6 +55,12 @@ _QUORUM_PROBE_PATTERN = re.compile(
 )
 """Matches readiness probes that ask about the whole cluster."""
 
+_LONE_MEMBER_PROBE_PATTERN = re.compile(r"(?s)(?!.*\b(mntr|srvr|stat|status)\b).*\bruok\b")
+"""Matches a probe that only sends ``ruok``, which ZooKeeper answers before it has a quorum.
+
+The source is "The Four Letter Words" in the ZooKeeper Administrator's Guide.
+"""
+
 _PEER_BOOTSTRAP_PATTERN = re.compile(
     r"initial[-_]cluster[= ]\S+,|bootstrap[-_]expect[= ][2-9]|initial_master_nodes=\S+,\w"
     r"|quorum[._]voters=\S+,|--join[= ]\S+,|\bserver\.2=",
@@ -137,10 +143,8 @@ def _check_ordered_restart(manifests: Manifests, workload: Workload) -> Iterator
     for container, program in product(workload.spec.containers, _WAITING_PROGRAMS):
         if not re.search(program.image, image_name_of(container)):
             continue
-        probe = probes_of(container).get("readinessProbe", {})
-        script = read_script(probe_command(probe), files_of(manifests, workload, container))
         settings = _container_config_text(manifests, workload, container)
-        probe_text = f"{probe!r} {script.text if script else ''}"
+        probe_text = _readiness_probe_text(manifests, workload, container)
         if re.search(program.probe, probe_text) and re.search(program.settings, settings):
             yield _report_waiting_members(
                 workload,
@@ -153,6 +157,13 @@ def _check_ordered_restart(manifests: Manifests, workload: Workload) -> Iterator
             return
 
 
+def _readiness_probe_text(manifests: Manifests, workload: Workload, container: Container) -> str:
+    """Return the readiness probe, followed by the script that it runs."""
+    probe = probes_of(container).get("readinessProbe", {})
+    script = read_script(probe_command(probe), files_of(manifests, workload, container))
+    return f"{probe!r} {script.text if script else ''}"
+
+
 def _check_hidden_peers(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
     """Report members that are set to find each other by names that only ready pods have.
 
@@ -160,9 +171,13 @@ def _check_hidden_peers(manifests: Manifests, workload: Workload) -> Iterator[Ma
     ordered start shows that the first member can start alone, and so can most that gossip.
     """
     container = next((each for each in workload.spec.containers if each.readiness_probe), None)
-    for service in services_of(manifests, workload) if container else ():
+    if container is None:
+        return
+    if _LONE_MEMBER_PROBE_PATTERN.match(_readiness_probe_text(manifests, workload, container)):
+        return
+    for service in services_of(manifests, workload):
         name, spec = service.metadata.name, service.spec
-        if container is None or spec.cluster_ip != "None" or spec.publish_not_ready_addresses:
+        if spec.cluster_ip != "None" or spec.publish_not_ready_addresses:
             continue
         settings = _container_config_text(manifests, workload, container)
         address, names_peers = _peer_address(settings, name)

@@ -18,6 +18,7 @@ from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
 from wavetank.model.api.selectors import LabelSelector
 
 _POD_FIELD = re.compile(r"containers|image(Name)?|podTemplate")
+_SERVICE_FIELD = re.compile(r"service(Template|Type|Spec)?")
 _REPLICA_COUNT_FIELD = re.compile(
     r"replicas|replicaCount|instances|members|nodes|size|count|\w+Replicas"
 )
@@ -45,6 +46,14 @@ def find_pod_field(manifests: Manifests, resource: Resource) -> str:
         if value and (counts_pods or _POD_FIELD.fullmatch(name)):
             return format_path(path)
     return ""
+
+
+def may_have_services(manifests: Manifests, resource: Resource) -> bool:
+    """Return whether its controller probably creates a Service: it configures one, or has pods."""
+    if not _may_have_pods(resource):
+        return False
+    has_field = any(_SERVICE_FIELD.fullmatch(name) for _, name, _ in _spec_fields(resource))
+    return has_field or bool(find_pod_field(manifests, resource))
 
 
 def find_opaque_resource(manifests: Manifests, namespace: str) -> Resource | None:

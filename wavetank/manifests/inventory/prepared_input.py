@@ -19,7 +19,7 @@ from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.repository import Environment, ReadOptions, Renderer
 from wavetank.manifests.repository.discovery import read_repository
 from wavetank.manifests.repository.plain_manifests import without_remote_add_ons
-from wavetank.manifests.unread import UnreadInput, UnreadReason
+from wavetank.manifests.unread import UnreadInput, UnreadReason, left_out_if_template
 
 
 def read_like_check(paths: Sequence[str], options: ReadOptions) -> Manifests:
@@ -48,6 +48,12 @@ def read_like_check(paths: Sequence[str], options: ReadOptions) -> Manifests:
 def _excluded_if_skipped(part: UnreadInput) -> UnreadInput:
     is_invalid = part.obstacle is UnreadReason.INVALID
     return part if is_invalid else evolve(part, obstacle=UnreadReason.EXCLUDED)
+
+
+def prepare_without_templates(environment: Environment) -> Manifests:
+    """Like ``prepare_manifests``, but other tools' templates count as left out."""
+    manifests = prepare_manifests(environment)
+    return evolve(manifests, unread=tuple(map(left_out_if_template, manifests.unread)))
 
 
 def prepare_manifests(environment: Environment) -> Manifests:

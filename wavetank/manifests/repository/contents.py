@@ -131,7 +131,11 @@ class Release:
             fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
             if self.is_literal:
                 return evolve(invalid, fix=fix, message=f"{invalid.message}; {fix}")
-            return evolve(invalid, obstacle=UnreadReason.UNAVAILABLE, fix=fix)
+            has_tag = any("{{" in each for each in (*values, invalid.title))
+            is_template = has_tag and not location.release
+            return evolve(
+                invalid, obstacle=UnreadReason.UNAVAILABLE, fix=fix, is_template=is_template
+            )
         if self.may_lack_values and node and any(map(_INCOMPLETE_VALUE.search, values)):
             return evolve(invalid, obstacle=UnreadReason.FAILED, fix=VALUES_FIX_HINT)
         if self.may_be_partial:

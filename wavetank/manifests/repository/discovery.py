@@ -35,6 +35,7 @@ from wavetank.manifests.repository.grouping import (
     merge_into_release,
 )
 from wavetank.manifests.repository.helm import (
+    ci_values_files,
     is_manifest_file,
     local_dependencies,
     render_chart,
@@ -95,7 +96,7 @@ def read_repository(
         elif tree.is_file(path):
             files.texts.append((name, workspace.text(path)))
     created, texts = files.created_outside(), files.other_texts()
-    finder = _RootFinder(files)
+    finder = _RootFinder(files, tries_ci_values=not (only_given or tree or base))
     roots = finder.roots()
     roots = with_samples_unapplied(roots, files.input_dirs) if files.is_project else roots
     found = group_roots(roots)
@@ -119,6 +120,10 @@ def read_repository(
     return Repository(environments, tuple(dict.fromkeys(workspace.passed_over)))
 
 
+def _needs_values(chart: RootRelease) -> bool:
+    return any(each.fix == VALUES_FIX_HINT for each in chart.releases[0].unread)
+
+
 @frozen
 class _RootCandidate:
     """A chart, kustomization or directory that is a root unless another root deploys it.
@@ -135,9 +140,13 @@ class _RootCandidate:
 
 
 class _RootFinder:
-    """Renders the charts, kustomizations and directories of the input that nothing else uses."""
+    """Renders the charts, kustomizations and directories of the input that nothing else uses.
 
-    def __init__(self, files: InputFiles) -> None:
+    ``tries_ci_values`` is off in a comparison, where it would hide that a change breaks a chart.
+    """
+
+    def __init__(self, files: InputFiles, tries_ci_values: bool = False) -> None:
+        self.tries_ci_values = tries_ci_values
         self.input, self.space, self.real = files, files.space, files.real
         self.unlisted: list[Document] = []
         self.used_by_builds: set[str] = set()
@@ -294,19 +303,36 @@ class _RootFinder:
             # With values for production, the defaults are only a base.
             own = (each for each in variants if self.real(each) not in self.used_by_builds)
             if not any(re.search("prod|prd", os.path.basename(each)) for each in own):
-                yield _RootCandidate(
-                    folder, (marker,), partial(self._install, marker, given), deploys
-                )
+                install: Callable[[Sequence[str]], list[RootRelease]] = self._install_defaults
+                if given:
+                    install = partial(self._install, marker, given)
+                yield _RootCandidate(folder, (marker,), install, deploys)
             elif workspace.base and f"chart {folder}" in workspace.base.releases:
                 yield _RootCandidate(folder, (marker,), self._install_former_defaults, deploys)
 
+    def _install_defaults(self, markers: Sequence[str]) -> list[RootRelease]:
+        """Render a chart. If it requires values, take the first file in ci/ that supplies them."""
+        roots = self._install(markers[0], [], markers)
+        if not (self.tries_ci_values and any(map(_needs_values, roots))):
+            return roots
+        defaults = roots[0].releases[0]
+        unread = defaults.unread
+        for file in ci_values_files(self.space.tree, roots[0].path):
+            (root,) = self._install(markers[0], [file], [file])
+            (release,) = root.releases
+            if release.documents and not _needs_values(root):
+                # A name such as test-values.yaml does not make the chart test data.
+                release = evolve(release, is_unapplied=defaults.is_unapplied)
+                return [evolve(root, releases=(release,))]
+            first, *others = defaults.unread
+            why = release.unread[0].reason
+            remark = "it fails too" if why == first.reason else why
+            unread = (evolve(first, reason=f"{first.reason}; with {file}, {remark}"), *others)
+        return [evolve(roots[0], releases=(evolve(defaults, unread=unread),))]
+
     def _install_former_defaults(self, markers: Sequence[str]) -> list[RootRelease]:
         """Keep checking the defaults that the base checks, unless the chart now requires values."""
-        return [
-            root
-            for root in self._install(markers[0], [], markers)
-            if all(each.fix != VALUES_FIX_HINT for each in root.releases[0].unread)
-        ]
+        return [each for each in self._install(markers[0], [], markers) if not _needs_values(each)]
 
     def _install(self, marker: str, values: list[str], markers: Sequence[str]) -> list[RootRelease]:
         folder = path = os.path.dirname(marker) or "."

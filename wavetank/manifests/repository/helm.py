@@ -20,6 +20,7 @@ from attrs import evolve
 
 from wavetank.core.support.namespaces import current_namespace, is_namespace_given
 from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
 from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
 from wavetank.manifests.repository.contents import VALUES_FIX_HINT
@@ -42,6 +43,7 @@ DOCUMENTATION_TEMPLATE = re.compile(
 )
 """Matches templates such as ``README.md.gotmpl``, which may quote manifests but yield none."""
 
+_CI_VALUES_FILE = re.compile(r"(?!\.).*values.*\.ya?ml")
 _STUB_KIND = "MissingDependency"
 _REMOTE_SCHEMA_REF = re.compile(
     rb'"\$(\w*[rR]ef|schema)"\s*:\s*"(?!#|https?://json-schema\.org/)|\\u00[2-7]\w*"\s*:'
@@ -98,6 +100,16 @@ def is_part_of_chart(space: Workspace, prefix: str, path: str) -> bool:
     if relative.partition("/")[0] in chart_dirs:
         return True
     return "values" in relative and not is_manifest_file(space, path)
+
+
+def ci_values_files(tree: FileTree, folder: str) -> list[str]:
+    """Return the values files in a chart's ``ci/`` directory. One for the defaults comes first."""
+    ci = os.path.normpath(f"{folder}/ci")
+    try:
+        names = filter(_CI_VALUES_FILE.fullmatch, tree.names(ci))
+    except OSError:
+        return []
+    return [f"{ci}/{each}" for each in sorted(names, key=lambda e: ("default" not in e, e))]
 
 
 def is_manifest_file(space: Workspace, path: str) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from attrs import evolve
@@ -29,7 +29,7 @@ from wavetank.manifests.repository.helm import (
     DOCUMENTATION_TEMPLATE,
     is_part_of_chart,
 )
-from wavetank.manifests.repository.plain_files import unrendered_file_release
+from wavetank.manifests.repository.plain_files import UNRENDERED_TEMPLATE, unrendered_file_release
 from wavetank.manifests.repository.setup_steps import (
     DOCUMENTATION_FILE,
     SETUP_FILE,
@@ -133,18 +133,34 @@ class InputFiles:
 
     def _add_archive(self, path: str, charts: Sequence[str]) -> None:
         name = packaged_chart_name(self.content(path))
-        if any(name == os.path.basename(self.real(each or ".")) for each in charts):
+        if not name:
+            return
+        if name in self._chart_names(f"{each}Chart.yaml" for each in charts):
             self.leave_out(path, "it is a package of a chart whose source is checked")
-        elif name:
+        elif self._is_published(path):
+            self.leave_out(path, "it is a package that a Helm repository publishes")
+        else:
             fix = "unpack it, or --exclude it"
             self.unread.append(UnreadInput.of_path("chart", path, "it is packaged", fix))
 
+    def _is_published(self, archive: str) -> bool:
+        """Return whether an index.yaml beside an archive, or one directory up, lists it."""
+        folder, name = os.path.split(archive)
+        indexes = (os.path.join(each, "index.yaml") for each in (folder, os.path.dirname(folder)))
+        return any(os.fsencode(name) in self.content(each) for each in indexes)
+
+    def _chart_names(self, markers: Iterable[str]) -> set[str]:
+        """Return the names of these charts, and those of their directories."""
+        names = set()
+        for marker in markers:
+            names.add(os.path.basename(os.path.dirname(self.real(marker))))
+            with suppress(BadInput):
+                names.add(self.space.settings(marker).get("name"))
+        return names
+
     def created_outside(self) -> dict[tuple[str, str], SourceLocation]:
         """Return the script or the instructions that create an object, by its kind and name."""
-        charts = {os.path.basename(os.path.dirname(self.real(each))) for each in self.charts}
-        for marker in self.charts:
-            with suppress(BadInput):
-                charts.add(self.space.settings(marker).get("name"))
+        charts = self._chart_names(self.charts)
         return {
             key: SourceLocation(path, 1, 1)
             for path in sorted(
@@ -167,6 +183,9 @@ class InputFiles:
         is_vendor = os.path.basename(path) == "vendor" and not self.is_input_dir(path)
         if is_vendor and any(self.space.tree.is_file(f"{path}/{e}") for e in _VENDOR_MARKERS):
             self.leave_out(os.path.normpath(path), "it holds vendored libraries", "path")
+            return False
+        if "{{" in os.path.basename(path):
+            self.leave_out(os.path.normpath(path), "it is a template for new projects", "path")
             return False
         if is_excluded := self.space.excludes(path):
             self.leave_out(os.path.normpath(path), "it is excluded", "path")
@@ -216,13 +235,10 @@ class InputFiles:
             content = self.content(path)
             if _OTHER_TOOL_FILE_PATH.search(f"/{path}"):
                 inputs = content, *map(self.content, self._inputs_of(path, content))
-                yield unrendered_file_release(
-                    path, "Jsonnet, Helmfile and Fleet are not rendered", inputs
-                )
+                reason = "Jsonnet, Helmfile and Fleet are not rendered"
+                yield unrendered_file_release(path, reason, inputs, is_template=True)
             elif re.search(rb"(?m)^apiVersion: *(v1\s|\S+/)", content):
-                yield unrendered_file_release(
-                    path, "an unrendered template, not a manifest", content
-                )
+                yield unrendered_file_release(path, UNRENDERED_TEMPLATE, content, is_template=True)
 
     def _inputs_of(self, path: str, content: bytes) -> Iterator[str]:
         """Yield the files that another tool may read with this one, such as its values."""

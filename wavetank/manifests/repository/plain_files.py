@@ -18,6 +18,8 @@ from wavetank.manifests.repository.substitution import substitute_known_variable
 from wavetank.manifests.repository.workspace import Workspace
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
+UNRENDERED_TEMPLATE = "an unrendered template, not a manifest"
+
 _TYPE_FIELD = re.compile(
     r"""(^|\r|[{,])\W*(kind|apiVersion)["']?\s*:""", re.MULTILINE | re.IGNORECASE
 )
@@ -26,6 +28,7 @@ _TOP_LEVEL_TYPE_FIELD = re.compile(
 )
 _API_VERSION = re.compile(r"""apiVersion["':= \t]+([\w.-]+/)?v\d""")
 _TEMPLATE_SYNTAX = re.compile(r"\{\{|\{%|<%|%\{|^\s*\$\{", re.MULTILINE)
+_TEMPLATE_TAG = re.compile(r"(?s)\$?\{\{.*?}}+|\{%.*?%}|\{#.*?#}|<%.*?%>|%\{.*?}")
 _PLACEHOLDER_LINE = re.compile(
     r"[:-] +(@+[\w.-]+@|%[\w(%])|\[\[ ?\.|\$\[\[|^[ -]*(\$\w+|__\w+__|<[^<>]+>|[@%]+\w+[@%]+) *$"
     r"|^ +(\.\.\.|\[\.\.\.])|[{\[,].*\$\{"
@@ -92,12 +95,13 @@ def detect_encrypted_or_lfs(name: str, content: bytes) -> UnreadInput | None:
     return evolve(found, fix=f"{fix}, or --exclude it", kinds=kinds)
 
 
-def unrendered_file_release(name: str, reason: str, content: object) -> Release:
+def unrendered_file_release(
+    name: str, reason: str, content: object, *, is_template: bool = False
+) -> Release:
     """Return the record of a file that only another tool can turn into manifests."""
     found = UnreadInput.of_error(name, BadInput(reason), content)
-    return Release(
-        name, unread=(evolve(found, obstacle=UnreadReason.UNAVAILABLE, fix=RENDER_FIX_HINT),)
-    )
+    found = evolve(found, obstacle=UnreadReason.UNAVAILABLE, fix=RENDER_FIX_HINT)
+    return Release(name, unread=(evolve(found, is_template=is_template),))
 
 
 def _read_manifests(name: str, text: str) -> Release:
@@ -116,10 +120,11 @@ def _read_manifests(name: str, text: str) -> Release:
     )
     if not (is_damaged or any(map(_is_kubernetes_object, documents))):
         return Release(name)
-    if (
-        found.unread and _is_template_syntax_error(text, found.unread[0].place.line)
-    ) or _YTT_DIRECTIVE.search(text):
-        return unrendered_file_release(name, "an unrendered template, not a manifest", text)
+    if _YTT_DIRECTIVE.search(text):
+        return unrendered_file_release(name, UNRENDERED_TEMPLATE, text, is_template=True)
+    if found.unread and _is_template_syntax_error(text, found.unread[0].place.line):
+        is_template = _parses_without_tags(name, text)
+        return unrendered_file_release(name, UNRENDERED_TEMPLATE, text, is_template=is_template)
     if not documents and not _starts_as_manifest(text):
         fix = "correct it, or --exclude it if it is for another tool"
         unread = (evolve(each, obstacle=UnreadReason.FAILED, fix=fix) for each in found.unread)
@@ -131,6 +136,12 @@ def _is_template_syntax_error(text: str, line: int) -> bool:
     """Return whether a template's syntax explains an error at this line."""
     nearby_lines = text.split("\n")[max(line - 3, 0) : line + 1]
     return bool(_TEMPLATE_SYNTAX.search(text)) or any(map(_PLACEHOLDER_LINE.search, nearby_lines))
+
+
+def _parses_without_tags(name: str, text: str) -> bool:
+    """Tell a template from a damaged manifest that only quotes one, as an alerting rule does."""
+    filled = _TEMPLATE_TAG.sub("TAG", text)
+    return not parse_text(name, re.sub(r"(?m)^( *TAG)+\s*$", "", filled)).unread
 
 
 def _starts_as_manifest(text: str) -> bool:

@@ -6,7 +6,6 @@ from attrs import evolve
 
 from wavetank.manifests.repository import Release, Repository
 from wavetank.manifests.repository.contents import WORKLOAD_KINDS
-from wavetank.manifests.repository.renderer import REMOTE_FIX_HINT
 from wavetank.manifests.unread import UnreadReason
 
 
@@ -35,7 +34,7 @@ def _left_out_if_remote(release: Release) -> Release:
             obstacle=UnreadReason.EXCLUDED,
             reason=f"{each.reason}, so it was not checked; --download fetches it",
         )
-        if each.obstacle is UnreadReason.UNAVAILABLE and each.fix.startswith(REMOTE_FIX_HINT)
+        if each.obstacle is UnreadReason.UNAVAILABLE and each.is_remote
         else each
         for each in release.unread
     )

@@ -39,16 +39,35 @@ def render_with_placeholders(
     folders: Sequence[str], values: ValuesFiles, supplied: list[str]
 ) -> list[Document]:
     """Like ``render_folders``. Each placeholder is named in ``supplied``."""
-    charts = [each for each in folders if Path(each, "Chart.yaml").is_file()]
     placeholders: dict[str, dict[ValuePath, Any]] = {}
+    documents = _render_adding(placeholders, folders, values)
+    supplied += (
+        f"{'.'.join(path)}={json.dumps(value)}, which the chart {chart} requires; --values sets it"
+        for chart, each in placeholders.items()
+        for path, value in each.items()
+    )
+    return documents
+
+
+def find_placeholders(chart: str, values: ValuesFiles) -> dict[str, Any]:
+    """Return the values that a chart is found to require. It may fail to render even with them."""
+    placeholders: dict[str, dict[ValuePath, Any]] = {}
+    with suppress(BadInput):
+        _render_adding(placeholders, [chart], values)
+    return _nested(placeholders.get(chart, {}))
+
+
+def _render_adding(
+    placeholders: dict[str, dict[ValuePath, Any]], folders: Sequence[str], values: ValuesFiles
+) -> list[Document]:
+    charts = [each for each in folders if Path(each, "Chart.yaml").is_file()]
     with TemporaryDirectory(prefix="wavetank-") as folder:
         while True:
             files = [(chart, f"{folder}/{n}.yaml") for n, chart in enumerate(placeholders)]
             for chart, file in files:
                 Path(file).write_text(json.dumps(_nested(placeholders[chart])), encoding="utf-8")
             try:
-                documents = render_folders(folders, (*files, *values))
-                break
+                return render_folders(folders, (*files, *values))
             except BadInput as error:
                 new = [
                     (chart, path, value)
@@ -60,12 +79,6 @@ def render_with_placeholders(
                     raise
             for chart, path, value in new:
                 placeholders.setdefault(chart, {})[path] = value
-    supplied += (
-        f"{'.'.join(path)}={json.dumps(value)}, which the chart {chart} requires; --values sets it"
-        for chart, each in placeholders.items()
-        for path, value in each.items()
-    )
-    return documents
 
 
 def _nested(values: dict[ValuePath, Any]) -> dict[str, Any]:

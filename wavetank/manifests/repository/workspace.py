@@ -239,7 +239,7 @@ class ReleaseDraft:
 
     def finish(self) -> Release:
         """Return the release."""
-        unread = self.unread
+        unread = [evolve(each, is_template=False) for each in self.unread]  # a tool deploys these
         digest = digest_of(*self.inputs) if unread else ""
         return Release(
             self.name,

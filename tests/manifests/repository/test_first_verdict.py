@@ -1,0 +1,154 @@
+"""A first ``check`` of a repository gives a verdict, or ends with a command that can give one."""
+
+import json
+import shlex
+import subprocess
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from tests.checks.pairs import shop
+from tests.manifests.repository.layouts import BASE, URL, chart, gitops_object, write
+from wavetank.cli import main
+
+pytestmark = pytest.mark.slow
+
+QUICK = ["--steps=1", "--jobs=1", "--no-questions", "--no-timelines", "--no-patch"]
+REQUIRED = 'required "set the size" .Values.size'
+REMOTE = gitops_object(
+    "HelmRelease", "chart: {spec: {chart: db, sourceRef: {kind: HelmRepository, name: web}}}"
+) + gitops_object("HelmRepository", "url: 'https://charts.example.com'")
+ALERT = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  a: '{{ $value }}'\n b: c\n"
+
+
+@pytest.fixture
+def check(capsys):
+    def run(files, *options):
+        write(files)
+        return main(["check", ".", *QUICK, *options]), capsys.readouterr().out
+
+    return run
+
+
+@pytest.fixture
+def follow(capsys):
+    def run(report):
+        program, *words = shlex.split(report.splitlines()[-1])
+        assert program == "wavetank" and report.count("wavetank check") == 1
+        return main(words), capsys.readouterr().out
+
+    return run
+
+
+def package(path, name):
+    Path(path).parent.mkdir(exist_ok=True)
+    with tarfile.open(path, "w:gz") as archive:
+        archive.addfile(tarfile.TarInfo(f"{name}/Chart.yaml"))
+
+
+def commit():
+    for command in ("init -q", "add .", "-c user.name=a -c user.email=a@b commit -qm base"):
+        subprocess.run(["git", *command.split()], check=True)
+
+
+def test_published_archives_are_left_out(helm, check):
+    package("docs/store-0.1.0.tgz", "store")
+    package("docs/retired-0.1.0.tgz", "retired")
+    files = chart() | {"chart/Chart.yaml": "apiVersion: v2\nname: store\nversion: 1.0.0"}
+    assert check(files)[0] == 3
+    code, out = check({"docs/index.yaml": "entries: {retired: [{urls: [retired-0.1.0.tgz]}]}"})
+    assert code == 0 and "left out 2 unused files:" in out
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("helmfile.yaml", "releases: []"),
+        ("roles/a/templates/db.yaml.j2", shop()),
+        ("roles/a/templates/db.yaml", "{% if a %}\n" + shop("replicas: {{ n }}") + "\n{% endif %}"),
+        ("roles/a/files/db.yaml", shop().replace("name: shop", "name: '{{ .Name }}'")),
+        ("{{cookiecutter.name}}/kustomization.yaml", "resources: [{{ cookiecutter.file }}]"),
+    ],
+    ids=["Helmfile", "Jinja", "Jinja in YAML", "quoted tag", "cookiecutter"],
+)
+def test_templates_of_other_tools_are_left_out(check, name, text):
+    assert check({name: text})[0] == 3
+    code, out = check({"k8s/shop.yaml": shop()})
+    assert code == 0 and name.partition("/")[0] in out.partition("left out ")[2]
+
+
+def test_a_damaged_manifest_that_quotes_a_template_is_not_left_out(check):
+    assert check({"k8s/shop.yaml": shop(), "k8s/alert.yaml": ALERT})[0] == 3
+
+
+def test_a_template_that_argo_cd_deploys_is_not_left_out(check):
+    files = {
+        "app.yaml": gitops_object("Application", f"source: {{repoURL: '{URL}', path: k8s}}"),
+        "k8s/shop.yaml": shop(),
+        "k8s/db.yaml": shop("replicas: {{ n }}"),
+    }
+    assert check(files)[0] == 3
+
+
+def test_a_chart_that_requires_values_takes_the_first_ci_file_that_has_them(helm, check):
+    values = {"a-values.yaml": "other: 1", "b-values.yaml": "[", "test-values.yaml": "size: 2"}
+    files = {f"chart/ci/{name}": text for name, text in values.items()}
+    code, out = check(chart(replicas=REQUIRED) | files)
+    assert code == 0 and "rendered chart chart with ci/test-values.yaml" in out.splitlines()[-1]
+    assert " with ci/" not in check(chart())[1]
+
+
+@pytest.mark.parametrize(("text", "why"), [("", "it fails too"), ("[", "Helm cannot parse")])
+def test_a_ci_file_that_does_not_help_is_named(helm, check, text, why):
+    code, out = check(chart(replicas=REQUIRED) | {"chart/ci/a-values.yaml": text})
+    assert code == 3 and f"; with chart/ci/a-values.yaml, {why}" in " ".join(out.split())
+
+
+def test_the_command_keeps_the_values_files_that_are_checked(helm, check):
+    code, out = check(chart(replicas=REQUIRED) | {"chart/values-staging.yaml": "size: 2"})
+    assert code == 3 and out.endswith(" --no-patch --exclude='chart chart'\n")
+
+
+def test_ci_values_do_not_hide_that_a_change_breaks_the_defaults(helm, check):
+    write(chart() | {"chart/ci/a-values.yaml": "size: 2"})
+    commit()
+    assert check(chart(replicas=REQUIRED), "--base=HEAD")[0] == 2
+
+
+def test_the_command_for_a_comparison_names_the_ci_values(helm, check, follow):
+    write(chart(replicas=REQUIRED) | {"chart/ci/a-values.yaml": "size: 2"})
+    commit()
+    code, out = check({"chart/values.yaml": "other: 1"}, "--base=HEAD")
+    assert code == 3 and out.endswith(" --values=chart=chart/ci/a-values.yaml\n")
+    assert follow(out)[0] == 0
+
+
+def test_one_command_settles_all_causes_and_keeps_the_arguments(helm, kustomize, check, follow):
+    files = chart("my charts/web", replicas=f"{REQUIRED} | len") | BASE
+    files |= {
+        "good/kustomization.yaml": "resources: [../base, db.yaml]",
+        "good/db.yaml": REMOTE,
+        "it's [broken]/kustomization.yaml": "resources: [../hidden, gone.yaml]",
+        "hidden/kustomization.yaml": "resources: [gone.yaml]",
+        "shop.yaml": ALERT,
+    }
+    code, out = check(files, "--exclude", "Job a/*")
+    assert code == 3 and f"  wavetank check . {' '.join(QUICK)} --exclude 'Job a/*' " in out
+    code, out = follow(out)
+    assert code == 0 and out.splitlines()[-1].startswith("no errors in 2 workloads")
+
+
+@pytest.mark.parametrize("options", [(), ("--skip-remote",)])
+def test_skip_remote_is_not_advised_if_nothing_would_remain(check, options):
+    code, out = check({"db.yaml": REMOTE}, *options)
+    assert code == 3 and "--skip-remote" not in out
+    assert out.splitlines()[-1] == f"  wavetank check . {' '.join(QUICK)} --download"
+    data = json.loads(check({}, "--format=json", *options)[1])
+    assert data["next_command"].endswith(" --download")
+
+
+def test_no_command_is_printed_that_would_leave_nothing(kustomize, check):
+    code, out = check({"a/kustomization.yaml": "resources: [gone.yaml]"})
+    assert code == 3 and "wavetank check" not in out
+    assert out.splitlines()[-1].startswith("to get a verdict: correct it")

@@ -1,0 +1,195 @@
+"""Finds one command line that can give a verdict, after ``check`` has skipped input.
+
+A chart gets the values that it requires, and whatever else is local and unreadable is excluded.
+Remote input is skipped if a server remains to be checked, and otherwise downloaded. The input is
+read again with these options, since an exclusion can leave nothing, or reveal another failure.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+import shlex
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import yaml
+from attrs import define, evolve
+
+from wavetank.checks.result import CheckResult
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.manifests import Manifests
+from wavetank.manifests.documents import digest_of
+from wavetank.manifests.file_tree import FileTree
+from wavetank.manifests.inventory.prepared_input import prepare_without_templates
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests.repository import ReadOptions, Renderer
+from wavetank.manifests.repository.contents import VALUES_FIX_HINT
+from wavetank.manifests.repository.discovery import read_repository
+from wavetank.manifests.repository.helm import ci_values_files
+from wavetank.manifests.repository.required_values import find_placeholders
+from wavetank.manifests.unread import UnreadInput, UnreadReason
+
+MAX_READINGS = 5
+
+_SKIP_REMOTE = "--skip-remote"
+_SKIP_REMOTE_ADVICE = re.compile(rf", or (pass )?{_SKIP_REMOTE}[^;]*")
+_SAMPLES_DIRECTORY = re.compile(r"(.*?/)??(examples?|samples?|docs?|tests?|testdata|hack)(?=/)")
+
+
+def with_next_command(
+    checked: CheckResult, arguments: argparse.Namespace, renderer: Renderer, folder: Path | None
+) -> CheckResult:
+    """Return an undecided result with its ``next_command``, and with fixes that agree with it.
+
+    A values file for that command is saved in ``folder``.
+    """
+    given = renderer.options
+    manifests = checked.manifests
+    can_read_again = not (arguments.base or arguments.upgrade_from or "-" in checked.paths)
+    search = _OptionSearch(checked, renderer, folder, can_read_again, given, [manifests])
+    with suppress(BadInput, OSError):
+        if search.run() and search.options != given:
+            typed = getattr(arguments, "command_line", ("check", *checked.paths))
+            checked = evolve(checked, next_command=_format_command(typed, given, search.options))
+    if _has_servers([manifests]):
+        return checked
+    unread = (evolve(e, fix=_SKIP_REMOTE_ADVICE.sub("", e.fix)) for e in manifests.unread)
+    return evolve(checked, manifests=evolve(manifests, unread=tuple(unread)))
+
+
+@define
+class _OptionSearch:
+    """Adds to the ``options`` until nothing is skipped. ``found`` is what they have last read."""
+
+    checked: CheckResult
+    renderer: Renderer
+    folder: Path | None
+    can_read_again: bool
+    options: ReadOptions
+    found: list[Manifests]
+
+    def run(self) -> bool:
+        """Return whether it has found options with which something is checked."""
+        skipped = self.checked.skipped
+        if any(each.fix.startswith("install ") for each in skipped):
+            return False  # no option replaces a missing tool
+        is_offered = self.options.skip_remote or any(_SKIP_REMOTE in each.fix for each in skipped)
+        self.options = evolve(self.options, skip_remote=is_offered and _has_servers(self.found))
+        for finding in self.checked.causes:
+            if skipped and finding.undecided and finding.about:
+                self._exclude(finding.about)
+        for _ in range(MAX_READINGS):
+            for each in self._unsettled():
+                if not self._supply_values(each):
+                    self._exclude(*self._patterns_for(each))
+            if not self.can_read_again:
+                return self._settle_remote_input()
+            self.renderer.options = self.options  # its cache spares most of the rendering
+            repository = read_repository(self.checked.paths, self.renderer)
+            self.found = list(map(prepare_without_templates, repository.environments))
+            if not self._unsettled():
+                return self._settle_remote_input()
+        return False
+
+    def _unread(self) -> list[UnreadInput]:
+        return [each for manifests in self.found for each in manifests.unread]
+
+    def _unsettled(self) -> list[UnreadInput]:
+        """Return the skipped parts that neither ``--download`` nor ``--skip-remote`` settles."""
+        parts = {
+            each.identity: each
+            for each in self._unread()
+            if each.obstacle is not UnreadReason.EXCLUDED and not each.is_remote
+            if not (self.options.skip_remote and _SKIP_REMOTE in each.fix)
+        }
+        return list(parts.values())
+
+    def _settle_remote_input(self) -> bool:
+        """Skip or download what is remote. Return whether anything is then checked."""
+        if not any(each.is_remote for each in self._unread()):
+            return not self.can_read_again or any(map(all_pod_sources, self.found))
+        if _has_servers(self.found):
+            self.options = evolve(self.options, skip_remote=True)
+        else:
+            self.options = evolve(self.options, download=True)
+        return True
+
+    def _supply_values(self, unread: UnreadInput) -> bool:
+        """Give a chart that nothing deploys the values that it requires, if they can be found."""
+        chart = str(Path(unread.place.file).parent)
+        if (unread.title, unread.fix) != (f"chart {chart}", VALUES_FIX_HINT):
+            return False
+        places = (each for manifests in self.found for each in manifests.places)
+        if any(each.release.startswith(f"{unread.title} with ") for each in places):
+            return False  # --values would replace the values files that are checked now
+        # A comparison has not tried the files in ci/.
+        files = [] if self.can_read_again else ci_values_files(FileTree(), chart)
+        file = files[0] if files else self._save_placeholders(chart)
+        if file:
+            self.options = evolve(self.options, values=(*self.options.values, (chart, file)))
+        return bool(file)
+
+    def _save_placeholders(self, chart: str) -> str:
+        """Return a file with the values that a chart lacks, or "". An edited file is kept."""
+        values = find_placeholders(chart, self.options.values)
+        if not values or self.folder is None:
+            return ""
+        path = self.folder / f"placeholders-{digest_of(chart, values)[:8]}.yaml"
+        if not os.path.lexists(path):
+            self.folder.mkdir(parents=True, exist_ok=True)
+            heading = "# Placeholders for the values that the chart requires. Put in your own.\n"
+            path.write_text(heading + yaml.safe_dump(values), "utf-8")
+        return str(path)
+
+    def _patterns_for(self, unread: UnreadInput) -> tuple[str, ...]:
+        """Return what ``--exclude`` may name it by. The first takes least else with it."""
+        file = unread.place.file
+        manifests = self.checked.manifests
+        files = [each.file for each in manifests.places]
+        samples = _SAMPLES_DIRECTORY.match(os.path.relpath(file))
+        if samples and any(samples[0] not in each for each in files):
+            return _anchored(samples[0], files), unread.title  # one pattern in place of many
+        has_namesake = unread.title in map(kind_and_key_of, manifests.objects)
+        if has_namesake or unread.title.endswith(f" {file}"):
+            return _anchored(file, files), unread.title
+        return unread.title, _anchored(file, files)
+
+    def _exclude(self, *names: str) -> None:
+        """Exclude the first name that has not been tried in an earlier reading."""
+        patterns = (re.sub(r"[\[{]", "?", each) for each in names)
+        untried = [each for each in patterns if each not in self.renderer.options.exclude]
+        exclude = dict.fromkeys((*self.options.exclude, *untried[:1]))
+        self.options = evolve(self.options, exclude=tuple(exclude))
+
+
+def _anchored(path: str, checked_files: Sequence[str]) -> str:
+    """Return a pattern for only this path. Without a slash, it would match at any depth."""
+    has_namesake = any(path in Path(each).parts[1:] for each in checked_files)
+    return f"{path}/**" if has_namesake else path
+
+
+def _has_servers(environments: Sequence[Manifests]) -> bool:
+    """Return whether a workload keeps running. A verdict on some Jobs says little."""
+    workloads = (each for manifests in environments for each in all_pod_sources(manifests))
+    return any(each.kind not in ("Job", "CronJob", "Pod") for each in workloads)
+
+
+def _format_command(typed: Sequence[str], given: ReadOptions, wanted: ReadOptions) -> str:
+    """Return the user's command line, with the options that turn ``given`` into ``wanted``."""
+    added = [f"--values={_quote('='.join(each))}" for each in wanted.values[len(given.values) :]]
+    added += (f"--exclude={_quote(each)}" for each in wanted.exclude if each not in given.exclude)
+    if wanted.skip_remote and not given.skip_remote:
+        added.append(_SKIP_REMOTE)
+    if wanted.download and not given.download:
+        added.append("--download")
+    words = [_quote(each) for each in typed if wanted.skip_remote or each != _SKIP_REMOTE]
+    end = words.index("--", 1) if "--" in words[1:] else len(words)
+    return " ".join(("wavetank", *words[:end], *added, *words[end:]))
+
+
+def _quote(word: str) -> str:
+    return shlex.quote(hide_in_message(word))
