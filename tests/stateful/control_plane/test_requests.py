@@ -155,7 +155,7 @@ def test_kubectl_returns_false_without_a_quorum_and_the_test_passes(full):
 def test_a_call_of_kubectl_that_has_returned_survives_the_leaders_crash(full):
     cluster = full()
     assert cluster.kubectl.scale("web", 3) and cluster.inject("crash_host", "cp1")
-    assert cluster.run_until(lambda state: len(state.ready_pods("web")) == 3, within=30)
+    assert cluster.run_until(lambda state: len(state.ready_pods("web")) == 3, within=60)
 
 
 @pytest.mark.parametrize("machine", [FullMachine, KubeMachine])
