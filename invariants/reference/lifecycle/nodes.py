@@ -136,7 +136,8 @@ def _status_time(node: Node) -> int:
 
 def _with_other_heartbeats(health: NodeHealth, memory: Any, view: View) -> NodeHealth:
     """Count a kubelet's new status as a heartbeat, and also one that the schedule has skipped."""
-    news, status_times = health.news, health.status_times
+    news = health.news
+    status_times = health.status_times
     for node in view.list(Node):
         name = node.metadata.name
         reported = _status_time(node) if memory.reads_status else 0
