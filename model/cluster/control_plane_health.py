@@ -204,7 +204,8 @@ def event_obstacle(plane: ControlPlane, name: str) -> Obstacle | None:
     server = plane.servers[name]
     if server.name in plane.stalled or server.is_initializing:
         text = f"API server {server.name} gets no events from etcd"
-        return Obstacle(ObstacleKind.STALLED_SERVER, text, server=server.name)
+        remedy = "" if server.is_initializing else "restart that API server"
+        return Obstacle(ObstacleKind.STALLED_SERVER, text, server=server.name, remedy=remedy)
     if plane.etcd is not None:
         from wavetank.model.cluster.etcd_endpoints import working_endpoints  # slow to import
 

@@ -7,6 +7,7 @@ from tests.checks import small_inputs as small
 from tests.report.browser import layout_problems, serious_axe_findings
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
+from wavetank.core.traces.outage_section import OUTAGE_TITLE, OutagePart, format_outage
 from wavetank.core.traces.trace import MachineRecord, RuleCall, with_section
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.run_report import ReportedFinding, write_report
@@ -185,6 +186,19 @@ def test_headline_shows_the_explanation_as_text(opened):
     assert [line for line in first.splitlines() if line] == ["Cause", *cause]
     assert "holds if web starts in under 20 s" in second
     assert not layout_problems(tab)
+
+
+def test_headline_draws_an_outage_as_a_bar(opened):
+    parts = [OutagePart(30, "<img src=x> is starting", "n1 crashes"), OutagePart(10, "y" * 200)]
+    trace = with_section(shipped_trace("kube-B1-"), "Cause", ["web is down"])
+    tab = opened(with_section(trace, OUTAGE_TITLE, format_outage(parts, has_ended=True)))
+    first, second = (each.bounding_box()["width"] for each in tab.locator(".outage-bar span").all())
+    assert first == pytest.approx(3 * second, rel=0.05)
+    assert "30 s, 10 s" in tab.get_attribute(".outage-bar", "aria-label")
+    assert tab.inner_text(".outage-parts li") == "30 s: <img src=x> is starting (after n1 crashes)"
+    assert "Outage 40 s in all" in tab.inner_text("#headline")
+    assert not layout_problems(tab)
+    assert serious_axe_findings(tab) == []
 
 
 def test_objects_read_by_a_user_invariant_are_shown_first(opened):

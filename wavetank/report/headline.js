@@ -10,11 +10,28 @@ function drawEvidence() {
   return lines.length && make("div", { class: "evidence" }, lines.slice(0, MAX_EVIDENCE_LINES), more.length && disclosure(`${more.length} more`, () => more, false));
 }
 
+// Each part of an outage is a numbered segment of the bar, and an item of the list below it.
+function drawOutage(title, total) {
+  const segments = data.outage.map(([seconds, text], at) => {
+    const segment = make("span", { title: `${seconds} s: ${text}` }, String(at + 1));
+    segment.style.flexGrow = seconds;
+    return segment;
+  });
+  const label = `The parts of the outage, in order: ${data.outage.map(([seconds]) => `${seconds} s`).join(", ")}`;
+  return [make("p", {}, make("b", {}, title), " ", total),
+    make("div", { class: "outage-bar", role: "img", "aria-label": label }, segments),
+    make("ol", { class: "outage-parts" }, data.outage.map(([seconds, text]) => make("li", {}, make("b", {}, `${seconds} s`), `: ${text}`)))];
+}
+
 // The cause comes first, and is always open. Each section is a title followed by its lines.
 function drawExplanation() {
   const drawLines = (lines) => lines.map((text) => make("p", {}, text));
-  return (data.explanation || []).map(([title, ...lines], at) => make("div", { class: "explanation" },
-    at === 0 ? [make("b", {}, title), drawLines(lines)] : disclosure(title, () => drawLines(lines), lines.length <= MAX_EVIDENCE_LINES)));
+  const drawSection = (title, lines, at) => {
+    if (title === "Outage" && data.outage) return drawOutage(title, lines.at(-1));
+    if (at === 0) return [make("b", {}, title), drawLines(lines)];
+    return disclosure(title, () => drawLines(lines), lines.length <= MAX_EVIDENCE_LINES);
+  };
+  return (data.explanation || []).map(([title, ...lines], at) => make("div", { class: "explanation" }, drawSection(title, lines, at)));
 }
 
 // Link to the steps that have a fault, or a user operation; namesOf(step) returns their names.

@@ -20,6 +20,7 @@ from wavetank.core.runs.run import state_after
 from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind
 from wavetank.core.support.bisection import first_where
 from wavetank.core.traces.drift import DriftDetector
+from wavetank.core.traces.outage_section import OUTAGE_TITLE, parse_outage
 from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
@@ -72,6 +73,7 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
         "length": describe_length(timeline),
         "evidence": list(current_evidence(trace, timeline)),
         "explanation": [[each.title, *each.lines] for each in trace.explanation],
+        **_outage_bar(trace),
         "defect": None
         if defect is None
         else {
@@ -93,6 +95,13 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
         "legend": timeline.scene.legend,
         "cluster": timeline.scene.cluster is not None,
     }
+
+
+def _outage_bar(trace: Trace) -> dict[str, Any]:
+    """Return the ``outage`` key with the seconds and text of each part, if the trace has any."""
+    lines = next((each.lines for each in trace.explanation if each.title == OUTAGE_TITLE), ())
+    parts = parse_outage(lines)
+    return {"outage": parts} if parts else {}
 
 
 def describe_length(timeline: Timeline) -> str:

@@ -256,7 +256,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         while not (condition(self.state) if takes_state else condition()):
             if (action := next(steps, None)) is None:
                 execution.failed_waits["run_until"] += 1
-                report_failed_call(FAILED_WAIT, execution.run.state, "run_until")
+                report_failed_call(FAILED_WAIT, execution.run.state, "run_until", within)
                 note_call(execution.gaps, "run_until timed out; assert its result")
                 return False
             execution.advance(action, as_is=True)

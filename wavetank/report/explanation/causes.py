@@ -90,6 +90,7 @@ class CauseKind(Enum):
     BLOCKING_WEBHOOK = "a webhook blocks the control plane"
     RESTORE = "etcd was restored"
     LOST_WRITE = "etcd lost a write"
+    OBSTACLE = "another obstacle in the control plane"
     HELD_UP = "held up by the control plane"
 
 
@@ -104,6 +105,7 @@ CONTROL_PLANE_CAUSES = (
     CauseKind.BLOCKING_WEBHOOK,
     CauseKind.RESTORE,
     CauseKind.LOST_WRITE,
+    CauseKind.OBSTACLE,
 )
 """The causes that no change of a workload removes."""
 

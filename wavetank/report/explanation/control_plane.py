@@ -6,6 +6,7 @@ explains a failed check is decided in ``outages``.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from functools import partial
 
@@ -15,9 +16,12 @@ from wavetank.invariants.plurals import join_with_others
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.api_client import is_api_client
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.control_plane_health import event_obstacle, server_obstacle
 from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.hosts import topology_of, why_host_not_running
+from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
 from wavetank.model.grouping import group_by
+from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.explanation.causes import Cause, CauseKind, control_plane_causes
 from wavetank.report.explanation.history import History
@@ -40,10 +44,75 @@ WORKLOAD_COMPONENTS = (
 )
 """The prefixes of the components without which workloads do not recover."""
 
+SERVER_OBSTACLES = (
+    ObstacleKind.HOST_DOWN,
+    ObstacleKind.SERVER_DOWN,
+    ObstacleKind.NO_QUORUM,
+    ObstacleKind.NO_ETCD_LEADER,
+    ObstacleKind.ALARM,
+    ObstacleKind.SLOW_DISK,
+    ObstacleKind.NO_WORKING_MEMBER,
+)
+"""The obstacles that ``explain_server`` follows to their roots."""
+
+
+def explain_by_sentence(history: History, obstacle: Obstacle) -> list[Cause]:
+    """Return an obstacle as a cause, in its own words and with its own remedy."""
+    text = describe_obstacle(history.plane, obstacle)
+    trigger = _last_disturbance_of(history, obstacle.text, obstacle.server, obstacle.host)
+    trigger = trigger or history.last_disturbance(bool)
+    return control_plane_causes(CauseKind.OBSTACLE, text, obstacle.remedy, trigger)
+
+
+def describe_obstacle(plane: ControlPlane, obstacle: Obstacle) -> str:
+    """Return an obstacle in words, with the first of the components that it stops."""
+    names = join_with_others(obstacle.components, 2)
+    if obstacle.kind is ObstacleKind.OUT_OF_ROTATION:
+        return _describe_dropped_server(plane, obstacle.server)
+    if obstacle.kind is ObstacleKind.NO_LEASE_HOLDER:
+        return f"no replica holds the Lease of {names}"
+    if obstacle.kind is ObstacleKind.PROCESS_DOWN:
+        return f"{names} {'are' if obstacle.components[1:] else 'is'} down"
+    return f"{obstacle.text}, which stops {names}" if names else obstacle.text
+
+
+def _describe_dropped_server(plane: ControlPlane, server: str) -> str:
+    name = f"API server {server}{describe_host(plane, server)}"
+    return f"{name} is not yet back in the balancer's rotation"
+
+
+def _last_disturbance_of(history: History, text: str, *names: str) -> Action | None:
+    """Return the latest disturbance of these API servers or hosts, or of any that a text names.
+
+    For ``node n1 cannot reach api-2``, that may be ``API server api-2 crashes``.
+    """
+    plane = history.plane
+    mentioned = _words(text) & {*plane.servers, *plane.machines}
+    wanted = {*names, *mentioned, *map(plane.host_of, mentioned & plane.servers.keys())}
+    return history.last_disturbance(lambda each: wanted & _words(each.sentence()))
+
+
+def _words(text: str) -> set[str]:
+    return set(re.findall(r"\w[\w.-]*\w|\w", text))
+
+
+def _unusual_obstacle(plane: ControlPlane, server: str) -> Obstacle | None:
+    """Return an API server's obstacle, if only its own sentence can explain it."""
+    if server not in plane.servers or not has_obstacles(plane):
+        return None
+    obstacle = server_obstacle(plane, server)
+    has_own_cause = obstacle and obstacle.kind in (*SERVER_OBSTACLES, ObstacleKind.WEBHOOK)
+    return None if has_own_cause else obstacle
+
+
+def has_obstacles(plane: ControlPlane) -> bool:
+    """Return whether the model can tell its obstacles. It cannot for an etcd without a clock."""
+    return plane.etcd is None or plane.infrastructure is not None
+
 
 def is_server_usable(plane: ControlPlane, server: str) -> bool:
     """Return whether an API server of a timed control plane stores every write without delay."""
-    if _describe_stopped_server(plane, server):
+    if _describe_stopped_server(plane, server) or _unusual_obstacle(plane, server):
         return False
     if plane.etcd is None:
         return True
@@ -83,9 +152,26 @@ def stalled_components(plane: ControlPlane, prefixes: Sequence[str]) -> Iterator
 
 def is_stalled(plane: ControlPlane, prefixes: Sequence[str]) -> bool:
     """Return whether one of these components cannot do its work."""
+    if _stalled_watch(plane, prefixes):
+        return True
     if plane.infrastructure is not None:
         return any(stalled_components(plane, prefixes))
     return bool(_explain_etcd(History(plane)))
+
+
+def _stalled_watch(plane: ControlPlane, prefixes: Sequence[str]) -> Obstacle | None:
+    """Return that the API server of these components gets no events, although it can write."""
+    for server in plane.stalled:
+        names = [
+            each.name
+            for prefix in prefixes
+            for each in plane.processes.values()
+            if each.name.startswith(prefix) and plane.connections[each.name] == server
+            if _is_in_charge(each) and each.name != KUBECTL and not is_api_client(each.name)
+        ]
+        if names and (obstacle := event_obstacle(plane, server)):
+            return evolve(obstacle, components=tuple(dict.fromkeys(map(component_name_of, names))))
+    return None
 
 
 def _explain_etcd(history: History) -> list[Cause]:
@@ -99,12 +185,14 @@ def _explain_etcd(history: History) -> list[Cause]:
 def explain_server(history: History, server: str) -> list[Cause]:
     """Return why an API server does not store every write without delay."""
     plane = history.plane
+    if obstacle := _unusual_obstacle(plane, server):
+        return explain_by_sentence(history, obstacle)
     name = f"API server {server}{describe_host(plane, server)}"
     is_stopped, causes = _describe_stopped_server(plane, server), _explain_etcd(history)
     if causes and not (is_stopped and causes[0].kind is CauseKind.SLOW_DISK):
         return causes
     if is_stopped:
-        return _explain_stopped_server(history, server)
+        return explain_stopped_server(history, server)
     if plane.etcd is None:
         return []
     from wavetank.report.explanation.etcd import explain_unusable_member  # slow to import
@@ -112,27 +200,34 @@ def explain_server(history: History, server: str) -> list[Cause]:
     return explain_unusable_member(history, server, name)
 
 
-def _explain_stopped_server(history: History, server: str) -> list[Cause]:
-    """Return that an API server has stopped. If no other one is in use, say that of each."""
+def explain_stopped_server(history: History, server: str) -> list[Cause]:
+    """Return that an API server has stopped or is out of the rotation. If all are, name each."""
     plane = history.plane
-    dropped = plane.infrastructure.dropped if plane.infrastructure else ()
     stopped = [each for each in plane.servers if _describe_stopped_server(plane, each)]
-    advice = "send requests through the balancer, and retry them"
-    if len(plane.servers) == 1:
-        advice = "run several API servers"
-    elif all(each in stopped or each in dropped for each in plane.servers):
-        advice = "stop one API server at a time, and wait until the balancer has taken it back"
-    else:
-        stopped, dropped = [server], ()
+    dropped = plane.infrastructure.dropped if plane.infrastructure else ()
+    returning = [each for each in dropped if each not in stopped]
+    is_any_left = len(stopped) + len(returning) < len(plane.servers)
+    if is_any_left:
+        stopped = [] if server in returning else [server]
+        returning = [] if stopped else [server]
     clauses = [
         f"API server {each}{describe_host(plane, each)} {_describe_stopped_server(plane, each)}"
         for each in stopped
     ]
-    clauses += [f"the balancer has not taken back {e}" for e in dropped if e not in stopped]
-    faults = [
+    clauses += [_describe_dropped_server(plane, each) for each in returning]
+    faults = [_last_disturbance_of(history, each) for each in returning]
+    faults += [
         history.disturbance_that_changed(partial(_describe_stopped_server, server=each))
         for each in stopped
     ]
+    if is_any_left:
+        advice = ""
+    elif len(plane.servers) == 1:
+        advice = "run several API servers"
+    elif not returning and len(set(faults)) == 1:
+        advice = "spread the API servers, so that no single fault stops them all"
+    else:
+        advice = "stop one API server at a time, and wait until the balancer has taken it back"
     return control_plane_causes(CauseKind.API_SERVER_DOWN, "; ".join(clauses), advice, *faults)
 
 
@@ -151,9 +246,11 @@ def explain_crashed_component(history: History) -> list[Cause]:
 def explain_stall(history: History, prefixes: Sequence[str]) -> list[Cause]:
     """Return why components with these prefixes cannot do their work."""
     plane = history.plane
+    stalled = list(stalled_components(plane, prefixes)) if plane.infrastructure else []
+    if not stalled and (obstacle := _stalled_watch(plane, prefixes)):
+        return explain_by_sentence(history, obstacle)
     if plane.infrastructure is None:
         return _explain_etcd(history)
-    stalled = list(stalled_components(plane, prefixes))
     leaderless = [each for each in stalled if not any(map(_is_in_charge, each))]
     if leaderless:
         return _explain_lost_lease(history, leaderless)
@@ -162,9 +259,18 @@ def explain_stall(history: History, prefixes: Sequence[str]) -> list[Cause]:
     process = next(filter(_is_in_charge, stalled[0]))
     causes = explain_server(history, plane.connections[process.name])
     text = f"so {process.name} cannot write"
+    advice = ""
     if process.candidacy is not None:
         text += ", and no standby takes over while it holds the Lease"
-    return [*causes, *control_plane_causes(CauseKind.LOST_LEASE, text, "")]
+        has_standby = any(is_server_usable(plane, plane.connections[e.name]) for e in stalled[0])
+        if has_standby and not any(each.advice for each in causes):
+            advice = f"{_allow_for_takeover(plane)}, or shorten it"
+    return [*causes, *control_plane_causes(CauseKind.LOST_LEASE, text, advice)]
+
+
+def _allow_for_takeover(plane: ControlPlane) -> str:
+    seconds = topology_of(plane).lease_duration
+    return f"allow for the lease_duration of {seconds} s that a standby waits"
 
 
 def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]]) -> list[Cause]:
@@ -195,12 +301,13 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
     if is_obstacle_gone:
         then = evolve(history.until(index), plane=step.before)
         causes = dated(explain_server(then, server) or explain_blocked_lease(then), then, history)
+    topology = topology_of(plane)
     if not any(is_server_usable(plane, plane.connections[each]) for each in replicas):
-        return [*causes, *control_plane_causes(kind, text, "run three control-plane hosts", fault)]
+        advice = "run three control-plane hosts" if len(topology.hosts) < 2 else ""
+        return [*causes, *control_plane_causes(kind, text, advice, fault)]
     if fault is not None and (crashes := _explain_crashed_standbys(history, replicas, holder)):
         return [*causes, *control_plane_causes(kind, text, "", fault), *crashes]
-    topology = topology_of(plane)
-    wait = f"allow for the lease_duration of {topology.lease_duration} s that a standby waits"
+    wait = _allow_for_takeover(plane)
     if is_obstacle_gone:  # a more patient holder would have kept its Lease
         advice = f"raise the renew_deadline of {topology.renew_deadline} s above such outages"
         advice += f", and lease_duration with it; or {wait}"

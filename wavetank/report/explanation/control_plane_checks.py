@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+from attrs import evolve
+
 from wavetank.core.traces.objects_read import (
     API_CALL,
     CONTROLLERS_RECONCILE,
@@ -14,18 +16,25 @@ from wavetank.core.traces.objects_read import (
     WRITES_SUCCEED,
     Query,
 )
-from wavetank.model.cluster.balancer import servers_in_rotation
-from wavetank.model.cluster.cluster import KUBECTL
-from wavetank.model.cluster.control_plane_health import is_outage_response
-from wavetank.report.explanation.causes import Cause
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.control_plane_health import is_outage_response, write_obstacles
+from wavetank.report.explanation.causes import Cause, CauseKind
 from wavetank.report.explanation.control_plane import (
     dated,
-    explain_crashed_component,
     explain_server,
     is_server_usable,
 )
 from wavetank.report.explanation.history import History
-from wavetank.report.explanation.lost_writes import explain_lost_write, explain_restore
+from wavetank.report.explanation.lost_writes import (
+    explain_lost_write,
+    explain_restore,
+    explain_rollback,
+)
+from wavetank.report.explanation.obstacles import (
+    deciding_controller_obstacles,
+    deciding_write_obstacles,
+    explain_obstacles,
+)
 from wavetank.report.explanation.outages import explain_latest_stall
 from wavetank.report.explanation.webhooks import explain_blocking_webhook
 
@@ -41,7 +50,7 @@ def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
     """
     if query.name in (WRITES_SUCCEED, CONTROLLERS_RECONCILE, NO_LOST_WRITE):
         (message,) = query.args
-        return message.partition(":")[0], _explain_claim(history, query.name, message)
+        return message.partition(":")[0], _explain_claim(history, query.name)
     if query.name == FAILED_ETCD_CALL:
         from wavetank.report.explanation.etcd import explain_etcd_error  # slow to import
 
@@ -69,26 +78,21 @@ def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
     return "", []
 
 
-def _explain_claim(history: History, claim: str, message: str) -> list[Cause]:
+def _explain_claim(history: History, claim: str) -> list[Cause]:
     plane = history.plane
     if claim == NO_LOST_WRITE:
-        causes = explain_lost_write(history) or explain_restore(history, None)
+        causes = explain_lost_write(history) or explain_rollback(history)
         if causes or plane.etcd is None:
             return causes
         from wavetank.report.explanation.etcd import explain_forgotten_write  # slow to import
 
         return explain_forgotten_write(history)  # only a new leader has shown the loss so far
+    find = deciding_write_obstacles if claim == WRITES_SUCCEED else deciding_controller_obstacles
     # The step that makes an outage overdue may also end it.
-    since = history.steps[-1].before.clock if history.steps else plane.clock
-    causes = explain_blocking_webhook(history, message)
-    if claim == CONTROLLERS_RECONCILE:
-        causes = causes or explain_latest_stall(history, since) or explain_restore(history, set())
-        causes = causes or explain_crashed_component(history)
-    rotation = servers_in_rotation(plane) if plane.infrastructure else ()
-    for server in (*rotation, *plane.servers):
-        causes = causes or explain_server(history, server)
-        causes = causes or _explain_slow_call(history, server, since, plane.clock)
-    return causes
+    index = history.last_step(lambda step: step.after.clock > step.before.clock)
+    if index is not None and not find(plane):
+        history = history.before(index)
+    return explain_obstacles(history, find(history.plane))
 
 
 def _explain_slow_call(history: History, server: str, sent: int, ended: int) -> list[Cause]:
@@ -100,8 +104,20 @@ def _explain_slow_call(history: History, server: str, sent: int, ended: int) -> 
         if not is_server_usable(then.plane, server):
             causes = explain_server(then, server)
             is_lasting = causes == explain_server(history, server)
+            causes = [_with_advice_to_retry(then.plane, each) for each in causes]
             return causes if is_lasting else dated(causes, then, history)
     return []
+
+
+def _with_advice_to_retry(plane: ControlPlane, cause: Cause) -> Cause:
+    """Advise a client to retry, if that helps. The claims and the controllers retry already."""
+    if cause.kind is CauseKind.ETCD_ELECTION:
+        retry = "let clients retry"
+    elif not write_obstacles(plane):
+        retry = "send requests through the balancer, and retry them"
+    else:
+        return cause
+    return evolve(cause, advice=f"{retry}; or {cause.advice}" if cause.advice else retry)
 
 
 def explain_failover(history: History, words: set[str]) -> list[Cause]:

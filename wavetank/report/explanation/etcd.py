@@ -5,10 +5,11 @@ This module imports Raft, which is slow. Import it only for a control plane that
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.etcd_backups import SaveSnapshot
 from wavetank.model.cluster.etcd_endpoints import (
     connected_endpoints,
     endpoints_of,
@@ -20,10 +21,11 @@ from wavetank.model.cluster.etcd_endpoints import (
 from wavetank.model.cluster.etcd_health import (
     commits_without,
     delays_writes,
+    disks_that_fail_writes,
     disks_that_risk_leadership,
     has_quorum,
 )
-from wavetank.model.cluster.etcdctl import AddMember, MoveEtcdLeader, RemoveMember
+from wavetank.model.cluster.etcdctl import AddMember, MoveEtcdLeader, RemoveMember, resolve_endpoint
 from wavetank.model.cluster.host_operations import HostOperation, RemoveHost
 from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.etcd.maintenance_requests import NOSPACE
@@ -45,7 +47,6 @@ _ONE_HOST_AT_A_TIME = (
     "stop a host only while all others are ready, and wait until it is ready again"
 )
 _MEMBER_BEFORE_HOST = "remove a host's etcd member before you remove the host"
-_FASTER_DISKS = "give etcd faster disks, or a longer election_timeout and renew_deadline"
 
 _MODULES_OF_ETCD_FAULTS = ("wavetank.model.raft.", "wavetank.model.cluster.host_faults")
 
@@ -85,13 +86,23 @@ def explain_etcd(history: History) -> list[Cause]:
     if _waits_for_slow_disk(plane):
         timeout = topology_of(plane).election_timeout
         text = f"etcd waits for a slow disk, with an election timeout of {timeout} s"
-        return _with_member_faults(history, CauseKind.SLOW_DISK, text, _FASTER_DISKS)
+        return _with_member_faults(history, CauseKind.SLOW_DISK, text, _faster_disks(plane))
     if effective_leader(replicated_etcd_of(plane).group) is not None:
         return []
-    advice = "let clients retry; before maintenance, move the leadership with move_leader"
+    timeout = topology_of(plane).election_timeout
+    advice = f"allow for an election, which begins after the election_timeout of {timeout} s"
+    if isinstance(history.last_disturbance(bool), HostOperation | RemoveMember):
+        advice = "before maintenance, move the leadership with move_leader"
     return _with_member_faults(
         history, CauseKind.ETCD_ELECTION, "etcd is electing a leader", advice
     )
+
+
+def _faster_disks(plane: ControlPlane) -> str:
+    advice = "give etcd faster disks"
+    if disks_that_fail_writes(plane):  # a stable leader would not help
+        return advice
+    return f"{advice}, or a longer election_timeout and renew_deadline"
 
 
 def _explain_lost_quorum(history: History) -> list[Cause]:
@@ -102,8 +113,11 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     faulty = [each for each in voters if describe_member_fault(plane, each)]
     text = f"etcd has no quorum, which needs {quorum_size(len(voters))} of "
     text += format_count(len(voters), "member")
+    faults = {_fault_of(history, each) for each in faulty}
     advice = "bring a member back, or restore a snapshot"
-    if len(faulty) < len(voters) or len(voters) == 1:
+    if all(_is_only_disconnected(plane, each) for each in faulty):
+        advice = "repair the network between the members"
+    if _would_more_members_help(plane, faulty, faults):
         advice += f"; {2 * len(faulty) + 1} members would survive the loss of {len(faulty)}"
     removal = None
     if removed and len(voters) % 2 == 0:
@@ -113,7 +127,6 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     unstarted = [each for each in faulty if _has_never_started(history, each)]
     if unstarted:
         advice = _LEARNER_FIRST if unstarted == faulty else f"{_REMOVE_FIRST}; {_LEARNER_FIRST}"
-    faults = {_fault_of(history, each) for each in faulty}
     if any(isinstance(each, RemoveHost) for each in faults):
         advice = _MEMBER_BEFORE_HOST
     elif not unstarted and all(isinstance(each, HostOperation) for each in faults):
@@ -121,6 +134,20 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     if len(faults) == 1 and stops(faults.pop(), "zone"):
         advice = "spread etcd's hosts over three zones, so that no zone has half of the members"
     return _with_member_faults(history, CauseKind.ETCD_QUORUM, text, advice, faulty, removal)
+
+
+def _is_only_disconnected(plane: ControlPlane, member: MemberId) -> bool:
+    group = replicated_etcd_of(plane).group
+    return group.node(member) is not None and member not in group.paused
+
+
+def _would_more_members_help(
+    plane: ControlPlane, faulty: Sequence[MemberId], faults: Collection[Action | None]
+) -> bool:
+    """Return whether each member has a fault of its own, which further members would not share."""
+    if len(faulty) == len(etcd_voters(plane)) > 1 or replicated_etcd_of(plane).group.network.cut:
+        return False
+    return len(faults) == len(faulty) and not any(stops(each, "zone") for each in faults)
 
 
 def _explain_alarm(plane: ControlPlane) -> list[Cause]:
@@ -155,17 +182,19 @@ def explain_unusable_member(history: History, server: str, name: str) -> list[Ca
     member, fault = failing[0], describe_member_fault(plane, failing[0])
     if member in disks_that_risk_leadership(plane):
         text = f"{name} waits for a slow disk of etcd"
-        return _with_member_faults(history, CauseKind.SLOW_DISK, text, _FASTER_DISKS, failing)
+        return _with_member_faults(
+            history, CauseKind.SLOW_DISK, text, _faster_disks(plane), failing
+        )
     node = group.node(member)
     if node is not None and member not in group.paused and (group.network.cut or not node.leader):
         text = f"{name} keeps using etcd member {member}, which it reaches but which has no leader"
         advice = f"repair the network, or stop member {member}: no client avoids such a member"
         return _with_member_faults(history, kind, text, advice, failing if fault else ())
     if len(endpoints) == 1:
-        advice = "send requests through the balancer, and retry them; or use external etcd"
+        advice = "use external etcd, whose members every API server shares"
         return _with_member_faults(history, kind, f"{name} cannot use its only etcd member", advice)
     text = f"{name} gets no answer from etcd member {member}"
-    advice = "let clients retry; stop a silent member, so that it refuses connections"
+    advice = "stop a silent member, so that it refuses connections"
     return _with_member_faults(history, kind, text, advice, failing if fault else ())
 
 
@@ -188,11 +217,25 @@ def explain_last_election(history: History) -> list[Cause]:
     for index, elected in history.observations(BecameLeader):
         then = history.until(index)
         text = f"etcd elected member {elected.member} in term {elected.term}{history.ago(index)}"
-        advice = _FASTER_DISKS if delays_writes(then.plane) else ""
+        advice = _faster_disks(then.plane) if delays_writes(then.plane) else ""
         last = then.last_disturbance(bool)
         move = last if isinstance(last, MoveEtcdLeader | RemoveMember) else None
         return _with_member_faults(then, CauseKind.ETCD_ELECTION, text, advice, operation=move)
     return []
+
+
+def explain_stale_snapshot(history: History) -> list[Cause]:
+    """Return that the snapshot of the last step came from a member that was behind, if it did."""
+    step = history.steps[-1]
+    behind = step.before.store.revision - step.after.etcd_snapshots[-1].revision
+    if behind <= 0 or not isinstance(step.action, SaveSnapshot):
+        return []
+    member = resolve_endpoint(step.before, step.action.endpoint)
+    text = f"the snapshot came from member {member}, which was {format_count(behind, 'revision')}"
+    advice = "save snapshots from the leader, or compare the members' revisions first"
+    return _with_member_faults(
+        history, CauseKind.RESTORE, f"{text} behind", advice, [member], step.action
+    )
 
 
 def explain_forgotten_write(history: History) -> list[Cause]:

@@ -29,6 +29,7 @@ from wavetank.core.traces.objects_read import (
     Query,
     Reads,
 )
+from wavetank.core.traces.outage_section import OUTAGE_TITLE
 from wavetank.core.traces.record import repeat_with_reads
 from wavetank.core.traces.replay import defect_of, run_enabled_steps
 from wavetank.core.traces.trace import CAUSE_TITLE, Trace, with_section
@@ -74,6 +75,7 @@ from wavetank.report.explanation.earlier_events import (
 )
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.lost_writes import explain_lost_write, explain_restore
+from wavetank.report.explanation.outage_chain import find_outage_chain
 from wavetank.report.explanation.outages import (
     explain_latest_stall,
     with_outage,
@@ -151,6 +153,7 @@ class Explanation:
 
     - ``advice``: like that of a cause, for a headline that says the cause itself.
     - ``past``: the obstacles that have passed, but have prolonged the failure.
+    - ``outage``: the lines that divide a missed deadline into its parts.
     - ``is_about_call``: a client's call has failed, so that a retry might have helped.
     """
 
@@ -158,6 +161,7 @@ class Explanation:
     causes: tuple[Cause, ...] = ()
     advice: str = ""
     past: tuple[Cause, ...] = ()
+    outage: tuple[str, ...] = ()
     is_about_call: bool = False
 
     def lines(
@@ -248,8 +252,13 @@ def _pod_name(cause: Cause) -> str:
     return cause.pod.rpartition("/")[2]
 
 
-def explain_failure(run: Run[Any], reads: Reads) -> Explanation | None:
-    """Return why a check failed at the end of a run, given its queries; None if that is unknown."""
+def explain_failure(
+    run: Run[Any], reads: Reads, evidence: Sequence[str] = ()
+) -> Explanation | None:
+    """Return why a check failed at the end of a run, given its queries; None if that is unknown.
+
+    If its ``evidence`` says that it has missed a deadline, the whole outage is explained.
+    """
     if not isinstance(control_plane_of(run.state), ControlPlane):
         return None
     plane = control_plane_of(run.state)
@@ -260,7 +269,11 @@ def explain_failure(run: Run[Any], reads: Reads) -> Explanation | None:
     ]
     if not requests and not any(reads) and plane.infrastructure is None and plane.etcd is None:
         return None
-    return explain_failure_in(History.of_run(run), reads, requests)
+    history = History.of_run(run)
+    if (found := explain_failure_in(history, reads, requests)) is None:
+        return None
+    chain = find_outage_chain(history, reads, evidence)
+    return evolve(found, causes=chain.complete(found.causes, history), outage=chain.lines())
 
 
 def explain_failure_in(
@@ -603,14 +616,16 @@ def with_cause(trace: Trace, run: Run[Any], reads: Reads | None = None) -> Trace
     """
     try:
         if reads is not None:
-            found = explain_failure(run, reads)
+            found = explain_failure(run, reads, trace.evidence)
         else:  # an injected defect is the cause, and not a workload
             found = explain_no_convergence(run) if trace.defect is None else None
             found = found or _explain_guarantee(run, defect_of(trace))
         lines = _format_cause(trace, run, found) if found else ()
     except Exception as error:  # the failure itself must still be reported
         return with_section(trace, CAUSE_TITLE, [f"unknown: wavetank raised {error!r:.200}"])
-    return with_section(trace, CAUSE_TITLE, lines) if lines else trace
+    if found is None:
+        return trace
+    return with_section(with_section(trace, CAUSE_TITLE, lines), OUTAGE_TITLE, found.outage)
 
 
 def _format_cause(trace: Trace, run: Run[Any], found: Explanation) -> tuple[str, ...]:

@@ -87,6 +87,10 @@ class History:
         """Return the history up to and including a step."""
         return History(self.steps[index].after, self.steps[: index + 1])
 
+    def before(self, index: int) -> History:
+        """Return the history up to a step, without that step."""
+        return History(self.steps[index].before, self.steps[:index])
+
     def observations(self, kind: type[T]) -> Iterator[tuple[int, T]]:
         """Yield the observations of a class, each with the index of its step, the latest first."""
         for index in range(len(self.steps) - 1, -1, -1):
@@ -125,7 +129,7 @@ class History:
         for index in range(first, len(self.steps)):
             step = self.steps[index]
             if seconds := step.after.clock - step.before.clock:
-                yield History(step.before, self.steps[:index]), seconds
+                yield self.before(index), seconds
 
     def operation_behind(self, index: int, write: ApiEvent) -> Action | None:
         """Return the user operation that made a write in this step, or None if none did."""

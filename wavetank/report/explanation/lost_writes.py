@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from wavetank.invariants.plurals import format_count, join_with_others
 from wavetank.model.api.coordination import Lease
 from wavetank.model.cluster.cluster import ControlPlane
@@ -50,26 +52,57 @@ def explain_restore(history: History, names: set[str] | None) -> list[Cause]:
     if index is None:
         return []
     step = history.steps[index]
-    lost = [each for each in _reverted_objects(step) if not each.startswith(f"{Lease.kind} ")]
-    wanted = [each for each in lost if each.rpartition("/")[2] in (names or ())]
     revisions = step.before.store.revision - step.after.store.revision
-    is_stale = revisions > 0 and _has_stale_cache(history.plane)
-    if not (is_stale or wanted or names is None):
+    if revisions <= 0 or not _has_stale_cache(history.plane):
+        is_wanted = names is None or _reverted_by_name(step, names)
+        return explain_rollback(history, names or ()) if is_wanted else []
+    text = (
+        f"watches resume {format_count(revisions, 'revision')} in the future, so caches keep "
+        "lost objects and miss new changes"
+    )
+    advice = _LARGER_BUMP if getattr(step.action, "bump", 0) else _BUMP
+    stale = control_plane_causes(CauseKind.RESTORE, text, advice)
+    return [*explain_rollback(history, names or ()), *stale]
+
+
+def _reverted_by_name(step: Step, names: Collection[str]) -> list[str]:
+    return [each for each in _reverted_objects(step) if each.rpartition("/")[2] in names]
+
+
+def explain_rollback(history: History, names: Collection[str] = ()) -> list[Cause]:
+    """Return the latest restore, the writes that it has lost, and why its snapshot lacked them.
+
+    Objects with these ``names`` are listed first.
+    """
+    index = history.last_step(_is_restore)
+    if index is None:
         return []
-    has_bump = bool(getattr(step.action, "bump", 0))
-    how = "with" if has_bump else "without"
+    step = history.steps[index]
+    reverted = (*_reverted_by_name(step, names), *_reverted_objects(step))
+    lost = [each for each in reverted if not each.startswith(f"{Lease.kind} ")]
+    how = "with" if getattr(step.action, "bump", 0) else "without"
     text = f"etcd was restored{history.ago(index)}, {how} a revision bump"
     if lost:
-        text += f", and lost the latest writes of {_list_objects([*wanted, *lost])}"
-    advice = "" if is_stale else "take snapshots more often, and repeat the writes after a restore"
+        text += f", and lost the latest writes of {_list_objects(lost)}"
+    saving = _step_that_saved(history, step)
+    advice = "take snapshots more often, and repeat the writes after a restore"
+    if saving is not None and history.steps[saving].before.clock == step.before.clock:
+        advice = "stop all writes before the snapshot, or repeat them after the restore"
     causes = control_plane_causes(CauseKind.RESTORE, text, advice, step.action)
-    if is_stale:
-        text = (
-            f"watches resume {format_count(revisions, 'revision')} in the future, so caches keep "
-            "lost objects and miss new changes"
-        )
-        causes += control_plane_causes(CauseKind.RESTORE, text, _LARGER_BUMP if has_bump else _BUMP)
-    return causes
+    if saving is None:
+        return causes
+    from wavetank.report.explanation.etcd import explain_stale_snapshot  # slow to import
+
+    return [*causes, *explain_stale_snapshot(history.until(saving))]
+
+
+def _step_that_saved(history: History, restore: Step) -> int | None:
+    """Return the index of the step that saved a restore's snapshot, or None if no step did."""
+    if (number := getattr(restore.action, "snapshot", None)) is None:
+        return None
+    return history.last_step(
+        lambda step: len(step.before.etcd_snapshots) == number < len(step.after.etcd_snapshots)
+    )
 
 
 def explain_lost_write(history: History) -> list[Cause]:

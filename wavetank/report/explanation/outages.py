@@ -87,7 +87,7 @@ def with_outage(history: History, causes: Sequence[Cause], names: set[str]) -> S
     if waits and (chain := explain_lost_write(history)):
         return chain
     chain = []
-    if plane.infrastructure is not None or plane.etcd is not None:
+    if plane.infrastructure is not None or plane.etcd is not None or plane.stalled:
         chain = _explain_delay(history, causes) if waits else []
         if not chain and causes and (stall := explain_stall(history, WORKLOAD_COMPONENTS)):
             aside = evolve(stall[0], text=f"meanwhile, {stall[0].text}", advice="")

@@ -40,6 +40,8 @@ def describe_member_fault(plane: ControlPlane, member: MemberId) -> str:
         return "is cut off from the other hosts"
     voters = etcd_voters(plane)
     targets = [str(each) for each in voters if (member, each) in group.network.cut]
+    if 1 < len(targets) == len(voters) - 1:
+        return "is cut off from the other members"
     if targets:
         return f"cannot send to member {' or '.join(targets)}"
     disk = group.slow_disks.get(member)

@@ -36,6 +36,7 @@ from wavetank.core.traces.disturbances import (
 )
 from wavetank.core.traces.machines import placeholder_invariant, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
+from wavetank.core.traces.outage_section import OUTAGE_TITLE
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.secret_copies import without_secret_copies
@@ -239,11 +240,12 @@ def _present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section
 
     The saved margins and fixes remain only if the configuration and the cause are as they were.
     """
-    bare = evolve(trace, explanation=())
+    bare = evolve(trace, explanation=(), evidence=failure_evidence(failure))
     explained = _with_cause_of(failure, bare, repeat_failure_with_reads(failure))
     cause = with_injections(explained, failure).explanation
     saved = tuple(each for each in trace.explanation if each.title in (CAUSE_TITLE, INSIDE_TITLE))
-    now = _as_saved(evolve(trace, explanation=cause), failure.run.config)
+    compared = tuple(each for each in cause if each.title != OUTAGE_TITLE)
+    now = _as_saved(evolve(trace, explanation=compared), failure.run.config)
     return trace.explanation if (now.explanation, now.config) == (saved, trace.config) else cause
 
 
