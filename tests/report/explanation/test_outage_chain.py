@@ -155,6 +155,35 @@ def test_two_elections_are_two_parts(start):
 
 
 @pytest.mark.slow
+def test_a_free_lease_counts_only_once_a_replica_could_take_it(start):
+    cluster = start(topology={"hosts": 3})
+    cluster.claim(controllers_reconcile(within=32))
+
+    def play():
+        cluster.inject("crash_host", "cp1")
+        cluster.inject("crash_host", "cp2")
+        cluster.run_for(30)
+        cluster.heal("crash_host", "cp2")
+        cluster.run_for(20)
+
+    _, (quorum, *_, lease) = explain(cluster, "controllers_reconcile", play)
+    assert quorum[0] == 30 and quorum[1].startswith("etcd has no quorum")
+    assert lease[1].startswith("no replica holds the Lease")
+
+
+@pytest.mark.slow
+def test_a_kubelet_that_stays_on_a_broken_api_server(start):
+    cluster = start(topology={"hosts": 3, "routes": {"n1": "cp2"}})
+    assert node_of_web(cluster) == "n1"
+    cluster.claim(requests_succeed("web", within=5))
+    cluster.inject("crash", 2)
+    cause, _ = explain_requests(cluster, 90)
+    assert "member 2 on cp2 in zone-b is down" in cause
+    assert "kubelet-n1 keeps its connection to API server api-2" in cause
+    assert "closes_connections=True" in cause
+
+
+@pytest.mark.slow
 def test_a_server_that_is_not_back_in_the_rotation_is_named(start):
     cluster = start(topology={"hosts": 2, "etcd": "external", "etcd_hosts": 3})
     cluster.claim(writes_succeed(within=1))
@@ -249,7 +278,7 @@ def test_the_report_and_the_saved_trace_have_the_parts(tmp_path):
     section = "Outage:\n" + textwrap.indent("\n".join(outage.lines), "  ")
     assert textwrap.indent(section, "  ") in output
     assert_documented(section)
-    assert [seconds for seconds, _ in build_page_data(trace)["outage"]] == [19, 16]
+    assert [seconds for seconds, _ in build_page_data(trace)["outage"]] == [20, 15]
 
 
 @pytest.mark.parametrize("texts", ["ab" * 9, "abcdefghijk", "abcdefgabcdefg"])

@@ -20,6 +20,7 @@ from wavetank.model.cluster.control_plane_health import event_obstacle, server_o
 from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.hosts import topology_of, why_host_not_running
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
+from wavetank.model.cluster.routes import route_obstacle
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
@@ -56,6 +57,14 @@ SERVER_OBSTACLES = (
 """The obstacles that ``explain_server`` follows to their roots."""
 
 
+def by_importance(components: Sequence[str]) -> tuple[str, ...]:
+    """Return components in the order of ``WORKLOAD_COMPONENTS``, and then the others."""
+    known = (
+        each for prefix in WORKLOAD_COMPONENTS for each in components if each.startswith(prefix)
+    )
+    return tuple(dict.fromkeys((*known, *components)))
+
+
 def explain_by_sentence(history: History, obstacle: Obstacle) -> list[Cause]:
     """Return an obstacle as a cause, in its own words and with its own remedy."""
     text = describe_obstacle(history.plane, obstacle)
@@ -73,6 +82,8 @@ def describe_obstacle(plane: ControlPlane, obstacle: Obstacle) -> str:
         return f"no replica holds the Lease of {names}"
     if obstacle.kind is ObstacleKind.PROCESS_DOWN:
         return f"{names} {'are' if obstacle.components[1:] else 'is'} down"
+    if len(obstacle.components) > 2:
+        names = f"{len(obstacle.components)} components"
     return f"{obstacle.text}, which stops {names}" if names else obstacle.text
 
 
@@ -258,6 +269,9 @@ def explain_stall(history: History, prefixes: Sequence[str]) -> list[Cause]:
         return []
     process = next(filter(_is_in_charge, stalled[0]))
     causes = explain_server(history, plane.connections[process.name])
+    route = route_obstacle(plane, process.name)
+    if route and any(is_server_usable(plane, each) for each in plane.servers):
+        return [*causes, *explain_by_sentence(history, route)]
     text = f"so {process.name} cannot write"
     advice = ""
     if process.candidacy is not None:

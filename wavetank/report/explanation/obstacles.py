@@ -5,7 +5,7 @@ A kind of obstacle that has no explanation here gets a cause from its own senten
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
@@ -17,11 +17,15 @@ from wavetank.model.cluster.control_plane_health import (
     watch_obstacle,
     write_obstacles,
 )
+from wavetank.model.cluster.controller_registry import component_name_of
+from wavetank.model.cluster.hosts import balanced_servers, is_removed
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
+from wavetank.model.cluster.routes import route_obstacle
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.explanation.causes import Cause
 from wavetank.report.explanation.control_plane import (
     SERVER_OBSTACLES,
+    by_importance,
     explain_by_sentence,
     explain_crashed_component,
     explain_server,
@@ -41,54 +45,85 @@ def deciding_write_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
 
     That the balancer has dropped an API server counts only if the server could write.
     """
-    obstacles = []
+    obstacles: list[Obstacle] = []
     for each in write_obstacles(plane):
         is_dropped = each.kind is ObstacleKind.OUT_OF_ROTATION
-        own = server_obstacle(plane, each.server, CLIENT_WRITE) if is_dropped else None
-        obstacles.append(own or each)
+        obstacles += _obstacles_of_dropped(plane, each) if is_dropped else [each]
+    return _most_general(sorted(dict.fromkeys(obstacles), key=lambda each: each.server))
+
+
+def _obstacles_of_dropped(plane: ControlPlane, dropped: Obstacle) -> Iterator[Obstacle]:
+    for server in [dropped.server] if dropped.server else balanced_servers(plane):
+        if not is_removed(plane, plane.host_of(server)):
+            yield server_obstacle(plane, server, CLIENT_WRITE) or evolve(dropped, server=server)
+
+
+def _most_general(obstacles: Sequence[Obstacle]) -> tuple[Obstacle, ...]:
     shared = [each for each in obstacles if each.kind in _STOP_EVERY_SERVER]
-    return tuple(shared[:1] or sorted(dict.fromkeys(obstacles), key=lambda each: each.server))
+    return tuple(shared[:1] or obstacles)
 
 
 def deciding_controller_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
-    """Return the first obstacle of the controllers, since any one of them is enough."""
-    return controller_obstacles(plane)[:1]
+    """Return what stops the first controller that cannot work, since any one is enough."""
+    obstacles = controller_obstacles(plane)
+    return _behind_lease(plane, obstacles[0], obstacles[0].components) if obstacles else ()
 
 
-def component_obstacle(plane: ControlPlane, prefixes: Sequence[str]) -> Obstacle | None:
-    """Return what stops the first controller with one of these prefixes, or None.
+def component_obstacles(plane: ControlPlane, prefixes: tuple[str, ...]) -> tuple[Obstacle, ...]:
+    """Return what stops the first controller with one of these prefixes, or ().
 
     Webhooks are left out: the model tries them with a pod of its own, and not with the workload's.
     """
     if not has_obstacles(plane):
         return _lost_quorum(plane)
     for obstacle in controller_obstacles(plane):
-        needed = tuple(each for each in obstacle.components if each.startswith(tuple(prefixes)))
+        needed = [each for each in obstacle.components if each.startswith(prefixes)]
         if needed and obstacle.kind is not ObstacleKind.WEBHOOK:
-            return evolve(obstacle, components=needed)
-    return None
+            return _behind_lease(plane, obstacle, needed)
+    return ()
 
 
-def node_process_obstacle(plane: ControlPlane, name: ProcessName, node: str) -> Obstacle | None:
-    """Return what stops a node's kubelet or kube-proxy, or None."""
+def _behind_lease(
+    plane: ControlPlane, obstacle: Obstacle, components: Sequence[str]
+) -> tuple[Obstacle, ...]:
+    """Return an obstacle of these components. If no replica can take a free Lease, return why."""
+    obstacles: Sequence[Obstacle] = [obstacle]
+    if obstacle.kind is ObstacleKind.NO_LEASE_HOLDER:
+        replicas = (each for each in plane.names if component_name_of(each) == components[0])
+        servers = dict.fromkeys(plane.connections[each] for each in replicas)
+        broken = [found for each in servers if (found := _storage_obstacle(plane, each))]
+        if len(broken) == len(servers):
+            obstacles = _most_general(broken)
+    return tuple(evolve(each, components=by_importance(components)) for each in obstacles)
+
+
+def _storage_obstacle(plane: ControlPlane, server: str) -> Obstacle | None:
+    """Return why an API server stores no write of any kind, or None."""
+    obstacle = server_obstacle(plane, server)
+    return None if obstacle and obstacle.kind is ObstacleKind.WEBHOOK else obstacle
+
+
+def agent_obstacles(plane: ControlPlane, name: ProcessName, node: str) -> tuple[Obstacle, ...]:
+    """Return what stops a node's kubelet or kube-proxy, or ()."""
     if name not in plane.processes:
-        return None
+        return ()
     if not plane.processes[name].up:
-        return Obstacle(ObstacleKind.CLOSED_WATCH, f"{name} on node {node} is down")
+        return (Obstacle(ObstacleKind.CLOSED_WATCH, f"{name} on node {node} is down"),)
     if node in plane.cut:
-        return Obstacle(ObstacleKind.CLOSED_WATCH, f"node {node} cannot reach the API server")
+        return (Obstacle(ObstacleKind.CLOSED_WATCH, f"node {node} cannot reach the API server"),)
     if not has_obstacles(plane):
         return _lost_quorum(plane)
-    obstacle = server_obstacle(plane, plane.connections[name])
-    if obstacle is None or obstacle.kind is ObstacleKind.WEBHOOK:
-        obstacle = watch_obstacle(plane, name)
-    return obstacle and evolve(obstacle, components=(name,))
+    obstacle = _storage_obstacle(plane, plane.connections[name]) or watch_obstacle(plane, name)
+    if obstacle is None:
+        return ()
+    route = route_obstacle(plane, name)
+    return _most_general([evolve(obstacle, components=(name,)), *filter(None, [route])])
 
 
-def _lost_quorum(plane: ControlPlane) -> Obstacle | None:
+def _lost_quorum(plane: ControlPlane) -> tuple[Obstacle, ...]:
     from wavetank.model.cluster.etcd_health import commit_obstacle, has_quorum  # slow to import
 
-    return None if has_quorum(plane) else commit_obstacle(plane)
+    return () if has_quorum(plane) else tuple(filter(None, [commit_obstacle(plane)]))
 
 
 def explain_obstacles(history: History, obstacles: Sequence[Obstacle]) -> list[Cause]:

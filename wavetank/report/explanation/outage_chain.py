@@ -30,7 +30,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import component_name_of
-from wavetank.model.cluster.obstacles import Obstacle
+from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
 from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
@@ -41,11 +41,11 @@ from wavetank.report.explanation.control_plane import (
 )
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.obstacles import (
-    component_obstacle,
+    agent_obstacles,
+    component_obstacles,
     deciding_controller_obstacles,
     deciding_write_obstacles,
     explain_obstacles,
-    node_process_obstacle,
 )
 from wavetank.report.explanation.pods import explain_pod, is_pod_serving
 from wavetank.report.explanation.waits import (
@@ -70,6 +70,9 @@ _STALLS = set(CONTROL_PLANE_CAUSES) - {
     CauseKind.LOST_WRITE,
 }
 """The causes that delay a workload only by stopping its components."""
+
+_VARYING_KINDS = (ObstacleKind.STALE_CACHE, ObstacleKind.SLOW_DISK)
+"""One such obstacle has several texts while it lasts, for example one for each revision."""
 
 Holdup: TypeAlias = Wait | tuple[Obstacle, ...]
 """What keeps a claim false in one state. Of several obstacles, none would do so alone."""
@@ -255,21 +258,21 @@ def _with_stalls(periods: Sequence[_Period]) -> Iterator[_Period]:
         if not isinstance(wait, Wait):
             yield from stage
             continue
-        stalls = [(each, _obstacle_to(wait, each.plane)) for each in stage]
-        runs = [list(run) for _, run in groupby(stalls, lambda each: each[1] is None)]
+        stalls = [(each, _obstacles_to(wait, each.plane)) for each in stage]
+        runs = [list(run) for _, run in groupby(stalls, lambda each: not each[1])]
         for run, following in zip_longest(runs, runs[1:], fillvalue=[]):
             states = [each.plane for each, _ in (*run, *following[:1])]
             # A timer keeps running during a stall that its leader survives.
             is_harmless = wait.is_timer and following and _keeps_leader(wait, states)
-            for period, obstacle in run:
-                yield period if not obstacle or is_harmless else evolve(period, holdup=(obstacle,))
+            for period, obstacles in run:
+                yield evolve(period, holdup=obstacles) if obstacles and not is_harmless else period
 
 
-def _obstacle_to(wait: Wait, plane: ControlPlane) -> Obstacle | None:
+def _obstacles_to(wait: Wait, plane: ControlPlane) -> tuple[Obstacle, ...]:
     for process, node in wait.agents:
-        if obstacle := node_process_obstacle(plane, process, node):
-            return obstacle
-    return component_obstacle(plane, wait.controllers) if wait.controllers else None
+        if obstacles := agent_obstacles(plane, process, node):
+            return obstacles
+    return component_obstacles(plane, wait.controllers) if wait.controllers else ()
 
 
 def _keeps_leader(wait: Wait, states: Sequence[ControlPlane]) -> bool:
@@ -279,21 +282,23 @@ def _keeps_leader(wait: Wait, states: Sequence[ControlPlane]) -> bool:
 
 
 def _links(history: History, periods: Iterator[_Period]) -> Iterator[Link]:
-    """Join successive periods with the same text and the same trigger."""
+    """Join successive periods with the same holdup and the same trigger."""
     disturbances = [index for index, step in enumerate(history.steps) if step.is_disturbance]
-
-    def key(period: _Period) -> object:
-        holdup = period.holdup
-        texts = [each.text for each in holdup] if isinstance(holdup, tuple) else holdup
-        return texts, bisect_left(disturbances, period.step)
-
-    parts = [_link(history, list(run)) for _, run in groupby(periods, key)]
+    runs = groupby(periods, lambda e: (_identity(e.holdup), bisect_left(disturbances, e.step)))
+    parts = [_link(history, list(run)) for _, run in runs]
     for index, (previous, link) in enumerate(pairwise(parts), 1):
         if previous.is_stall and _is_retry(link):
             parts[index] = evolve(link, trigger=previous.trigger, causes=previous.causes)
-    for _, run in groupby(parts, lambda each: (each.text, each.trigger)):
+    for _, run in groupby(parts, lambda each: (_identity(each.holdup), each.trigger)):
         links = list(run)
         yield evolve(links[0], seconds=sum(each.seconds for each in links))
+
+
+def _identity(holdup: Holdup | None) -> object:
+    """Return a value that stays equal while the same thing is in the way."""
+    if not isinstance(holdup, tuple):
+        return holdup and holdup.text
+    return [e.kind if e.kind in _VARYING_KINDS else (e.text, e.server) for e in holdup]
 
 
 def _is_retry(link: Link) -> bool:
