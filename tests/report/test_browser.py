@@ -7,8 +7,8 @@ from tests.checks import small_inputs as small
 from tests.report.browser import layout_problems, serious_axe_findings
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
-from wavetank.core.traces.outage_section import OUTAGE_TITLE, OutagePart, format_outage
-from wavetank.core.traces.trace import MachineRecord, RuleCall, with_section
+from wavetank.core.traces.outage_section import OutagePart, format_outage
+from wavetank.core.traces.trace import OUTAGE_TITLE, MachineRecord, RuleCall, with_section
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.run_report import ReportedFinding, write_report
 

@@ -20,10 +20,10 @@ from wavetank.core.runs.run import state_after
 from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind
 from wavetank.core.support.bisection import first_where
 from wavetank.core.traces.drift import DriftDetector
-from wavetank.core.traces.outage_section import OUTAGE_TITLE, parse_outage
+from wavetank.core.traces.outage_section import parse_outage
 from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay
 from wavetank.core.traces.secret_copies import without_secret_copies
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace import OUTAGE_TITLE, Trace
 from wavetank.core.traces.trace_file import needs_users_code
 from wavetank.core.variants.restrictions import OPERATION_NAMES
 from wavetank.invariants.plurals import format_count

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 import yaml
-from attrs import evolve
 from hypothesis.stateful import invariant
 
 from tests.cause_oracle import unmentioned
@@ -24,8 +23,7 @@ from tests.report.explanation.test_control_plane import lines
 from tests.stateful.apps import cause_of, counterexample
 from wavetank import Behaviour
 from wavetank.core.traces.trace import with_section
-from wavetank.report.explanation.causes import Cause, CauseKind
-from wavetank.report.explanation.failures import Explanation
+from wavetank.report.explanation.causes import CauseKind
 from wavetank.stateful import FullMachine, KubeMachine, within_seconds
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*nothing reads the cluster")]
@@ -258,10 +256,3 @@ def test_an_own_invariant_is_explained_by_an_outage_only_if_it_read_what_that_af
     cluster.run_for(100)
     assert lines(cluster, endpoints)[1].startswith("etcd has no quorum")
     assert lines(cluster, nodes) == ()
-
-
-def test_a_retry_is_advised_only_to_a_client_whose_call_has_failed():
-    cause = Cause(kind=CauseKind.ETCD_ELECTION, text="an election", advice="retry; use move_leader")
-    found = Explanation("no write can succeed", (cause,))
-    assert found.lines()[-1] == "usual remedy: use move_leader"
-    assert evolve(found, is_about_call=True).lines()[-1] == "usual remedy: retry; use move_leader"

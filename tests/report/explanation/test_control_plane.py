@@ -227,7 +227,8 @@ def test_a_slow_call_is_explained_by_the_state_in_which_it_waited(full):
         assert all(cluster.api_client("cp2").create(next(names)).seconds == 0 for _ in range(3))
 
     assert cluster.inject("crash", 1)
-    headline, election, *_ = lines(cluster, writes_at_once)
+    headline, election, *_, remedy = lines(cluster, writes_at_once)
+    assert remedy.startswith("usual remedy: let clients retry")
     assert headline.startswith("a client creates ConfigMap probe-0 through API server api-2")
     assert "s ago: etcd is electing a leader: member 1 on etcd1 in zone-a is down" in election
     cluster.heal()

@@ -25,6 +25,8 @@ from wavetank.stateful import (
     writes_succeed,
 )
 
+pytestmark = pytest.mark.filterwarnings("ignore:.*endpoint changes take no time")
+
 
 @pytest.fixture
 def start(tank_simulation, tmp_path, monkeypatch):

@@ -15,8 +15,6 @@ from typing import NamedTuple
 
 from wavetank.model.grouping import group_by
 
-OUTAGE_TITLE = "Outage"
-
 MAX_PARTS = 6
 MAX_TEXT_LENGTH = 160
 

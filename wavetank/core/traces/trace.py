@@ -89,6 +89,9 @@ class MachineRecord:
 CAUSE_TITLE = "Cause"
 """The title of the section that says why a trace fails."""
 
+OUTAGE_TITLE = "Outage"
+"""The title of the section that divides a missed deadline into parts (``outage_section``)."""
+
 FIX_TITLE = "Fix"
 
 NO_FIX_TRIED = "none tried: "

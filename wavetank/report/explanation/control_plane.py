@@ -16,7 +16,11 @@ from wavetank.invariants.plurals import join_with_others
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.api_client import is_api_client
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.cluster.control_plane_health import event_obstacle, server_obstacle
+from wavetank.model.cluster.control_plane_health import (
+    controller_obstacles,
+    event_obstacle,
+    server_obstacle,
+)
 from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.hosts import topology_of, why_host_not_running
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
@@ -59,9 +63,7 @@ SERVER_OBSTACLES = (
 
 def by_importance(components: Sequence[str]) -> tuple[str, ...]:
     """Return components in the order of ``WORKLOAD_COMPONENTS``, and then the others."""
-    known = (
-        each for prefix in WORKLOAD_COMPONENTS for each in components if each.startswith(prefix)
-    )
+    known = (e for prefix in WORKLOAD_COMPONENTS for e in components if e.startswith(prefix))
     return tuple(dict.fromkeys((*known, *components)))
 
 
@@ -197,7 +199,9 @@ def explain_server(history: History, server: str) -> list[Cause]:
     """Return why an API server does not store every write without delay."""
     plane = history.plane
     if obstacle := _unusual_obstacle(plane, server):
-        return explain_by_sentence(history, obstacle)
+        is_restarting = obstacle.kind is ObstacleKind.RESTART_BACK_OFF
+        roots = _explain_exit(history, server) if is_restarting else []
+        return [*roots, *explain_by_sentence(history, obstacle)]
     name = f"API server {server}{describe_host(plane, server)}"
     is_stopped, causes = _describe_stopped_server(plane, server), _explain_etcd(history)
     if causes and not (is_stopped and causes[0].kind is CauseKind.SLOW_DISK):
@@ -209,6 +213,17 @@ def explain_server(history: History, server: str) -> list[Cause]:
     from wavetank.report.explanation.etcd import explain_unusable_member  # slow to import
 
     return explain_unusable_member(history, server, name)
+
+
+def _explain_exit(history: History, server: str) -> list[Cause]:
+    """Return why an API server that is down had failed its liveness probe."""
+    index = history.last_step(
+        lambda step: server in step.before.servers and step.before.servers[server].cache
+    )
+    if index is None:
+        return []
+    then = history.before(index)
+    return dated(explain_server(then, server), then, history)
 
 
 def explain_stopped_server(history: History, server: str) -> list[Cause]:
@@ -315,6 +330,9 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
     if is_obstacle_gone:
         then = evolve(history.until(index), plane=step.before)
         causes = dated(explain_server(then, server) or explain_blocked_lease(then), then, history)
+    if back_off := _back_off_of(plane, names[0]):
+        lease = control_plane_causes(kind, text, "", fault)
+        return [*causes, *lease, *explain_by_sentence(history, back_off)]
     topology = topology_of(plane)
     if not any(is_server_usable(plane, plane.connections[each]) for each in replicas):
         advice = "run three control-plane hosts" if len(topology.hosts) < 2 else ""
@@ -328,6 +346,14 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
     else:
         advice = f"{wait}, or shorten it"
     return [*causes, *control_plane_causes(kind, text, advice, fault)]
+
+
+def _back_off_of(plane: ControlPlane, component: str) -> Obstacle | None:
+    """Return that every replica of a component waits for its restart, if it does."""
+    for each in controller_obstacles(plane):
+        if each.kind is ObstacleKind.RESTART_BACK_OFF and component in each.components:
+            return evolve(each, components=())
+    return None
 
 
 def _explain_crashed_standbys(

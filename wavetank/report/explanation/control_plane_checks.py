@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 from attrs import evolve
 
 from wavetank.core.traces.objects_read import (
@@ -30,17 +28,13 @@ from wavetank.report.explanation.lost_writes import (
     explain_restore,
     explain_rollback,
 )
-from wavetank.report.explanation.obstacles import (
-    deciding_controller_obstacles,
-    deciding_write_obstacles,
-    explain_obstacles,
+from wavetank.report.explanation.outages import (
+    asks_about_etcd_leader,
+    asks_about_leases,
+    components_named_by,
+    explain_latest_stall,
 )
-from wavetank.report.explanation.outages import explain_latest_stall
 from wavetank.report.explanation.webhooks import explain_blocking_webhook
-
-_LEASE_WORD = re.compile(r"controller_leader|holder|(^|_)[Ll]ease")
-_LEADER_WORD = re.compile(r"leader|election|^term$")
-"""A statement with such a word asks who holds a Lease, or who leads etcd."""
 
 
 def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
@@ -87,6 +81,12 @@ def _explain_claim(history: History, claim: str) -> list[Cause]:
         from wavetank.report.explanation.etcd import explain_forgotten_write  # slow to import
 
         return explain_forgotten_write(history)  # only a new leader has shown the loss so far
+    from wavetank.report.explanation.obstacles import (  # slow to import
+        deciding_controller_obstacles,
+        deciding_write_obstacles,
+        explain_obstacles,
+    )
+
     find = deciding_write_obstacles if claim == WRITES_SUCCEED else deciding_controller_obstacles
     # The step that makes an outage overdue may also end it.
     index = history.last_step(lambda step: step.after.clock > step.before.clock)
@@ -124,9 +124,9 @@ def explain_failover(history: History, words: set[str]) -> list[Cause]:
     """Return the latest change of a Lease's holder or of etcd's leader, if these words ask that."""
     if history.plane.infrastructure is None:
         return []
-    if any(map(_LEASE_WORD.search, words)):
-        return explain_latest_stall(history)
-    if history.plane.etcd is None or not any(map(_LEADER_WORD.search, words)):
+    if asks_about_leases(words):
+        return explain_latest_stall(history, prefixes=components_named_by(history.plane, words))
+    if history.plane.etcd is None or not asks_about_etcd_leader(words):
         return []
     from wavetank.report.explanation.etcd import explain_last_election  # slow to import
 

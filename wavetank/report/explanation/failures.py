@@ -20,7 +20,6 @@ from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.objects_read import (
     BLOCKED_DRAIN,
-    CONTROL_PLANE_CLAIMS,
     FAILED_CALLS,
     FAILED_WAIT,
     REJECTED_CALL,
@@ -29,10 +28,9 @@ from wavetank.core.traces.objects_read import (
     Query,
     Reads,
 )
-from wavetank.core.traces.outage_section import OUTAGE_TITLE
 from wavetank.core.traces.record import repeat_with_reads
 from wavetank.core.traces.replay import defect_of, run_enabled_steps
-from wavetank.core.traces.trace import CAUSE_TITLE, Trace, with_section
+from wavetank.core.traces.trace import CAUSE_TITLE, OUTAGE_TITLE, Trace, with_section
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind
@@ -75,7 +73,6 @@ from wavetank.report.explanation.earlier_events import (
 )
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.lost_writes import explain_lost_write, explain_restore
-from wavetank.report.explanation.outage_chain import find_outage_chain
 from wavetank.report.explanation.outages import (
     explain_latest_stall,
     with_outage,
@@ -123,8 +120,6 @@ _SIDE_EFFECTS_OF_DRAIN = (
 _REFUSALS = {CauseKind.EVICTION_REFUSED, CauseKind.UNREADY_EVICTION_REFUSED, CauseKind.REJECTED}
 """One of these gets a line even if it is not among the main causes, since it names an object."""
 
-_RETRY = re.compile(r"\bretry\b")
-
 _CONTROL_PLANE_WORD = re.compile(
     r"leader|election|holder|(^|_)lease|quorum|reconcil|api_server|alarm|^term$", re.IGNORECASE
 )
@@ -154,7 +149,6 @@ class Explanation:
     - ``advice``: like that of a cause, for a headline that says the cause itself.
     - ``past``: the obstacles that have passed, but have prolonged the failure.
     - ``outage``: the lines that divide a missed deadline into its parts.
-    - ``is_about_call``: a client's call has failed, so that a retry might have helped.
     """
 
     headline: str
@@ -162,7 +156,6 @@ class Explanation:
     advice: str = ""
     past: tuple[Cause, ...] = ()
     outage: tuple[str, ...] = ()
-    is_about_call: bool = False
 
     def lines(
         self,
@@ -217,13 +210,9 @@ class Explanation:
             yield from ((detail, f"  {line}") for detail, line in details)
 
     def _remedy(self) -> str:
-        """Return the usual remedy for the control plane, without what cannot help this check."""
+        """Return the usual remedy for a cause in the control plane, or ""."""
         remedies = [each.advice for each in self._main_causes() if each.advice]
-        if not remedies or not is_in_control_plane(self.causes):
-            return ""
-        clauses = remedies[-1].split("; ")
-        kept = (each for each in clauses if self.is_about_call or not _RETRY.search(each))
-        return "; ".join(kept).removeprefix("or ")
+        return remedies[-1] if remedies and is_in_control_plane(self.causes) else ""
 
 
 def _names_its_trigger(cause: Cause) -> bool:
@@ -272,8 +261,13 @@ def explain_failure(
     history = History.of_run(run)
     if (found := explain_failure_in(history, reads, requests)) is None:
         return None
+    from wavetank.report.explanation.outage_chain import find_outage_chain  # slow to import
+
     chain = find_outage_chain(history, reads, evidence)
-    return evolve(found, causes=chain.complete(found.causes, history), outage=chain.lines())
+    if causes := chain.causes_in_place_of(found.causes, history):
+        found = _with_blockers(history, evolve(found, causes=causes))
+    past = chain.with_earlier_parts(found.past, found.causes, history)
+    return evolve(found, past=past, outage=chain.lines())
 
 
 def explain_failure_in(
@@ -286,9 +280,7 @@ def explain_failure_in(
         if asserted or query.state.clock == history.plane.clock:
             headline, causes = explain_call(history, query)
             if causes:
-                is_call = query.name not in CONTROL_PLANE_CLAIMS
-                found = Explanation(headline, tuple(causes), is_about_call=is_call)
-                return _with_blockers(history, found)
+                return _with_blockers(history, Explanation(headline, tuple(causes)))
     words = reads.last_statement_words()
     names = words | {each for query in queries for each in query.args if isinstance(each, str)}
     if found := _explain_check(history, reads, requests):

@@ -88,13 +88,21 @@ def _behind_lease(
 ) -> tuple[Obstacle, ...]:
     """Return an obstacle of these components. If no replica can take a free Lease, return why."""
     obstacles: Sequence[Obstacle] = [obstacle]
-    if obstacle.kind is ObstacleKind.NO_LEASE_HOLDER:
+    if _is_leaderless(obstacle):
         replicas = (each for each in plane.names if component_name_of(each) == components[0])
         servers = dict.fromkeys(plane.connections[each] for each in replicas)
         broken = [found for each in servers if (found := _storage_obstacle(plane, each))]
-        if len(broken) == len(servers):
+        # An election is over before a standby may take the Lease.
+        is_electing = any(each.kind is ObstacleKind.NO_ETCD_LEADER for each in broken)
+        if len(broken) == len(servers) and not is_electing:
             obstacles = _most_general(broken)
     return tuple(evolve(each, components=by_importance(components)) for each in obstacles)
+
+
+def _is_leaderless(obstacle: Obstacle) -> bool:
+    if obstacle.kind is ObstacleKind.RESTART_BACK_OFF:
+        return not obstacle.server
+    return obstacle.kind is ObstacleKind.NO_LEASE_HOLDER
 
 
 def _storage_obstacle(plane: ControlPlane, server: str) -> Obstacle | None:
@@ -142,9 +150,9 @@ def _find_roots(history: History, obstacle: Obstacle) -> list[Cause]:
         return explain_crashed_component(history)
     if kind is ObstacleKind.OUT_OF_ROTATION:
         return explain_stopped_server(history, obstacle.server)
-    if kind is ObstacleKind.NO_LEASE_HOLDER:
+    if _is_leaderless(obstacle):
         return explain_stall(history, obstacle.components)
-    if kind not in SERVER_OBSTACLES:
+    if kind not in (*SERVER_OBSTACLES, ObstacleKind.RESTART_BACK_OFF):
         return []
     causes = explain_stall(history, obstacle.components)
     for server in [obstacle.server] if obstacle.server else history.plane.servers:

@@ -140,20 +140,25 @@ class OutageChain:
         ]
         return tuple(format_outage(parts, self.has_ended))
 
-    def complete(self, causes: Sequence[Cause], history: History) -> tuple[Cause, ...]:
-        """Return the causes of the last state, and those of the parts that they leave out.
+    def causes_in_place_of(self, causes: Sequence[Cause], history: History) -> tuple[Cause, ...]:
+        """Return the workload's own causes, if these blame a stall that has held up no part."""
+        if not causes or causes[0].kind not in _STALLS:
+            return ()
+        if not self.links or any(each.is_stall for each in self.links):
+            return ()
+        last = self.links[-1].holdup
+        assert isinstance(last, Wait)
+        return _explain_wait(history, last)
 
-        A stall of the control plane that has held up no part is no cause.
-        """
-        is_stall_blamed = bool(causes) and causes[0].kind in _STALLS
-        last = self.links[-1].holdup if self.links else None
-        if is_stall_blamed and isinstance(last, Wait) and not any(e.is_stall for e in self.links):
-            causes = _explain_wait(history, last) or causes
+    def with_earlier_parts(
+        self, past: tuple[Cause, ...], causes: Sequence[Cause], history: History
+    ) -> tuple[Cause, ...]:
+        """Add a cause to ``past`` for each disturbance whose parts no cause explains yet."""
         for links in group_by(self.links, lambda each: (each.trigger, each.is_stall)).values():
             longest = max(links, key=lambda each: each.seconds)
-            if not longest.is_explained_by(causes):
-                causes = (*causes, longest.as_cause(history))
-        return tuple(causes)
+            if not longest.is_explained_by((*causes, *past)):
+                past += (longest.as_cause(history),)
+        return past
 
 
 @frozen

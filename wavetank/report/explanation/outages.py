@@ -7,7 +7,8 @@ time since the disturbance.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterable, Sequence
 
 from attrs import evolve
 
@@ -23,6 +24,7 @@ from wavetank.report.explanation.causes import (
 )
 from wavetank.report.explanation.control_plane import (
     WORKLOAD_COMPONENTS,
+    by_importance,
     dated,
     explain_stall,
     is_stalled,
@@ -71,6 +73,9 @@ _AWAITING_RECONCILIATION = (
 )
 """None of these is a reason for a workload to stay incomplete."""
 
+_LEASE_WORD = re.compile(r"controller_leader|holder|(^|_)[Ll]ease")
+_LEADER_WORD = re.compile(r"leader|election|^term$")
+
 _SHARED_KINDS = ("Lease", "Node", "EndpointSlice")
 """Every workload depends on the writes of these kinds."""
 
@@ -88,7 +93,10 @@ def with_outage(history: History, causes: Sequence[Cause], names: set[str]) -> S
         return chain
     chain = []
     if plane.infrastructure is not None or plane.etcd is not None or plane.stalled:
-        chain = _explain_delay(history, causes) if waits else []
+        if causes:
+            chain = _explain_delay(history, causes) if waits else []
+        else:
+            chain = explain_stall(history, components_named_by(plane, names))
         if not chain and causes and (stall := explain_stall(history, WORKLOAD_COMPONENTS)):
             aside = evolve(stall[0], text=f"meanwhile, {stall[0].text}", advice="")
             return (*causes, aside)
@@ -97,6 +105,27 @@ def with_outage(history: History, causes: Sequence[Cause], names: set[str]) -> S
             history, lambda kind, key: _concerns(plane, kind, key, workloads)
         )
     return (*chain, *_explain_consequence(causes)) if chain else causes
+
+
+def asks_about_leases(words: Iterable[str]) -> bool:
+    """Return whether a statement with these words asks who holds a Lease."""
+    return any(map(_LEASE_WORD.search, words))
+
+
+def asks_about_etcd_leader(words: Iterable[str]) -> bool:
+    """Return whether a statement with these words asks who leads etcd."""
+    return any(map(_LEADER_WORD.search, words))
+
+
+def components_named_by(plane: ControlPlane, words: set[str]) -> Sequence[str]:
+    """Return the prefixes of the components that a statement with these words may depend on.
+
+    No leadership depends on a kubelet.
+    """
+    if not asks_about_leases(words) and not asks_about_etcd_leader(words):
+        return ALL_COMPONENTS
+    candidacies = (each.candidacy for each in plane.processes.values())
+    return by_importance([each.component for each in candidacies if each])
 
 
 def _awaits_control_plane(plane: ControlPlane, cause: Cause) -> bool:
@@ -116,8 +145,6 @@ def _concerns(plane: ControlPlane, kind: str, key: str, workloads: set[str]) -> 
 
 def _explain_delay(history: History, causes: Sequence[Cause]) -> list[Cause]:
     """Return the outage that has kept the control plane from reacting to these causes."""
-    if not causes:
-        return explain_stall(history, ALL_COMPONENTS)
     triggers = [each.trigger for each in causes if each.trigger is not None]
     onset = history.last_step(lambda step: step.is_disturbance and step.action in triggers)
     if onset is None:
@@ -152,10 +179,12 @@ def _explain_consequence(causes: Sequence[Cause]) -> list[Cause]:
     return []
 
 
-def explain_latest_stall(history: History, since: int = 0) -> list[Cause]:
-    """Return the latest outage of any component, unless it had ended before the time ``since``."""
+def explain_latest_stall(
+    history: History, since: int = 0, prefixes: Sequence[str] = ALL_COMPONENTS
+) -> list[Cause]:
+    """Return the latest outage of these components, unless it had ended before ``since``."""
     earlier = [then for then, _ in history.periods() if then.plane.clock >= since]
     for then in (history, *reversed(earlier)):
-        if is_stalled(then.plane, ALL_COMPONENTS):
-            return dated(explain_stall(then, ALL_COMPONENTS), then, history)
+        if is_stalled(then.plane, prefixes):
+            return dated(explain_stall(then, prefixes), then, history)
     return []

@@ -36,12 +36,12 @@ from wavetank.core.traces.disturbances import (
 )
 from wavetank.core.traces.machines import placeholder_invariant, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
-from wavetank.core.traces.outage_section import OUTAGE_TITLE
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
+    OUTAGE_TITLE,
     MachineRecord,
     RuleCall,
     Section,
