@@ -101,6 +101,7 @@ def _build_class(cls: Any, /, **options: Any) -> Any:
     caches_hash = options.get("cache_hash", False)
     if options.keys() - {"cache_hash"} or not _GENERATED_METHODS.isdisjoint(vars(cls)):
         made = attrs.frozen(cls, **options)
+        made.__repr__ = vars(cls).get("_short_repr", made.__repr__)
     elif (fields := plain_fields(cls)) is not None:
         made = build_slotted_class(cls, fields, caches_hash)
         made.__repr__ = vars(cls).get("_short_repr", fields_repr)

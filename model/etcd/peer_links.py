@@ -32,8 +32,9 @@ def advance_links(group: RaftGroup, members: tuple[MemberId, ...], seconds: int)
     """
     links = {link: left - seconds for link, left in group.new_links.items() if left > seconds}
     links |= dict.fromkeys(_broken_links(group, members), HEALTH_INTERVAL_SECONDS)
-    new_links = FrozenMap(links)
-    return group if new_links == group.new_links else evolve(group, new_links=new_links)
+    if FrozenMap(links) == group.new_links:
+        return group
+    return evolve(group, new_links=FrozenMap(links))
 
 
 @memoize_last_call

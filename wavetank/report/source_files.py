@@ -12,6 +12,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, build_controller_registry
 from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ProcessName
 
 _FILE_BY_ACTION_MODULE = {
     "model/raft/group/clocks": "model/raft/timers.py",
@@ -60,7 +61,7 @@ def _controller_file(process: str) -> str:
     if location := controller_locations().get(process):
         return f"{process}, {location}"
     try:
-        controller = build_controller_registry(DEFAULT_CONTROLLERS, ())[process]
+        controller = build_controller_registry(DEFAULT_CONTROLLERS, ())[ProcessName(process)]
     except KeyError:  # an external client
         return ""
     return f"{process}, {_file_of(controller.reconcile)}"

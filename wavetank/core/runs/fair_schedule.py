@@ -405,7 +405,8 @@ class FairSchedule:
 
 def is_fair_work(model: Model[Any], action: Action) -> bool:
     """Return whether an action is a turn or a container's step, which a fair wait takes anyway."""
-    row = model.rule_of(action)
+    if (row := model.rule_of(action)) is None:
+        return False
     if row.name in (_PROCESS_TURN, _ETCD_TURN):
         return True
     return isinstance(action, CatchUp | OfPod) and not row.fault

@@ -10,7 +10,6 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.input_warnings import report_warning
-from wavetank.core.traces.trace import TRACE_VERSION
 from wavetank.core.variants.control_plane_flags import (
     flags_with_dumped_grace_period,
     with_dumped_timeouts,
@@ -59,14 +58,14 @@ def has_failover(config: Any) -> bool:
 
 
 def with_control_plane(
-    config: Any, given: object = None, *, trace_format: int = TRACE_VERSION
+    config: Any, given: object = None, *, trace_format: int | None = None
 ) -> Any:
     """Return a configuration with the control plane that is ``given``, or else with its own.
 
     One that has failover and names no control plane gets the default. Raises ``BadInput``.
 
-    In a trace of format 9, only ``members`` other than 3 outrank the Nodes. Up to format 10, the
-    flags of a dump's pods are ignored.
+    ``trace_format`` is that of a trace to replay. In format 9, only ``members`` other than 3
+    outrank the Nodes. Up to format 10, the flags of a dump's pods are ignored.
     """
     if not isinstance(given, ControlPlaneConfig | None):
         raise BadInput(f"control_plane: expected ControlPlaneConfig(hosts=3), found {given!r:.60}")
@@ -76,11 +75,11 @@ def with_control_plane(
         return config
     has_raft = cluster is not config
     topology = named or ControlPlaneConfig()
-    if trace_format > 10:
+    if trace_format not in (9, 10):
         topology = with_dumped_timeouts(topology, cluster)
         config = with_cluster_config(config, flags=flags_with_dumped_grace_period(cluster))
     members = _chosen_members(config) if has_raft else None
-    if has_raft and not topology.hosts and (trace_format <= 9 or _nodes_agree(config, topology)):
+    if has_raft and not topology.hosts and (trace_format == 9 or _nodes_agree(config, topology)):
         topology = _with_hosts_of_nodes(topology, cluster, members)
     with errors_at("control_plane", ValueError):
         topology = _with_all_hosts(topology, cluster, has_raft)

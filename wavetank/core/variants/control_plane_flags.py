@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterator
+from typing import Any
 
 from attrs import evolve
 
@@ -41,7 +42,7 @@ def with_dumped_timeouts(topology: ControlPlaneConfig, cluster: KubeConfig) -> C
     The model has one value for all hosts and components, so the longest counts. Raises ``BadInput``
     if the result is not a valid set of timeouts.
     """
-    found: dict[str, int] = {}
+    found: dict[str, Any] = {}
     for component, options in _OPTIONS_BY_COMPONENT.items():
         for flag, option in options.items():
             default = getattr(topology, option)

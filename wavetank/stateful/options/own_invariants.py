@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from inspect import isfunction, unwrap
 from traceback import walk_tb
@@ -358,8 +358,11 @@ class UserInvariantChecker:
         """Only the first failure of a count, and one that is overdue, get pytest's full message."""
         is_running = name in self.false_since and name in self._last_false
         is_in_time = is_running and self._clock() - self.false_since[name] <= self._limit_of(name)
+        formatting: AbstractContextManager[list[object]] = nullcontext([])
+        if is_in_time:
+            formatting = unformatted_assertions()
         try:
-            with unformatted_assertions() if is_in_time else nullcontext([]) as unformatted:
+            with formatting as unformatted:
                 result = function(*args)
         except BaseException as error:
             if not is_failed_assertion(error):
