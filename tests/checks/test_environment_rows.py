@@ -110,7 +110,8 @@ def test_each_environment_is_printed_once_before_the_next_begins(tmp_path, monke
     monkeypatch.setattr("wavetank.checks.environments.check_manifests", check_after_reading_output)
     write_files(overlays(dev=1, prod=2, staging=2))
     assert main(["check", ".", *QUICK, "--summary=summary.md"]) == 0
-    _, dev, prod, rest = *printed, capsys.readouterr().out
+    _, dev, prod = printed
+    rest = capsys.readouterr().out
     assert dev.startswith("in overlays/dev:\n") and "if on one node" not in dev
     assert prod.startswith("in overlays/prod:\n") and "if on one node" in prod
     assert rest.startswith("in overlays/staging:\nas in overlays/prod: web\n")

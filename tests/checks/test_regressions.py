@@ -88,7 +88,9 @@ def down(*outages):
     return {"down_seconds": max(n for _, n in outages), "seconds_by_condition": dict(outages)}
 
 
-CERTAIN, SCALED, PACKED = Condition(), Condition(is_at_minimum=True), Condition(ON_ONE_NODE)
+CERTAIN = Condition()
+SCALED = Condition(is_at_minimum=True)
+PACKED = Condition(ON_ONE_NODE)
 
 
 @pytest.mark.parametrize(

@@ -58,9 +58,9 @@ class Cell(NamedTuple):
     def text(self) -> str:
         """Such as ``down 7 min if on one node``, or ``survives → down 7 min`` after a change."""
         text = self.answer.describe()
-        return (
-            f"{self.before.describe()} {ARROW} {text}" if self.before and self.is_changed else text
-        )
+        if self.before is None or not self.is_changed:
+            return text
+        return f"{self.before.describe()} {ARROW} {text}"
 
     @property
     def counterexample(self) -> Counterexample | None:
@@ -84,7 +84,8 @@ class Cell(NamedTuple):
     @property
     def is_regression(self) -> bool:
         """Whether it is worse than a decided answer of the base, by more than noise."""
-        old, new = self.before, self.answer
+        old = self.before
+        new = self.answer
         if old is None or old.undecided not in ("", NOT_AT_MINIMUM):
             return False
         if self.is_in_one_zone:
@@ -139,7 +140,7 @@ def encode_cell(cell: Cell) -> dict[str, Any]:
 
 
 def _encode_answer(answer: Answer) -> dict[str, Any]:
-    data = {
+    data: dict[str, Any] = {
         "answer": str(answer),
         "survives": None if answer.undecided and answer.down_seconds is None else answer.survives,
         "down_seconds": None if answer.down_seconds == inf else answer.down_seconds,
