@@ -118,6 +118,9 @@ class Member:
     saved: Hashable = None
     application: Application = VALUE_LIST_APPLICATION
 
+    def _short_repr(self) -> str:
+        return f"<Member with memory {self.memory!r}>"
+
     def running_memory(self) -> VolatileState:
         """Return the volatile state of a member that is known to be up."""
         assert self.memory is not None
