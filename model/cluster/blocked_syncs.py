@@ -54,7 +54,7 @@ def continue_sync(plane: ControlPlane, kubelet: Controller, number: int) -> Clus
     if isinstance(sync.request, Get):
         plane = with_request_handler(plane, kubelet.name, number, None)
         return deliver_api_response(plane, kubelet, number, NO_RESPONSE)
-    write = start_program(finish_write, sync.waiting.arguments[0], sync.key, sync.request)
+    write = start_program(finish_write, sync.waiting.arguments[0], str(sync.key), sync.request)
     earlier = earlier_write(process, sync)
     if earlier is None:
         process = with_program_fields(process, number, waiting=write, beside=True)

@@ -56,12 +56,16 @@ class Restarts:
     - ``exited_at``: when it exited, unless it has been started again.
     - ``exits_at``: when it gives up, if it is an API server that has started and waits for etcd.
     - ``killed_at``: when it is killed for its failed liveness probe, unless it has been restarted.
+    - ``failed_probes``: the failures of its startup probe, including those of the present run.
+    - ``exited_before``: its previous exit, if its startup probe will end the present run.
     """
 
     back_off: BackOff | None = None
     exited_at: Moment | None = None
     exits_at: Moment | None = None
     killed_at: Moment | None = None
+    failed_probes: int = 0
+    exited_before: Moment | None = None
 
     @property
     def is_pending(self) -> bool:

@@ -19,7 +19,7 @@ from wavetank.model.cluster.hosts import (
 from wavetank.model.cluster.infrastructure import Restarts
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.containers import next_back_off, remaining_backoff_seconds
-from wavetank.model.semantic_types import Moment
+from wavetank.model.semantic_types import Moment, ProcessName
 
 ETCD_WAIT_SECONDS = 20
 """Seconds after its start at which an API server exits if it reaches no member, as recorded."""
@@ -33,6 +33,10 @@ SHUTDOWN_SECONDS = 14
 Its hanging requests use up the grace period. Recordings have the exit 104 to 112 s after the fault.
 """
 
+PROBE_PERIOD_SECONDS = 10
+STARTUP_FAILURE_THRESHOLD = 24
+"""kubeadm's startup probe. The kubelet counts its failures across restarts (prober/worker.go)."""
+
 _NO_RESTARTS = Restarts()
 
 
@@ -44,7 +48,7 @@ def has_back_off(plane: ControlPlane, name: str) -> bool:
 
 def _container_of(plane: ControlPlane, name: str) -> tuple[str, str]:
     """Return the host and the component. The two replicas on a sole host are one container."""
-    return plane.host_of(name), component_name_of(name)
+    return plane.host_of(name), component_name_of(ProcessName(name))
 
 
 def restarts_of(plane: ControlPlane, name: str) -> Restarts:
@@ -87,7 +91,11 @@ def why_backing_off(plane: ControlPlane, name: str) -> str | None:
 
 def record_exit(plane: ControlPlane, name: str, at: Moment) -> ControlPlane:
     """Record that an API server or a process exits ``at`` that time."""
-    return _with_restarts(plane, name, Restarts(restarts_of(plane, name).back_off, exited_at=at))
+    restarts = restarts_of(plane, name)
+    # After a failed probe, the back-off counts from the exit before (``back_off_start``).
+    exited_at = restarts.exited_before or at
+    exited = Restarts(restarts.back_off, exited_at, failed_probes=restarts.failed_probes)
+    return _with_restarts(plane, name, exited)
 
 
 def record_failed_probe(plane: ControlPlane, server: str) -> ControlPlane:
@@ -109,8 +117,17 @@ def record_start(plane: ControlPlane, name: str, *, waits: int = 0) -> ControlPl
     back_off = restarts.back_off
     if restarts.exited_at is not None:
         back_off = next_back_off(back_off, restarts.exited_at, plane.clock)
-    exits_at = plane.clock + waits if waits else None
-    return _with_restarts(plane, name, Restarts(back_off, exits_at=exits_at))
+    if not waits:
+        return _with_restarts(plane, name, Restarts(back_off))
+    # The first period is the probe's initial delay.
+    failures = restarts.failed_probes + waits // PROBE_PERIOD_SECONDS - 1
+    if failures < STARTUP_FAILURE_THRESHOLD:
+        started = Restarts(back_off, exits_at=plane.clock + waits, failed_probes=failures)
+    else:
+        periods = STARTUP_FAILURE_THRESHOLD - restarts.failed_probes + 1
+        exits_at = plane.clock + periods * PROBE_PERIOD_SECONDS
+        started = Restarts(back_off, exits_at=exits_at, exited_before=restarts.exited_at)
+    return _with_restarts(plane, name, started)
 
 
 def exit_servers_without_etcd(plane: ControlPlane) -> ControlPlane:

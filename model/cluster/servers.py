@@ -240,8 +240,8 @@ def _restart_api_server(plane: ControlPlane, action: RestartServer) -> ClusterTr
             members = working_endpoints(plane, server.name)
             if not members:
                 return Transition(_start_without_etcd(plane, server.name))
-            plane = record_start(plane, server.name)
-            connected = plane.with_api_server(evolve(server, member=members[0]))
+            started = record_start(plane, server.name)
+            connected = started.with_api_server(evolve(server, member=members[0]))
             return start_etcd_list(connected, action.server)
         if server.listing not in plane.etcd.client(server.name).calls:
             return start_etcd_list(plane, action.server)

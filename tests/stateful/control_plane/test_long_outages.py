@@ -24,7 +24,7 @@ def lose_the_only_member(full, seconds):
     return cluster
 
 
-# Killed at 111 s. It then starts at 111, 131, 161, 201, 261, 361, 541 and 861 s, and exits 20 s later.
+# It starts at 111, 131, 161, 201, 261, 361, 541 and 861 s, and exits 20 s later.
 @pytest.mark.parametrize(("repair", "returns"), [(100, 111), (190, 201), (600, 861), (870, 870)])
 def test_an_api_server_returns_when_its_back_off_ends(full, repair, returns):
     cluster = lose_the_only_member(full, repair)
@@ -35,9 +35,9 @@ def test_an_api_server_returns_when_its_back_off_ends(full, repair, returns):
 def test_an_api_server_waits_longer_for_a_member_without_a_quorum(full):
     cluster = full(hosts=2)
     assert cluster.inject("crash", 2)
-    cluster.run_for(700)
+    cluster.run_for(600)
     cluster.heal()
-    assert 700 + seconds_until(cluster, lambda state: state.plane.servers["api-1"].cache) == 793
+    assert 600 + seconds_until(cluster, lambda state: state.plane.servers["api-1"].cache) == 701
 
 
 def test_the_obstacle_names_the_back_off_and_converge_waits_for_it(full):
@@ -64,7 +64,7 @@ def test_a_host_that_returns_without_a_quorum_backs_off(full):
     assert cluster.inject("crash_host", "cp1")
     assert cluster.inject("crash_host", "cp2")
     assert cluster.heal("crash_host", "cp1")
-    cluster.run_for(420)
+    cluster.run_for(500)
     cluster.heal()
     cluster.run_for(10)
     assert cluster.api_client("cp2").create("fresh")
