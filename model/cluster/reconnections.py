@@ -22,6 +22,7 @@ from wavetank.model.cluster.hosts import (
     with_infrastructure,
 )
 from wavetank.model.cluster.infrastructure import PAUSE, POWER_LOSS
+from wavetank.model.cluster.restarts import restarts_of
 from wavetank.model.cluster.routes import (
     Route,
     available_servers,
@@ -83,7 +84,7 @@ def _is_closed_by_endpoint(plane: ControlPlane, client: ProcessName) -> bool:
     return is_dropped and route_of(plane, client) is Route.ENDPOINT
 
 
-def _has_no_usable_server(plane: ControlPlane, client: ProcessName) -> bool:
+def _is_server_unavailable(plane: ControlPlane, client: ProcessName) -> bool:
     return plane.connections[client] not in available_servers(plane, route_of(plane, client))
 
 
@@ -91,12 +92,16 @@ def _connection_end(plane: ControlPlane, client: ProcessName) -> Moment | None:
     """Return when a client needs a new connection if nothing changes, or None for never."""
     if _is_closed_by_endpoint(plane, client):
         return plane.clock
-    if not plane.processes[client].up and _has_no_usable_server(plane, client):
+    if not plane.processes[client].up and _is_server_unavailable(plane, client):
         return plane.clock
-    silent_since = _silent_since(plane, plane.connections[client])
+    server = plane.connections[client]
+    silent_since = _silent_since(plane, server)
     if silent_since is not None:
         return _last_frame_time(plane, client, silent_since) + PING_TIMEOUT_SECONDS
-    return plane.clock if client in infrastructure_of(plane).disconnected else None
+    if client not in infrastructure_of(plane).disconnected:
+        return None
+    # An API server that has failed its liveness probe keeps its watches until it is killed.
+    return restarts_of(plane, server).killed_at or plane.clock
 
 
 def _reconnection_times(plane: ControlPlane) -> Iterator[tuple[ProcessName, Moment]]:
@@ -128,7 +133,7 @@ def connect_on_start(
     registry: ControllerRegistry, plane: ControlPlane, process: ProcessName
 ) -> ClusterTransition:
     """Move a process that is about to restart, if a new connection cannot get its old server."""
-    if keeps_connection(plane, process) and _has_no_usable_server(plane, process):
+    if keeps_connection(plane, process) and _is_server_unavailable(plane, process):
         return _reconnect(registry, plane, process)
     return Transition(plane)
 

@@ -44,6 +44,7 @@ def test_the_kubelets_start_on_every_api_server_unless_routes_name_them(full):
 @slow
 def test_a_kubelet_stays_on_an_api_server_without_a_member_until_that_is_restarted(full):
     cluster = full(routes=IN_ORDER)
+    start = cluster.state.clock
     assert cluster.inject("crash", 2)
     assert 45 <= seconds_until(cluster, not_ready) <= 60
     assert not_ready(cluster.state) == ["n2"]
@@ -51,8 +52,9 @@ def test_a_kubelet_stays_on_an_api_server_without_a_member_until_that_is_restart
     obstacle = route_obstacle(cluster.state.plane, "kubelet-n2")
     assert obstacle.text == "kubelet-n2 keeps its connection to API server api-2"
     assert "closes_connections=True" in obstacle.remedy
-    assert 35 <= seconds_until_move(cluster, "n2") <= 65
-    assert seconds_until(cluster, lambda state: not not_ready(state)) <= 20
+    assert cluster.run_until(lambda state: not not_ready(state), within=90)
+    assert cluster.state.api_server_of("n2") != "api-2"
+    assert 118 <= cluster.state.clock - start <= 125  # 121 s in the recording
 
 
 @slow
