@@ -8,20 +8,24 @@ import yaml
 from tests.checks import small_inputs as small
 from wavetank.checks.entry_point import check
 from wavetank.checks.patch import TrialBudget, plan_patch
+from wavetank.checks.patch_gate import PatchGate
 from wavetank.manifests import read_manifests
+from wavetank.manifests.repository import Renderer
 
 pytestmark = pytest.mark.slow
 
 SERVER = small.container(ports=[{"containerPort": 80}])
 
 
+def as_yaml(objects):
+    return yaml.safe_dump_all(yaml.safe_load_all(small.as_text(objects)))
+
+
 @pytest.fixture
 def run(wavetank, tmp_path):
     def check(objects, *options):
         if objects:
-            (tmp_path / "app.yaml").write_text(
-                yaml.safe_dump_all(yaml.safe_load_all(small.as_text(objects)))
-            )
+            (tmp_path / "app.yaml").write_text(as_yaml(objects))
         return wavetank("check", "app.yaml", "--steps", "1", *options).stdout
 
     return check
@@ -45,7 +49,8 @@ def test_one_patch_repairs_the_stateless_and_names_the_data_store(run, tmp_path)
     output = run([])
     assert "patch for" not in output and not (tmp_path / "traces/fixes.patch").exists()
     (row,) = (each for each in output.splitlines() if each.startswith("web "))
-    assert row.split()[1:6] == ["survives"] * 5
+    assert row.split()[1:5] == ["survives"] * 4
+    assert "topology.kubernetes.io/zone" not in (tmp_path / "app.yaml").read_text()
 
 
 def test_a_check_without_questions_says_that_the_patch_for_notes_is_untried(run):
@@ -82,12 +87,13 @@ def test_a_workload_that_writes_to_its_own_volume_gets_no_replica(run, volume, i
     assert ("+  replicas: 2" in run([web, small.service()], "--no-questions")) == is_scaled
 
 
-def test_recreate_is_not_rejected_for_the_outage_that_it_accepts(run):
+def test_recreate_is_left_out_because_the_gate_rejects_its_outage(run):
     volumes = small.claim_volumes()
     probed = volumes["containers"][0] | {"readinessProbe": {"tcpSocket": {"port": 80}}}
     web = small.workload(probed, pod={"volumes": volumes["volumes"]})
     output = run([web, small.service(), small.claim()])
-    assert "type: Recreate" in output and "no safe remedy" not in output
+    assert "type: Recreate" not in output
+    assert "no patch: Deployment web has no safe remedy: " in output
 
 
 def test_an_accepted_outage_gets_no_replica(run, tmp_path):
@@ -96,7 +102,7 @@ def test_an_accepted_outage_gets_no_replica(run, tmp_path):
     assert web.spec.replicas == 1 and web.spec.template.spec.containers[0].readiness_probe
 
 
-def test_a_spread_that_counts_old_pods_gets_the_fix_of_a_test(run, tmp_path):
+def test_a_spread_that_would_leave_a_pod_pending_is_withdrawn_alone(run, tmp_path):
     spread = {
         "maxSkew": 1,
         "topologyKey": "kubernetes.io/hostname",
@@ -105,10 +111,14 @@ def test_a_spread_that_counts_old_pods_gets_the_fix_of_a_test(run, tmp_path):
     }
     probed = small.container(readinessProbe={"tcpSocket": {"port": 80}})
     web = small.workload(probed, replicas=2, pod={"topologySpreadConstraints": [spread]})
-    output = run([small.node("a"), small.node("b"), web, small.service()])
-    assert "tried: no Service fares worse" in output
-    fixed, *_ = patched(tmp_path)["web"].spec.template.spec.topology_spread_constraints
-    assert fixed.min_domains == 2 and "pod-template-hash" in (tmp_path / "app.yaml").read_text()
+    nodes = [small.node("a"), small.node("b")]
+    for each in nodes:
+        del each["metadata"]["labels"]["topology.kubernetes.io/zone"]
+    output = run([*nodes, web, small.service()])
+    assert "has no safe remedy: check --base would report" in output
+    pod = patched(tmp_path)["web"].spec.template.spec
+    assert pod.topology_spread_constraints[0].min_domains is None
+    assert "preStop" in (tmp_path / "app.yaml").read_text()
 
 
 def test_a_budget_and_a_rules_own_edit_are_in_the_patch(run, tmp_path):
@@ -133,23 +143,24 @@ def similar_apps(count):
 
 
 def planned(tmp_path, objects, steps):
-    (tmp_path / "app.yaml").write_text(small.as_text(objects))
+    (tmp_path / "app.yaml").write_text(as_yaml(objects))
     checked = check([str(tmp_path / "app.yaml")], timelines=False, all_traces=False)
     activities = []
     budget = TrialBudget(steps, activities.append)
-    return plan_patch(checked.causes, True, budget), activities
+    gate = PatchGate(checked, Renderer(), budget)
+    return plan_patch(checked.causes, True, budget, gate), activities
 
 
-def test_similar_workloads_share_a_trial(tmp_path):
+def test_all_workloads_share_one_trial(tmp_path):
     plan, activities = planned(tmp_path, list(similar_apps(3)), 10**6)
     assert len(plan.tried) == 3 and not plan.untried
-    assert set(activities) == {"trying Deployment part0 and 2 more, 1 of 1"}
+    assert len(activities) == 1
 
 
-def test_changes_beyond_the_limit_are_not_called_tried(tmp_path):
+def test_changes_beyond_the_limit_are_left_out(tmp_path):
     plan, _ = planned(tmp_path, list(similar_apps(1)), 0)
-    assert plan.is_cut_short and plan.untried and not plan.tried
-    assert "2 replicas" in plan.changes[0]
+    assert plan.is_cut_short and not plan.changes
+    assert "step limit" in plan.left_over["Deployment default/part0"]
 
 
 def test_pods_that_an_anti_affinity_keeps_apart_get_no_spread_over_nodes(run):
@@ -158,7 +169,7 @@ def test_pods_that_an_anti_affinity_keeps_apart_get_no_spread_over_nodes(run):
         "labelSelector": {"matchLabels": {"app": "web"}},
     }
     apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
-    output = run(
-        [small.workload(SERVER, pod={"affinity": apart}), small.service()], "--no-questions"
-    )
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1}}
+    web = small.workload(SERVER, pod={"affinity": apart}, strategy=strategy)
+    output = run([web, small.service()], "--no-questions", "--accept", "rollout-outage")
     assert "+  replicas: 2" in output and "spread over nodes" not in output

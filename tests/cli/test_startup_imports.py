@@ -168,4 +168,4 @@ def test_check_imports_no_other_add_on_than_the_reference_checks_that_it_runs(pr
     loaded = run_command(project, "check web.yaml --no-save", 0)
     others = {each for each in loaded if add_on_of(each) not in (None, CHECK)}
     assert all(each.startswith("wavetank.invariants.reference") for each in others)
-    assert len(loaded) <= 1300
+    assert len(loaded) <= 1311  # 11 of them judge the patch, after the verdict

@@ -242,6 +242,13 @@ def test_the_remedy_for_a_hang_is_no_tcp_probe(app, present):
 
 
 @pytest.mark.slow
+def test_no_fix_is_searched_for_a_generated_file(app):
+    text = f"# DO NOT EDIT\n{deployment(replicas=1)}"
+    lines = fix_of(with_claim(app(text), faults={"crash_node": 1}, vary=()))
+    assert lines[0] == "none found" and "generated or vendored" in "".join(lines)
+
+
+@pytest.mark.slow
 def test_a_database_gets_no_second_replica(app):
     text = deployment(replicas=1).replace("web:v1", "postgres:16")
     lines = fix_of(with_claim(app(text), faults={"crash_node": 1}, vary=()))

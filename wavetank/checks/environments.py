@@ -170,6 +170,11 @@ def _group_digests(manifests: Manifests) -> dict[str, str]:
     """Return a digest of each object with what it needs, or none if all share the given Nodes."""
     if manifests.of_kind("Node"):
         return {}
+    return digests_with_related(manifests)
+
+
+def digests_with_related(manifests: Manifests) -> dict[str, str]:
+    """Return a digest of each object, with the objects that it needs or competes with."""
     with_related = dependency_graph_of(manifests).around
     objects = [obj for obj in manifests.objects if obj.kind != "CustomResourceDefinition"]
     digests = {kind_and_key_of(obj): digest_of(obj) for obj in objects}
@@ -207,7 +212,8 @@ def merge_results(
     ``apply_annotations``: apply each ``wavetank.dev/accept`` annotation in its own environment.
     """
     if len(results) == 1:
-        return evolve(results[0][1], environments=(results[0][0],))
+        return evolve(results[0][1], environments=(results[0][0],), parts=dict(results))
+    unaccepted = dict(results)
     if apply_annotations:
         results = [
             (n, accept_findings(r, [*annotated_acceptances(r.manifests)])) for n, r in results
@@ -248,6 +254,7 @@ def merge_results(
         upgrade="; ".join(f"{name}: {each.upgrade}" for name, each in results if each.upgrade),
         environments=tuple(name for name, each in results if each.manifests.objects),
         workloads=sum(each.workloads for each in parts),
+        parts=unaccepted,
         timelines=TimelineScope.merged(timelines) if timelines else None,
         table=AnswerTable.merged([each.table.in_environment(name) for name, each in results]),
     )

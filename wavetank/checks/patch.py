@@ -1,20 +1,22 @@
 """One patch for all findings that have a remedy and are not accepted.
 
-The engine completes it and tries it against the default questions, once for similar workloads. The
-trials get a multiple of the steps that the table took, and the changes that are left then stay
-untried. A check without questions tries no change for a workload that has only notes.
-
-What is tried is what the diff renders. A change that no diff can have is left to the user.
+The patch is written, and then judged as the gate would judge it (``patch_gate``). Changes that do
+harm or gain nothing are withdrawn, until the rest passes. The trials get a multiple of the steps
+that the table took. A change that no diff can have is left to the user.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import os
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from attrs import define, field
 
 from wavetank.checks.findings import ManifestFinding, PlannedFix, Remedy, Severity
 from wavetank.core.support.errors import BadInput
+from wavetank.engine.answers import Question
+from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import (
     Candidate,
     Change,
@@ -22,28 +24,45 @@ from wavetank.engine.fixes.candidates import (
     changed_workloads,
     in_order,
 )
-from wavetank.engine.fixes.diff_trials import DiffTrials
+from wavetank.engine.fixes.obstacles import GENERATED
 from wavetank.engine.fixes.question_trials import with_companions
-from wavetank.engine.questions import ServiceSurvey
-from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests
-from wavetank.manifests.fixes.edits import Edit, edit_manifests
-from wavetank.manifests.fixes.patches import Patch, build_patch
+from wavetank.manifests.fixes.edits import Edit
+from wavetank.manifests.fixes.patches import Patch, build_patch, places_by_title, source_key
+from wavetank.manifests.fixes.values_files import NEW_VALUES_FILE, has_only_defaults
+from wavetank.manifests.inventory.zone_evidence import has_zones
 from wavetank.model.grouping import group_by
 from wavetank.report.explanation.causes import display_name
-from wavetank.search.reduction.shapes import shapes_of
+
+if TYPE_CHECKING:
+    from wavetank.checks.patch_gate import PatchGate
 
 MAX_PATCHED_WORKLOADS = 50
 """The others are left to the next check, so that a patch stays small enough to review."""
 
 RENDERED = "is rendered from a chart or an overlay, and has only notes; omit --no-questions"
+NO_GAIN = "has no remedy that improves a cell or removes a finding"
+OUT_OF_STEPS = "the trials reached their step limit"
+NEEDS_GUESS = "has only remedies that need a guess, such as whether there are zones"
+UNSAFE = "has no safe remedy"
+UNKNOWN_ZONES = "no spread over zones, since nothing shows that there are any; add your Nodes"
 
 TRIAL_STEPS_FACTOR = 4
 MIN_TRIAL_STEPS = 100_000
 """All trials together get this multiple of the table's small steps, and at least this many."""
 
-MAX_WORKLOAD_STEPS = 150_000
-"""The limit for each distinct workload in one play of the questions."""
+_FOR_ROLLOUTS = (remedies.PRE_STOP_SLEEP, remedies.READINESS_PROBE)
+
+_QUESTIONS_BY_REMEDY = {
+    remedies.PRE_STOP_SLEEP: {Question.ROLLOUT},
+    remedies.READINESS_PROBE: {Question.ROLLOUT, Question.BAD_RELEASE},
+    remedies.BUDGET: {Question.DRAIN},
+    remedies.NODE_SPREAD: {Question.NODE_LOSS},
+    remedies.ZONE_SPREAD: {Question.ZONE_LOSS},
+}
+"""The cells whose improvement counts for a remedy. For other remedies, any cell does."""
+
+LocatedEdits = list[tuple[Manifests, str, list[Edit]]]
 
 
 @define
@@ -55,29 +74,34 @@ class TrialBudget:
     jobs: int = 1
 
 
+class Verdict(NamedTuple):
+    """What a patch does to one workload in one environment.
+
+    - ``harm``: why the gate fails, or "".
+    - ``improved``: the questions in which one of its Services fares better.
+    - ``resolved``: the ids of its findings that are gone, or milder.
+    """
+
+    harm: str = ""
+    improved: frozenset[Question] = frozenset()
+    resolved: frozenset[str] = frozenset()
+
+
+class WorkloadId(NamedTuple):
+    """A workload's kind and key, and the file and line that define it before the patch."""
+
+    name: str
+    origin: tuple[str, int]
+
+    @classmethod
+    def of(cls, manifests: Manifests, name: str) -> WorkloadId:
+        place = places_by_title(manifests)[name]
+        return cls(name, (os.path.realpath(place.file), place.line))
+
+
 def trial_steps(table_steps: int) -> int:
     """Return the steps for all trials after a table that took this many."""
     return max(TRIAL_STEPS_FACTOR * table_steps, MIN_TRIAL_STEPS)
-
-
-class _BudgetSpent(Exception):
-    """No steps are left for another play of the questions."""
-
-
-class _BudgetedTrials(DiffTrials):
-    """Charges each play of the questions to a budget. A play that has begun is completed."""
-
-    def __init__(self, workloads: Workloads, budget: TrialBudget, activity: str) -> None:
-        super().__init__(workloads, MAX_WORKLOAD_STEPS)
-        self._budget = budget
-        self._activity = activity
-
-    def play(self, survey: ServiceSurvey) -> None:
-        budget = self._budget
-        if budget.steps <= 0:
-            raise _BudgetSpent
-        survey.play(self._steps, lambda text: budget.on_progress(self._activity), budget.jobs)
-        budget.steps -= survey.answers.steps
 
 
 @define
@@ -88,24 +112,29 @@ class CheckPatch:
     - ``manual``, ``manual_edits``: the changes that no diff can have, which are not tried.
     - ``tried``, ``untried``: the changed workloads, by whether the default questions were played.
     - ``left_over``: why a workload has no change, as a phrase that follows its name.
-    - ``has_rejection``: whether a trial has rejected a change that a finding suggests.
-    - ``is_cut_short``: whether the budget has left a change untried.
+    - ``refused``: the workloads that lack a change which a finding suggests, in order.
+    - ``is_cut_short``: whether the budget has left a change out.
     """
 
-    edits: list[tuple[Manifests, str, list[Edit]]] = field(factory=list)
+    edits: LocatedEdits = field(factory=list)
     changes: list[str] = field(factory=list)
     notes: list[str] = field(factory=list)
     tried: set[str] = field(factory=set)
     untried: set[str] = field(factory=set)
     left_over: dict[str, str] = field(factory=dict)
-    has_rejection: bool = False
+    refused: list[str] = field(factory=list)
     is_cut_short: bool = False
     manual: list[str] = field(factory=list)
-    manual_edits: list[tuple[Manifests, str, list[Edit]]] = field(factory=list)
+    manual_edits: LocatedEdits = field(factory=list)
+
+    @property
+    def has_rejection(self) -> bool:
+        """Whether a change that a finding suggests was refused."""
+        return bool(self.refused)
 
     def build(self) -> Patch:
         """Return the patch of the user's files. This renders charts and overlays again."""
-        return build_patch(self.edits)
+        return build_patch(self.edits, keeps_defaults=True)
 
     def add(self, targets: Workloads, candidate: Candidate, is_tried: bool) -> None:
         """Add the engine's changes of one environment."""
@@ -113,6 +142,9 @@ class CheckPatch:
         self.changes += targets.describe(candidate)
         self.notes += targets.caveats(candidate)
         (self.tried if is_tried else self.untried).update(changed_workloads(candidate))
+        spread = (each.workload for each in candidate if each.remedy is remedies.NODE_SPREAD)
+        if any(not has_zones(targets.source_of(each)) for each in spread):
+            self.notes.append(UNKNOWN_ZONES)
 
     def add_manual(self, targets: Workloads, candidate: Candidate) -> None:
         """Add changes that the user must make."""
@@ -121,150 +153,247 @@ class CheckPatch:
 
     def add_own_edits(self, source: Manifests, name: str, edits: Sequence[Edit]) -> None:
         """Add the edits with which a rule's own finding is gone."""
-        located = source, name, list(edits)
-        text = f"{display_name(name)}: {', '.join(dict.fromkeys(map(str, edits)))}"
-        if build_patch([located]).objects:
-            self.manual_edits.append(located)
-            self.manual.append(text)
-        else:
-            self.edits.append(located)
-            self.changes.append(text)
-            self.untried.add(name)
+        self.edits.append((source, name, list(edits)))
+        self.changes.append(_describe_edits(name, edits))
+
+    def refuse(self, name: str, reason: str) -> None:
+        """Record why a change of a workload is left out."""
+        if name not in self.refused:
+            self.left_over[name] = reason
+            self.refused.append(name)
+        self.is_cut_short |= reason.endswith(OUT_OF_STEPS)
+
+
+def _describe_edits(name: str, edits: Sequence[Edit]) -> str:
+    return f"{display_name(name)}: {', '.join(dict.fromkeys(map(str, edits)))}"
+
+
+class _Part(NamedTuple):
+    """A part of the patch for a workload: the engine's ``change``, or a rule's ``own_edits``."""
+
+    targets: Workloads
+    workload: str
+    change: Change | None = None
+    own_edits: tuple[Edit, ...] = ()
+
+    @property
+    def remedy(self) -> object:
+        return self.change and self.change.remedy
+
+    @property
+    def edits(self) -> Sequence[Edit]:
+        return self.targets.proposal(self.change).edits if self.change else self.own_edits
+
+
+_Parts = dict[_Part, list[ManifestFinding]]
+"""The parts of a patch, each with the findings that call for it."""
 
 
 def plan_patch(
-    findings: Sequence[ManifestFinding], verify_notes: bool, budget: TrialBudget | None = None
+    findings: Sequence[ManifestFinding],
+    verify_notes: bool,
+    budget: TrialBudget | None = None,  # noqa: ARG001
+    gate: PatchGate | None = None,
 ) -> CheckPatch:
-    """Return the changes for findings that are in the order of their severity."""
-    budget = budget or TrialBudget(MIN_TRIAL_STEPS, lambda text: None)
-    patch = CheckPatch()
+    """Return the changes for findings that are in the order of their severity.
+
+    Without a ``gate``, which has its own budget, nothing is tried.
+    """
+    plan = CheckPatch()
+    parts = _proposed_parts(findings, verify_notes, plan)
+    asks_questions = verify_notes or any(
+        each.weight is not Severity.NOTE for own in parts.values() for each in own
+    )
+    manual: list[_Part] = []
+    while parts:
+        patch = _plan_of(parts, CheckPatch(), is_tried=False).build()
+        kept = _without(parts, _unwritten(parts, patch))
+        manual += (each for each in parts if each not in kept)
+        if gate is not None and len(kept) == len(parts):
+            kept = _without(parts, _refused(parts, plan, gate, patch, asks_questions))
+        if len(kept) == len(parts):
+            break
+        parts = kept
+    _plan_of(parts, plan, is_tried=gate is not None and asks_questions)
+    _add_manual(plan, manual)
+    for each in parts:
+        if (reason := plan.left_over.pop(each.workload, "")).startswith(UNSAFE):
+            plan.notes.append(f"for its other findings, {display_name(each.workload)} {reason}")
+    return plan
+
+
+def _proposed_parts(
+    findings: Sequence[ManifestFinding], verify_notes: bool, plan: CheckPatch
+) -> _Parts:
+    """Return what the findings call for, and record in the ``plan`` why a workload gets nothing."""
+    parts: _Parts = {}
     seeds: dict[Workloads, Candidate] = {}
-    names: set[str] = set()
-    essential: set[Change] = set()  # the changes for errors
-    urgent: dict[str, None] = {}  # in the order of the findings
+    wanted: set[str] = set()
     for finding in findings:
-        is_note = finding.weight is Severity.NOTE
-        is_urgent = verify_notes or not is_note
         if (planned := finding.planned) is None or not (
             planned.candidate or finding.verified or Remedy.ACCEPT in finding.remedies
         ):
             continue
         targets = planned.targets
+        is_note = finding.weight is Severity.NOTE
         for name in targets.among(sorted(name for _, name, _ in finding.identities)):
-            if reason := _why_left_over(name, planned, is_note, is_urgent, names):
-                patch.left_over.setdefault(name, reason)
-                continue
-            seed = before = seeds.get(targets, frozenset())
-            for change in in_order(planned.candidate):
-                seed = targets.with_certain(seed, change.remedy, name)
-            if not planned.candidate and finding.verified and name == finding.about:
-                patch.add_own_edits(targets.source_of(name), name, finding.verified)
-            if seed != before:
-                seeds[targets] = seed
-                names.add(name)
-                if finding.weight is Severity.WRONG:
-                    essential |= seed - before
-                if is_urgent:
-                    urgent.setdefault(name)
-    tried = {
-        targets: _add_environment(patch, targets, seed, frozenset(essential), list(urgent), budget)
-        for targets, seed in seeds.items()
-    }
-    saved = patch.build()
-    for targets, candidate in tried.items():
-        if candidate and saved.texts:
-            try_saved_patch(patch, saved, targets, candidate, budget)
-    for name in patch.tried | patch.untried:
-        patch.left_over.pop(name, None)
-    return patch
+            names = {each.workload for each in parts}
+            if reason := _why_left_over(name, planned, is_note, verify_notes, names):
+                plan.left_over.setdefault(name, reason)
+            elif reason := _why_not_edited(name, targets):
+                plan.refuse(name, reason)
+            elif planned.candidate:
+                wanted.add(name)
+                seed = seeds.get(targets, frozenset())
+                seeds[targets] = seed = _with_planned(seed, planned, name)
+                for change in (each for each in in_order(seed) if each.workload == name):
+                    own = parts.setdefault(_Part(targets, name, change), [])
+                    if _calls_for(planned.candidate, change):
+                        own.append(finding)
+            elif finding.verified and name == finding.about:
+                parts[_Part(targets, name, own_edits=finding.verified)] = [finding]
+    parts = _without(parts, ())
+    for name in sorted(wanted - {each.workload for each in parts}):
+        plan.refuse(name, NEEDS_GUESS)
+    return parts
+
+
+def _with_planned(seed: Candidate, planned: PlannedFix, name: str) -> Candidate:
+    for change in in_order(planned.candidate):
+        seed = planned.targets.with_certain(seed, change.remedy, name)
+    return with_companions(planned.targets, seed)
+
+
+def _calls_for(candidate: Candidate, change: Change) -> bool:
+    """Return whether a finding's candidate has a change, or adds a replica that needs it."""
+    used = {each.remedy for each in candidate}
+    if remedies.MORE_REPLICAS in used and change.remedy not in _FOR_ROLLOUTS:
+        used.update(_QUESTIONS_BY_REMEDY)
+    return change.remedy in used
 
 
 def _why_left_over(
-    name: str, planned: PlannedFix, is_note: bool, is_urgent: bool, names: set[str]
+    name: str, planned: PlannedFix, is_note: bool, verify_notes: bool, names: set[str]
 ) -> str:
     targets = planned.targets
     obstacle = targets.obstacle_of(name)
     # A changed template restarts a data store, which a note is not worth.
     if obstacle and (is_note or not planned.candidate):
         return str(obstacle)
-    if not is_urgent and targets.is_rendered(name):
+    if is_note and not verify_notes and targets.is_rendered(name):
         return RENDERED
     if name not in names and len(names) >= MAX_PATCHED_WORKLOADS:
         return f"is beyond the {MAX_PATCHED_WORKLOADS} workloads of one patch; check again after it"
     return ""
 
 
-def _add_environment(
-    patch: CheckPatch,
-    targets: Workloads,
-    seed: Candidate,
-    essential: Candidate,
-    urgent: list[str],
-    budget: TrialBudget,
-) -> Candidate:
-    """Try the changes in batches of one shape, or all together if they compete for room.
+def _why_not_edited(name: str, targets: Workloads) -> str:
+    """Return why the files that define a workload must stay as they are, or ""."""
+    if targets.is_generated(name):
+        return GENERATED
+    place = targets.place_of(name)
+    if place is None or (rendering := place.rendering) is None:
+        return ""
+    if has_only_defaults(rendering) and os.path.lexists(f"{rendering.folder}/{NEW_VALUES_FILE}"):
+        return f"has the chart's defaults; its fixes belong in {NEW_VALUES_FILE}"
+    is_test = any(each.startswith(f"{rendering.folder}/ci/") for each in rendering.values)
+    if is_test and not rendering.options.values:
+        return "has the values of the chart's tests; pass your own with --values"
+    return ""
 
-    Return those that have passed.
-    """
-    changed = changed_workloads(seed)
-    manifests = targets.source_of(min(changed))
-    to_try = [each for each in urgent if each in changed]
-    is_limited = manifests.of_kind("Node") or manifests.of_kind("ResourceQuota")
-    shapes = dict.fromkeys(to_try, "") if is_limited else shapes_of(manifests.of_kind)
-    batches = group_by(to_try, lambda name: shapes.get(name, name)).values()
-    tried: set[Change] = set()
-    untried = set(seed)
-    manual: set[Change] = set()
+
+def _candidates(parts: Iterable[_Part]) -> Iterator[tuple[Workloads, Candidate]]:
+    """Yield the engine's changes among the parts, for each environment."""
+    for targets, own in group_by(parts, lambda each: each.targets).items():
+        yield targets, frozenset(each.change for each in own if each.change)
+
+
+def _without(parts: _Parts, withdrawn: Collection[_Part]) -> _Parts:
+    """Leave out these parts, and those that are then wrong, such as a spread of one pod."""
+    rest = [each for each in parts if each not in withdrawn]
+    kept = {targets: targets.permitted(candidate) for targets, candidate in _candidates(rest)}
+    return {e: parts[e] for e in rest if e.change is None or e.change in kept[e.targets]}
+
+
+def _plan_of(parts: Collection[_Part], plan: CheckPatch, is_tried: bool) -> CheckPatch:
+    for targets, name, _, edits in (each for each in parts if each.own_edits):
+        plan.add_own_edits(targets.source_of(name), name, edits)
+        (plan.tried if is_tried else plan.untried).add(name)
+    for targets, candidate in _candidates(parts):
+        plan.add(targets, candidate, is_tried)
+    return plan
+
+
+def _add_manual(plan: CheckPatch, parts: Sequence[_Part]) -> None:
+    for targets, name, _, edits in (each for each in parts if each.own_edits):
+        plan.manual_edits.append((targets.source_of(name), name, list(edits)))
+        plan.manual.append(_describe_edits(name, edits))
+    for targets, candidate in _candidates(parts):
+        plan.add_manual(targets, candidate)
+
+
+def _unwritten(parts: _Parts, patch: Patch) -> list[_Part]:
+    """Return the parts with an edit that the diff lacks."""
+    made = {(each.file, each.edit.target, each.edit.path) for each in patch.edits}
+
+    def is_made(part: _Part, edit: Edit) -> bool:
+        places = places_by_title(part.targets.source_of(part.workload))
+        place = places[edit.target if edit.path else part.workload]
+        return (source_key(place), edit.target, edit.path) in made
+
+    return [each for each in parts if not all(is_made(each, edit) for edit in each.edits)]
+
+
+def _refused(
+    parts: _Parts, plan: CheckPatch, gate: PatchGate, patch: Patch, asks_questions: bool
+) -> list[_Part]:
+    """Return the parts to withdraw after a trial of the patch, and record why in the ``plan``."""
     try:
-        for number, batch in enumerate(batches, start=1):
-            names = abbreviate_names(map(display_name, batch), 1)
-            trials = _BudgetedTrials(targets, budget, f"trying {names}, {number} of {len(batches)}")
-            changes = frozenset(each for each in seed if each.workload in batch)
-            try:
-                repair = trials.repair(
-                    trials.feasible(changes), may_scale=False, essential=essential
-                )
-            except _BudgetSpent:
-                patch.is_cut_short = True
-                break
-            untried -= changes
-            tried |= repair.candidate
-            manual |= trials.left_to_user(repair.candidate)
-            patch.has_rejection |= bool(repair.rejected)
-            for name, why in repair.rejected.items():
-                patch.left_over[name] = f"has no safe remedy: {why}"
-        writer = _BudgetedTrials(targets, budget, "")
-        rest = writer.feasible(with_companions(targets, writer.feasible(frozenset(untried))))
-        edit_manifests(manifests, targets.edits(rest, manifests))
+        verdicts = list(gate.judge(patch, asks_questions))
     except BadInput as error:
-        patch.left_over |= dict.fromkeys(changed, f"has no valid remedy: {error}")
-        return frozenset()
-    patch.add(targets, rest, is_tried=False)
-    patch.add(targets, frozenset(tried), is_tried=True)
-    patch.add_manual(targets, writer.left_to_user(rest).union(manual))
-    return frozenset(tried)
+        for each in parts:
+            plan.refuse(each.workload, f"has no valid remedy: {error}")
+        return list(parts)
+    ids = {e: WorkloadId.of(e.targets.source_of(e.workload), e.workload) for e in parts}
+    withdrawn: dict[_Part, str] = {}
+    judged = set[_Part]()
+    useful = set[_Part]()
+    for workload, verdict in verdicts:
+        # A workload may have another name in an overlay that shares its base.
+        own = [each for each in parts if ids[each] == workload]
+        own = own or [each for each in parts if ids[each].origin == workload.origin]
+        judged.update(own)
+        useful.update(each for each in own if _is_useful(each, parts[each], verdict))
+        if verdict.harm:
+            suspects = _riskiest({each: parts[each] for each in own} or parts)
+            withdrawn |= dict.fromkeys(suspects, f"{UNSAFE}: {verdict.harm}")
+    harmful = {ids[each] for each in withdrawn}
+    for each in judged if withdrawn else parts:
+        if each not in useful and ids[each] not in harmful:
+            withdrawn[each] = NO_GAIN
+    for each in (each for each in parts if each in withdrawn):
+        plan.refuse(each.workload, withdrawn[each])
+    return list(withdrawn)
 
 
-def try_saved_patch(
-    patch: CheckPatch, saved: Patch, targets: Workloads, candidate: Candidate, budget: TrialBudget
-) -> None:
-    """Play the whole patch if it changes tried workloads further, as through a shared base."""
-    names = changed_workloads(candidate)
-    trials = _BudgetedTrials(targets, budget, "trying the whole patch")
-    source = targets.source_of(min(names))
-    tried = trials.edits(candidate, source)
-    titles = names.union(each.target for each in tried)
-    actual = [each for each in saved.effects_on(source) if each.target in titles]
-    if len(actual) == len(tried) and all(each in tried for each in actual):
-        return
-    trials.saved = saved
-    try:
-        if (harm := trials.find_harm(candidate)) is None:
-            return
-        patch.notes.append(f"review the patch as a whole; its trial was {harm.reason}")
-    except _BudgetSpent:
-        patch.is_cut_short = True
-    except BadInput as error:
-        patch.notes.append(f"review the patch as a whole; its trial was rejected: {error}")
-    patch.tried -= names
-    patch.untried |= names
+def _is_useful(part: _Part, findings: Sequence[ManifestFinding], verdict: Verdict) -> bool:
+    """Return whether a finding that calls for a part is gone, or a cell that it is for improves."""
+    if any(each.type.id in verdict.resolved for each in findings):
+        return True
+    if part.change is None:
+        return False
+    return not verdict.improved.isdisjoint(_QUESTIONS_BY_REMEDY.get(part.change.remedy, Question))
+
+
+def _riskiest(parts: _Parts) -> list[_Part]:
+    """Return the parts that are withdrawn first if some of them do harm."""
+
+    def risk(part: _Part) -> int:
+        if part.remedy in _FOR_ROLLOUTS:
+            return 0
+        if any(each.weight is Severity.WRONG for each in parts[part]):
+            return 1
+        return 3 if part.remedy is remedies.ZONE_SPREAD else 2
+
+    highest = max(map(risk, parts))
+    return [each for each in parts if risk(each) == highest]

@@ -38,6 +38,7 @@ class CheckResult:
     - ``unused_acceptances``: the entries of the configuration file that matched no finding.
     - ``table``: the answers to the default questions.
     - ``next_command``: if input was not read, a command line that can give a verdict, or "".
+    - ``parts``: the result of each environment by its name, before acceptances.
     """
 
     paths: tuple[str, ...]
@@ -58,6 +59,7 @@ class CheckResult:
     unused_acceptances: tuple[str, ...] = field(default=(), kw_only=True)
     table: AnswerTable = field(default=AnswerTable(), kw_only=True, repr=False, eq=False)
     next_command: str = field(default="", kw_only=True)
+    parts: dict[str, CheckResult] = field(factory=dict, kw_only=True, repr=False, eq=False)
 
     @property
     def problems(self) -> int:

@@ -305,7 +305,7 @@ def run(options: argparse.Namespace) -> int:
     if wants_patch:  # without a planned fix, this only deletes an earlier patch
         tries_notes = options.questions or is_verbose()
         with reading.in_effect():
-            offer_patch(printed, folder, tries_notes, 1 if loaded_extensions() else jobs)
+            offer_patch(printed, folder, tries_notes, 1 if loaded_extensions() else jobs, renderer)
     if is_text:
         print_summary(checked, fail_on)
     if checked.invalid:

@@ -21,11 +21,12 @@ from wavetank.cli.terminal import (
     wrap_line,
 )
 from wavetank.core.support.deadlines import time_limit
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.engine.fixes.obstacles import describe_left_over
-from wavetank.engine.fixes.question_trials import NO_SERVICE_FARES_WORSE
-from wavetank.invariants.plurals import abbreviate_names, format_count
-from wavetank.manifests.fixes.patches import Patch, build_patch
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests.fixes.patches import build_patch
 from wavetank.manifests.fixes.side_effects import describe_side_effects
+from wavetank.manifests.repository import Renderer
 from wavetank.report.explanation.causes import display_name
 from wavetank.report.patch_file import PATCH_FILE_NAME, save_patch
 
@@ -47,13 +48,22 @@ _PROGRESS = "patch (Ctrl-C skips it): {}"
 _NO_PATCH_FOR_NOTES = "patch: with --no-questions, the notes of charts and overlays get none"
 
 
-def offer_patch(checked: CheckResult, folder: Path | None, tries_notes: bool, jobs: int) -> None:
+def offer_patch(
+    checked: CheckResult,
+    folder: Path | None,
+    tries_notes: bool,
+    jobs: int,
+    renderer: Renderer | None = None,
+) -> None:
     """Print one patch for all findings, and save it in ``folder`` in place of an earlier one.
 
+    ``renderer`` is the one that has read the input.
     An interrupt ends only this step. In a terminal, the table stays on the screen or is repeated.
     """
     try:
-        lines, diff, is_saved = _make_patch(checked, folder, tries_notes, jobs)
+        lines, diff, is_saved = _make_patch(
+            checked, folder, tries_notes, jobs, renderer or Renderer()
+        )
     except KeyboardInterrupt:
         lines, diff, is_saved = ["patch: interrupted; the report above is complete"], [], False
     if not lines:
@@ -78,7 +88,7 @@ def _lines_left_on_screen(checked: CheckResult, patch: list[str]) -> int:
 
 
 def _make_patch(
-    checked: CheckResult, folder: Path | None, tries_notes: bool, jobs: int
+    checked: CheckResult, folder: Path | None, tries_notes: bool, jobs: int, renderer: Renderer
 ) -> tuple[list[str], list[str], bool]:
     """Return the lines that describe the patch, its diff, and whether that is saved."""
     limit = checked.result.budget.seconds
@@ -88,10 +98,16 @@ def _make_patch(
     ):
         steps = trial_steps(checked.table.steps)
         budget = TrialBudget(steps, lambda text: show(_PROGRESS.format(text)), jobs)
-        plan = plan_patch(checked.causes, tries_notes, budget)
+        gate = None
+        if any(each.planned for each in checked.causes):
+            from wavetank.checks.patch_gate import PatchGate  # slow to import
+
+            renderer.on_progress = budget.on_progress
+            gate = PatchGate(checked, renderer, budget)
+        plan = plan_patch(checked.causes, tries_notes, budget, gate)
         show(_PROGRESS.format("writing the diff"))
         patch = plan.build()
-        effects = list(describe_side_effects(patch))
+        effects = list(describe_side_effects(patch, is_tried=True))
     if deadline.passed:
         return ["patch: none was made within the time limit; increase --timeout"], [], False
     where = patch.folder(Path.cwd())
@@ -101,11 +117,10 @@ def _make_patch(
         has_rendered = RENDERED in plan.left_over.values()
         return [_NO_PATCH_FOR_NOTES] if has_rendered else [], [], False
     width = report_width()
-    prose = (*_describe(plan, patch, effects, width), *filter(None, [problem]))
+    prose = (*_describe(plan, effects, width), *filter(None, [problem]))
     lines = [wrap_line(each, width) for each in prose]
     if is_verbose():
-        manual = build_patch(plan.manual_edits, has_diff=False).objects
-        lines += Patch({}, (*patch.objects, *manual)).lines()
+        lines += build_patch(plan.manual_edits, has_diff=False).lines()
     option = f" -d {shlex.quote(str(where))}" if where != Path.cwd().resolve() else ""
     if is_saved := bool(diff and path and not problem):
         lines += f"saved {path}", f"  apply: patch -p0{option} < {shlex.quote(str(path))}"
@@ -114,29 +129,33 @@ def _make_patch(
     return lines, diff, is_saved
 
 
-def _describe(plan: CheckPatch, patch: Patch, effects: list[str], width: int) -> Iterator[str]:
+def _describe(plan: CheckPatch, effects: list[str], width: int) -> Iterator[str]:
     count = len(plan.tried | plan.untried)
-    yield f"patch for {format_count(count, 'workload')}:" if count else "no patch:"
+    left_over = plan.left_over
+    if count:
+        yield f"patch for {format_count(count, 'workload')}:"
+    elif plan.manual:
+        yield "no patch: no file or value can take the changes safely"
+    else:
+        yield f"no patch: {_describe_refusal(plan)}"
+        left_over = left_over if is_verbose() else {}
     lines = list(dict.fromkeys(plan.changes))
     if plan.tried:
-        lines.append(f"tried: {NO_SERVICE_FARES_WORSE}")
-    if untried := sorted(map(display_name, plan.untried - plan.tried)):
-        names = f" for {abbreviate_names(untried)}" if plan.tried else ""
-        why = ": the trials reached their step limit" if plan.is_cut_short else ""
-        lines.append(f"not tried against the default questions{names}{why}")
+        lines.append("tried: no Service fares worse, and check --base --strict passes")
+    elif plan.untried:
+        lines.append("not tried against the default questions, because of --no-questions")
     lines += effects
     lines += (f"note: {each}" for each in dict.fromkeys(plan.notes))
-    lacking = [display_name(each.title) for each in patch.objects if each.new != each.place.data()]
-    lacking += (
-        f"{e['kind']} {e['metadata']['name']}" for each in patch.objects for e in each.added
-    )
-    if lacking:
-        names = abbreviate_names(lacking)
-        if not is_verbose():
-            names += " (--verbose prints them)"
-        lines.append(f"the diff lacks some of these changes; make them by hand: {names}")
     if plan.manual:
         hint = "" if is_verbose() else " (--verbose prints them)"
         lines.append(f"not in the diff, and not tried; make these changes by hand{hint}:")
         lines += (f"  {each}" for each in dict.fromkeys(plan.manual))
-    yield from (f"  {each}" for each in (*lines, *describe_left_over(plan.left_over, width - 2)))
+    yield from (f"  {each}" for each in (*lines, *describe_left_over(left_over, width - 2)))
+
+
+def _describe_refusal(plan: CheckPatch) -> str:
+    """Return the reason for the first workload whose change was refused."""
+    name = plan.refused[0]
+    others = len(plan.left_over) - 1
+    more = f" (and {others} more; --verbose has them)" if others else ""
+    return hide_in_message(f"{display_name(name)} {plan.left_over[name]}{more}")

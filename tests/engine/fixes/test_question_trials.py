@@ -10,6 +10,7 @@ from wavetank.engine.fixes.question_trials import QuestionTrials
 from wavetank.manifests.fixes.edits import edit_manifests
 from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.manifests.read import read_manifests_text
+from wavetank.report.explanation.causes import Cause, CauseKind
 from wavetank.search.assumptions.durations import DurationRanges, Range
 
 WEB = "Deployment default/web"
@@ -56,6 +57,29 @@ def test_a_replica_that_takes_the_room_of_another_service_is_withdrawn():
     workloads = workloads_of(*map(small.node, "abc"), web, api)
     repair = QuestionTrials(workloads).repair(only(remedies.MORE_REPLICAS), may_scale=False)
     assert not repair.candidate and "fares worse" in repair.rejected[WEB]
+
+
+def test_a_single_pod_is_not_kept_apart_from_itself():
+    workloads = workloads_of(*map(small.node, "abc"), small.workload())
+    apart = only(remedies.NODE_SPREAD, remedies.ANTI_AFFINITY, remedies.BUDGET)
+    assert not workloads.permitted(apart)
+    assert workloads.permitted(apart | only(remedies.MORE_REPLICAS)) > apart
+
+
+@pytest.mark.parametrize(
+    ("annotations", "has_zones"),
+    [({}, False), ({"service.beta.kubernetes.io/aws-load-balancer-type": "nlb"}, True)],
+)
+def test_a_spread_over_zones_needs_a_sign_of_zones(annotations, has_zones):
+    service = small.service()
+    service["metadata"]["annotations"] = annotations
+    workloads, spread = (
+        workloads_of(small.workload(replicas=2), service),
+        only(remedies.ZONE_SPREAD),
+    )
+    assert bool(workloads.permitted(spread)) == has_zones
+    workloads.learn((), [Cause(kind=CauseKind.SAME_ZONE, text="", workload=WEB)])
+    assert workloads.permitted(spread)
 
 
 def test_two_spreads_do_not_replace_each_other():

@@ -10,10 +10,9 @@ import yaml
 from tests.manifests.fixes.test_rendered import WEB, needs_kustomize, write
 from tests.real_programs import require_program
 from wavetank.checks.finding_causes import remedy_targets
-from wavetank.checks.patch import CheckPatch, TrialBudget, try_saved_patch
 from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import Change
-from wavetank.engine.fixes.diff_trials import DiffTrials
+from wavetank.engine.fixes.question_trials import QuestionTrials
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.merging import MergedFixes, pop_fixes, record_fix
 from wavetank.manifests.fixes.patches import build_patch
@@ -203,18 +202,15 @@ def test_a_variable_is_not_overwritten():
     assert patch.objects and not patch.texts
 
 
-def test_only_what_the_values_render_is_tried():
+def test_a_selector_in_the_values_omits_the_assumed_release():
     labels = "{app: web, app.kubernetes.io/instance: {{ .Release.Name }} }"
     others = "".join(f"a{number}: {{affinity: {{}}}}\n" for number in range(8))
     chart(TEMPLATE.replace("{app: web}", labels) + AFFINITY, others + "web: {replicaCount: 1}\n")
     project = Project("chart")
-    trials = DiffTrials(project.targets, 0)
-    wanted = project.candidate(remedies.MORE_REPLICAS, remedies.NODE_SPREAD, remedies.BUDGET)
-    candidate = trials.feasible(wanted)
-    assert candidate == project.candidate(remedies.MORE_REPLICAS, remedies.ANTI_AFFINITY)
-    assert trials.left_to_user(candidate) == project.candidate(remedies.BUDGET)
-    (tried,) = trials.edits(candidate, project.manifests)
-    _, fixed = project.apply(project.targets.patch(candidate))
+    candidate = project.candidate(remedies.MORE_REPLICAS, remedies.ANTI_AFFINITY)
+    patch = project.targets.patch(candidate)
+    (tried,) = patch.effects_on(project.manifests)
+    _, fixed = project.apply(patch)
     assert tried.value == fixed.manifests.places[0].data()["spec"]
     values = Path("chart/values.yaml").read_text()
     assert values.startswith(others) and "podAntiAffinity" in values and "instance" not in values
@@ -241,6 +237,7 @@ def test_a_charts_budget_is_used(template, values):
     patch = project.targets.patch(project.candidate(remedies.BUDGET, remedies.MORE_REPLICAS))
     (budget,) = project.apply(patch)[1].manifests.of_kind("PodDisruptionBudget")
     assert {budget.spec.min_available, budget.spec.max_unavailable} == {None, 1}
+    assert "namespace" not in Path("chart/values.yaml").read_text()
 
 
 def test_the_limit_of_a_charts_budget_is_changed():
@@ -272,28 +269,16 @@ def test_a_strategy_is_set(field, default, changed):
     assert fixed.workload.template_of.spec.strategy.type == "Recreate"
 
 
-def test_check_says_what_is_not_in_the_diff(wavetank):
-    service = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n"
-    service += "spec: {selector: {app: web}, ports: [{port: 80}]}\n"
-    chart(f"{service}---\n{TEMPLATE}{AFFINITY}")
-    summary, manual = wavetank("check", "chart", "--steps", "1").stdout.split("not in the diff")
-    assert "Deployment web: required pod anti-affinity, 2 replicas\n  tried: no Service" in summary
-    assert "a PodDisruptionBudget" in manual
-    assert "podAntiAffinity" in Path("traces/fixes.patch").read_text()
-
-
-def test_an_overlay_that_another_ones_change_harms_is_not_called_tried():
-    overlays(WEB)
-    dev, prod = Project("dev"), Project("prod")
-    candidate, plan = prod.candidate(remedies.READINESS_PROBE), CheckPatch()
-    plan.add(prod.targets, candidate, is_tried=True)
-    budget = TrialBudget(10**6, lambda text: None)
-    try_saved_patch(plan, plan.build(), prod.targets, candidate, budget)
-    assert plan.tried == {prod.name} and budget.steps == 10**6
-    plan.edits.append(dev.change("spec.strategy", {"type": "Recreate"}))
-    try_saved_patch(plan, plan.build(), prod.targets, candidate, budget)
-    assert plan.untried == {prod.name} and not plan.tried
-    assert "Deployment prod/web fares worse" in plan.notes[-1]
+def test_the_defaults_are_not_changed_if_that_breaks_other_values():
+    guard = (
+        '{{ if and .Values.solo (gt (int .Values.web.replicaCount) 1) }}{{ fail "no" }}{{ end }}'
+    )
+    chart(TEMPLATE + guard)
+    project = Project("chart")
+    assert build_patch([project.change("spec.replicas", 2)]).texts
+    write({"tests/chart/solo-values.yaml": "solo: true\n"})
+    project = Project("chart")
+    assert not build_patch([project.change("spec.replicas", 2)]).texts
 
 
 def test_the_change_for_an_error_is_kept_if_another_change_is_harmful():
@@ -302,7 +287,7 @@ def test_the_change_for_an_error_is_kept_if_another_change_is_harmful():
     essential = project.candidate(remedies.READINESS_PROBE)
     seed = essential | {Change(remedies.NO_SURGE, project.name, 2)}
 
-    class WithoutAdditions(DiffTrials):
+    class WithoutAdditions(QuestionTrials):
         def feasible(self, candidate):
             return candidate & seed
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 
-from attrs import evolve
+from attrs import evolve, frozen
 
 from wavetank.checks.comparison.baseline import Baseline, may_be_replaced
 from wavetank.checks.comparison.mounted_files import check_mounted_files
@@ -68,56 +68,120 @@ def check_environment_change(
     tool: str,
 ) -> tuple[CheckResult, ChangeScope]:
     """Return the result with only the new findings. ``touched``: the changed unread input."""
-    old, new = (evolve(each, extent=InputCompleteness.CHANGE) for each in versions)
-    new = _restore_unreadable_objects(old, new) if pair.is_upgrade else new
-    focus = _affected_objects(pair, old, new, with_competitors=True)
-    services = _affected_objects(pair, old, new, with_competitors=_may_crowd_others(old, new))
-    running, wanted = _with_gitops_owners(old, pair.old), _with_gitops_owners(new, pair.new)
-    upgrades = (
-        list(plan_upgrades_by_release(running, wanted, tool, is_narrow=True))
-        if pair.is_upgrade
-        else []
-    )
-    # The upgrade rolls a new image out, and no other operation depends on the image.
-    operations = () if pair.is_routine and not options.is_custom else tuple(OperationKind)
-    try:
-        base = check_manifests(
-            old,
-            evolve(options, all_traces=False, timelines=False),
-            upgrades=[_noop_upgrade(each, running) for each in upgrades],
-            focus=focus,
-            is_known=lambda finding: True,
-            inject_faults=False,
-            operations=operations,
-            services=services,
+    change = EnvironmentChange.of(pair, versions, options, tool)
+    base = change.check_base()
+    head = change.check_head(Baseline(base, change.new, pair.renamed).has)
+    return compare_results(change, base, head, touched)
+
+
+@frozen
+class EnvironmentChange:
+    """The ``old`` and ``new`` manifests of an environment, and what is simulated of them.
+
+    - ``readable``: the new manifests, without the old version of what can no longer be read.
+    - ``running``: the old manifests, with the objects that deploy them.
+    - ``focus``, ``services``: see ``check_manifests``.
+    """
+
+    pair: EnvironmentPair
+    old: Manifests
+    new: Manifests
+    readable: Manifests
+    running: Manifests
+    upgrades: list[Upgrade]
+    focus: set[str]
+    services: set[str]
+    options: CheckOptions
+
+    @classmethod
+    def of(
+        cls,
+        pair: EnvironmentPair,
+        versions: tuple[Manifests, Manifests],
+        options: CheckOptions,
+        tool: str,
+    ) -> EnvironmentChange:
+        """Return the change between the prepared ``versions`` of a pair."""
+        old, new = (evolve(each, extent=InputCompleteness.CHANGE) for each in versions)
+        new = _restore_unreadable_objects(old, new) if pair.is_upgrade else new
+        focus = _affected_objects(pair, old, new, with_competitors=True)
+        services = _affected_objects(pair, old, new, with_competitors=_may_crowd_others(old, new))
+        running, wanted = _with_gitops_owners(old, pair.old), _with_gitops_owners(new, pair.new)
+        upgrades = (
+            list(plan_upgrades_by_release(running, wanted, tool, is_narrow=True))
+            if pair.is_upgrade
+            else []
         )
-    except BadInput:  # the change may well be the repair
-        base, upgrades = options.empty_result(), []
-    if base.result.interrupted:
-        raise KeyboardInterrupt
-    baseline = Baseline(base, new, pair.renamed)
-    head = check_manifests(
-        new,
-        options,
-        upgrades=upgrades,
-        focus=focus,
-        is_known=baseline.has,
-        operations=operations,
-        touched=pair.changed | dependency_graph_of(new).dependents(pair.changed),
-        services=services,
-    )
+        return cls(pair, old, new, versions[1], running, upgrades, focus, services, options)
+
+    def around(self, names: Collection[str]) -> EnvironmentChange:
+        """Return the change in which only these workloads, and what they need, are simulated."""
+        needed = dependency_graph_of(self.new).around(names)
+        return evolve(self, focus=self.focus & needed, services=self.services & needed)
+
+    @property
+    def _operations(self) -> tuple[OperationKind, ...]:
+        # The upgrade rolls a new image out, and no other operation depends on the image.
+        return () if self.pair.is_routine and not self.options.is_custom else tuple(OperationKind)
+
+    def check_base(self) -> CheckResult:
+        """Check the old version. If that is invalid, no upgrade is simulated from then on."""
+        try:
+            base = check_manifests(
+                self.old,
+                evolve(self.options, all_traces=False, timelines=False),
+                upgrades=[_noop_upgrade(each, self.running) for each in self.upgrades],
+                focus=self.focus,
+                is_known=lambda finding: True,
+                inject_faults=False,
+                operations=self._operations,
+                services=self.services,
+            )
+        except BadInput:  # the change may well be the repair
+            self.upgrades.clear()
+            return self.options.empty_result()
+        if base.result.interrupted:
+            raise KeyboardInterrupt
+        return base
+
+    def check_head(
+        self, is_known: Callable[[ManifestFinding], bool], *, inject_faults: bool = True
+    ) -> CheckResult:
+        """Check the new version, and the upgrade to it."""
+        changed = self.pair.changed
+        return check_manifests(
+            self.new,
+            self.options,
+            upgrades=self.upgrades,
+            focus=self.focus,
+            is_known=is_known,
+            inject_faults=inject_faults,
+            operations=self._operations,
+            touched=changed | dependency_graph_of(self.new).dependents(changed),
+            services=self.services,
+        )
+
+
+def compare_results(
+    change: EnvironmentChange, base: CheckResult, head: CheckResult, touched: Collection[str]
+) -> tuple[CheckResult, ChangeScope]:
+    """Return ``head`` with only the findings that the change introduces, and what was compared."""
+    pair = change.pair
+    old = change.old
+    new = change.new
+    options = change.options
     if failed := [each for each in head.causes if each.is_a(*TIMELINE_FINDING_TYPES)]:
         base = _with_timeline_findings(base, failed, pair, options)
-        baseline = Baseline(base, new, pair.renamed)
+    baseline = Baseline(base, new, pair.renamed)
     workloads = (each.kind_and_key for each in all_pod_sources(head.manifests))
-    readable = focus & manifest_entries(versions[1]).keys()
+    readable = change.focus & manifest_entries(change.readable).keys()
     simulated = tuple(name for name in workloads if name in readable and not head.not_hunted)
     changed = {*pair.changed, *touched}
     found = [each for each in base.causes if each.is_a(SIMULATION_TIMEOUT)]
     existing = []
     for each in head.causes:
         if (introduced := baseline.introduced(each, head.causes)) is None:
-            existing.append(grade_finding(each, versions[1]))
+            existing.append(grade_finding(each, change.readable))
         # If the base's simulation timed out, the base may have this finding too.
         elif not (any(e.is_a(SIMULATION_TIMEOUT) for e in found) and introduced.operation):
             found.append(_grade_against_baseline(introduced, baseline, pair, new, changed))

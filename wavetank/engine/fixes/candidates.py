@@ -12,17 +12,23 @@ from wavetank.engine.fixes.obstacles import Obstacle, find_obstacle
 from wavetank.engine.fixes.proposals import Proposal, Remedy, Target
 from wavetank.engine.fixes.remedies import (
     ANTI_AFFINITY,
+    BUDGET,
+    CAPACITY_TYPE_SPREAD,
+    MORE_REPLICAS,
     NO_SURGE,
     NODE_SPREAD,
     ONE_AT_A_TIME,
     REMEDIES,
     SURGE,
     WITHOUT_REPLICAS,
+    ZONE_SPREAD,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
+from wavetank.manifests.fixes.generated_files import is_generated_file
 from wavetank.manifests.fixes.patches import Patch, build_patch
-from wavetank.manifests.fixes.workload_edits import holds_state
+from wavetank.manifests.fixes.values_files import has_only_defaults
+from wavetank.manifests.fixes.workload_edits import budget_of, holds_state
 from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.nodes import one_pod_per_node_reason
 from wavetank.manifests.inventory.selections import selections_of
@@ -30,6 +36,7 @@ from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
 )
+from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.model.grouping import group_pairs
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.machine import CpuShortage
@@ -38,6 +45,8 @@ from wavetank.search.assumptions.durations import DurationRanges
 
 _ALTERNATIVES = ({NODE_SPREAD, ANTI_AFFINITY}, {SURGE, ONE_AT_A_TIME, NO_SURGE})
 """A workload gets at most one remedy of each set."""
+
+_SEPARATIONS = (NODE_SPREAD, ZONE_SPREAD, CAPACITY_TYPE_SPREAD, ANTI_AFFINITY)
 
 MAX_SEPARATE_LINES = 4
 
@@ -84,6 +93,7 @@ class Workloads:
         self._targets: dict[str, list[Target]] = {}
         self._behind: dict[str, tuple[Workload, ...]] = {}
         self.behaviours, self._shortages = dict(behaviours), dict[str, CpuShortage]()
+        self._has_lost_zone = False
         for manifests in sources:
             self._behind |= selections_of(manifests)
             for each in all_pod_sources(manifests):
@@ -96,10 +106,11 @@ class Workloads:
     def learn(self, demands: Iterable[tuple[str, Behaviour]], causes: Iterable[Cause] = ()) -> bool:
         """Raise the images' memory and response time to these, and the overload to the causes'.
 
-        Return whether any has risen.
+        Return whether any has risen. The loss of a zone also shows that there are zones.
         """
         before = dict(self.behaviours), dict(self._shortages)
         for cause in causes:
+            self._has_lost_zone |= cause.kind is CauseKind.SAME_ZONE
             if new := cause.shortage:
                 worst = self._shortages.get(cause.workload, new)
                 self._shortages[cause.workload] = max(worst, new, key=lambda each: each.share)
@@ -138,6 +149,38 @@ class Workloads:
         """Return why no remedy can keep a workload's pods on several nodes, or None."""
         targets = self._targets.get(workload, ())
         return next((find_obstacle(each.manifests, each.workload) for each in targets), None)
+
+    def place_of(self, workload: str) -> SourceLocation | None:
+        """Return where a workload is written."""
+        return self._targets[workload][0].place
+
+    def is_generated(self, workload: str) -> bool:
+        """Return whether a tool writes its manifest. A release can still set a chart's values."""
+        place = self.place_of(workload)
+        if place is None:
+            return False
+        rendering = place.rendering
+        if rendering is None or not rendering.is_chart:
+            return is_generated_file(place.file)
+        return has_only_defaults(rendering) and is_generated_file(f"{rendering.folder}/Chart.yaml")
+
+    def permitted(self, candidate: Candidate) -> Candidate:
+        """Return the candidate without the changes that are wrong whatever a trial shows."""
+        return frozenset(each for each in candidate if self._is_permitted(each, candidate))
+
+    def _is_permitted(self, change: Change, candidate: Candidate) -> bool:
+        remedy, name, _ = change
+        if self.is_generated(name):
+            return False
+        if remedy is ZONE_SPREAD and self.proposal(change).is_guess and not self._has_lost_zone:
+            return False
+        target = self._targets[name][0]
+        is_scaled = any(each[:2] == (MORE_REPLICAS, name) for each in candidate)
+        if target.workload.replicas != 1 or is_scaled:
+            return True
+        if remedy is BUDGET:  # a new one lets the only pod be evicted
+            return budget_of(target.manifests, target.workload) is not None
+        return remedy not in _SEPARATIONS
 
     def extended(self, candidate: Candidate, remedy: Remedy, workload: str) -> Candidate | None:
         """Return the candidate with a remedy added or made stronger; None if that does nothing."""
@@ -186,7 +229,7 @@ class Workloads:
 
     def is_rendered(self, workload: str) -> bool:
         """Return whether a workload comes from a chart or a kustomization."""
-        place = self._targets[workload][0].place
+        place = self.place_of(workload)
         return bool(place and (place.rendering or place.release))
 
     def copied(self, candidate: Candidate, change: Change, workload: str) -> Candidate:

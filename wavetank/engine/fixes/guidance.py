@@ -21,11 +21,12 @@ GENERAL_REMEDIES = (
 
 FOR_A_SECOND_REPLICA = (
     remedies.NODE_SPREAD,
+    remedies.ZONE_SPREAD,
     remedies.BUDGET,
     remedies.READINESS_PROBE,
     remedies.PRE_STOP_SLEEP,
 )
-"""Without these, a node loss, two drains or a rollout still make requests to two replicas fail."""
+"""Without these, a lost node or zone, two drains or a rollout still fail two replicas."""
 
 _APART = (remedies.NODE_SPREAD, remedies.ZONE_SPREAD, remedies.ANTI_AFFINITY)
 _PROBE_FAILURE = (remedies.PROBE_TIMEOUTS, remedies.PROBE_PORTS, remedies.STARTUP_PROBE)

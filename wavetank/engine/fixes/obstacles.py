@@ -17,6 +17,8 @@ from wavetank.report.explanation.causes import display_name
 
 MAX_NAMED = 20
 
+GENERATED = "is in a generated or vendored file; change its source"
+
 
 class Obstacle(NamedTuple):
     """A ``fact`` that follows the workload's name, and ``advice`` in the imperative."""

@@ -25,12 +25,14 @@ from wavetank.manifests.inventory.workloads import (
     SCALABLE_KINDS,
     all_pod_sources,
 )
+from wavetank.manifests.inventory.zone_evidence import has_zones
 from wavetank.model.api.codec import encode
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import ZONE_LABEL, Node, matches_required_node_affinity
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.selectors import find_untolerated_taint, matches
+from wavetank.model.cluster.node_copies import ZONE_LABELS
 from wavetank.model.cluster.spot_nodes import SpotLabel, spot_label_of
 from wavetank.model.scheduler.snapshot import pod_requests
 from wavetank.report.explanation.causes import MORE_NODES
@@ -61,14 +63,16 @@ def _spread(target: Target, key: str, domain: str) -> Proposal:
     edits = spread_edits(target.workload, key, more)
     text = f"a spread over {domain}"
     caveat = MIN_DOMAINS_CAVEAT if domains == 2 else ""
+    is_guess = key in ZONE_LABELS and not has_zones(target.manifests)
     if any(each.topology_key == key for each in target.workload.spec.topology_spread_constraints):
         values = ", ".join(f"{e.path.rpartition('.')[2]}: {e.value}" for e in edits).replace(
             "'", ""
         )
-        return Proposal(f"a stricter spread over {domain}", edits, caveat, verb=f"set {values} for")
+        text = f"a stricter spread over {domain}"
+        return Proposal(text, edits, caveat, verb=f"set {values} for", is_guess=is_guess)
     if key != HOSTNAME_LABEL and not nodes:
         caveat = f"only if your nodes have the label {key}"
-        return Proposal(text, edits, caveat, is_guess=key != ZONE_LABEL)
+        return Proposal(text, edits, caveat, is_guess=is_guess or key != ZONE_LABEL)
     return Proposal(text, edits, caveat or HARD_SPREAD_CAVEAT)
 
 
@@ -210,10 +214,11 @@ def _headroom(target: Target, strength: int) -> Proposal:
         "metadata": {"name": name},
         "value": -1,
     }
+    namespace = {"namespace": workload.namespace} if target.names_namespace else {}
     deployment = {
         "apiVersion": "apps/v1",
         "kind": "Deployment",
-        "metadata": {"name": name, "namespace": workload.namespace},
+        "metadata": {"name": name, **namespace},
         "spec": {"replicas": count, "selector": {"matchLabels": {**labels}}, "template": template},
     }
     edits = (

@@ -8,6 +8,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.inventory.container_settings import (
@@ -70,7 +71,7 @@ class Target:
         """Whether a new object needs a namespace. Without one, it follows ``kubectl -n``."""
         tree = place.tree if (place := self.place) else None
         is_unset = tree is not None and "namespace" not in tree.plain()["metadata"]
-        return not is_unset or self.workload.namespace != "default"
+        return not is_unset or self.workload.namespace != current_namespace()
 
     def edit(self, path: str, value: Any) -> Edit:
         """Return an edit of the workload."""

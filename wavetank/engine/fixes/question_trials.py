@@ -107,7 +107,8 @@ class QuestionTrials:
                 return Repair(candidate, rejected)
             for name, reason in self._culprits(candidate, names, harms).items():
                 own = {each for each in candidate if each.workload == name}
-                candidate -= (own - seed) or (own - essential) or own
+                withdrawn = (own - seed) or (own - essential) or own
+                candidate = self._workloads.permitted(candidate - withdrawn)
                 rejected |= {name: reason} if name not in changed_workloads(candidate) else {}
             may_scale = False
         reason = "no combination of remedies was found that harms no Service"
@@ -218,8 +219,8 @@ class QuestionTrials:
         return self._answers[key]
 
     def feasible(self, candidate: Candidate) -> Candidate:
-        """Return what can be made of a candidate. A test's fix can give whole objects, so all."""
-        return candidate
+        """Return what can be made of a candidate. A test's fix can give whole objects."""
+        return self._workloads.permitted(candidate)
 
     def edits(self, candidate: Candidate, source: Manifests) -> list[Edit]:
         """Return the edits with which a candidate is played."""

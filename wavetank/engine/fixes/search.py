@@ -38,13 +38,14 @@ from wavetank.engine.cpu_limit import (
 )
 from wavetank.engine.fixes.candidates import (
     Candidate,
+    Change,
     Workloads,
     changed_workloads,
     in_order,
     weakened,
 )
 from wavetank.engine.fixes.guidance import GENERAL_REMEDIES, suggested_remedies
-from wavetank.engine.fixes.obstacles import describe_left_over
+from wavetank.engine.fixes.obstacles import GENERATED, describe_left_over
 from wavetank.engine.fixes.own_drains import find_blocked_drain
 from wavetank.engine.fixes.placement_remedies import MIN_DOMAINS_CAVEAT
 from wavetank.engine.fixes.question_trials import NO_SERVICE_FARES_WORSE, QuestionTrials
@@ -247,7 +248,10 @@ class _Search:
         self._push(rank, candidate, blamed)
 
     def _obstacle_to(self, failure: Refutation) -> dict[str, str]:
-        """Return the workload whose single replica no remedy can double, with the reason."""
+        """Return the workload that is generated, or whose single replica no remedy can double."""
+        for each in failure.causes:
+            if each.workload in self._workloads and self._workloads.is_generated(each.workload):
+                return {each.workload: GENERATED}
         for each in (e for e in failure.causes if e.kind is CauseKind.SINGLE_REPLICA):
             if found := self._workloads.obstacle_of(each.workload):
                 return {each.workload: str(found)}
@@ -262,6 +266,7 @@ class _Search:
             if (obstacle := self._obstacle_to(each)) and self._claims.set_aside(each.claim):
                 self._left_over |= obstacle
             elif not obstacle:
+                self._workloads.learn((), each.causes)
                 seed |= self._workloads.with_remedy_for_each(frozenset(), each.causes)
         return self._repaired(seed)
 
@@ -332,7 +337,8 @@ class _Search:
         if not is_unsuggested and not would_hide:
             options += [(_GUESS, remedy, name) for name in suspects for remedy in GENERAL_REMEDIES]
         blamed = blamed.union(suspects[:1])
-        combined = self._workloads.with_remedy_for_each(parent, failure.causes)
+        permitted = self._workloads.permitted
+        combined = permitted(self._workloads.with_remedy_for_each(parent, failure.causes))
         left_over = self._obstacle_to(failure)
         if self._is_application and combined == parent and failure.claim and not left_over:
             left_over = {failure.claim: f"has no remedy: {failure.reason}"}
@@ -344,9 +350,10 @@ class _Search:
             for change in in_order(combined - parent):
                 for needed in self._workloads.behind(failure.needs):
                     combined = self._workloads.copied(combined, change, needed)
-            self._push(rank, combined, blamed)
+            self._push(rank, permitted(combined), blamed)
         for rank, remedy, workload in options:
-            if (child := self._workloads.extended(parent, remedy, workload)) is not None:
+            child = self._workloads.extended(parent, remedy, workload)
+            if child is not None and child == permitted(child):
                 self._push(rank, child, blamed, sum(each.strength for each in child))
 
     def _passes_screening(self, candidate: Candidate) -> bool:
@@ -408,8 +415,11 @@ class _Search:
         self.caveat = []
 
     def _is_minimal(self, candidate: Candidate) -> bool:
-        smaller = (weakened(candidate, each) for each in candidate)
+        smaller = (self._weakened(candidate, each) for each in candidate)
         return all(not each or each in self._refuted for each in smaller)
+
+    def _weakened(self, candidate: Candidate, change: Change) -> Candidate:
+        return self._workloads.permitted(weakened(candidate, change))
 
     def _find_blocked_drain(self) -> Refutation | None:
         for runs in zip(self._original_runs, self._test.repeated_runs(), strict=False):
@@ -420,7 +430,8 @@ class _Search:
     def _reductions(self, candidate: Candidate) -> Iterator[Candidate]:
         """Yield ever smaller candidates that pass the screening."""
         for change in reversed(in_order(candidate)):
-            if (smaller := weakened(candidate, change)) and self._passes_screening(smaller):
+            smaller = self._weakened(candidate, change)
+            if smaller and self._passes_screening(smaller):
                 yield smaller
                 yield from self._reductions(smaller)
                 return

@@ -12,6 +12,7 @@ from wavetank.engine.fixes.proposals import (
     Remedy,
     Target,
 )
+from wavetank.invariants.feasibility.problem import host_ports_of
 from wavetank.invariants.operations.rollouts_and_drains import update_strategy_of
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.workload_edits import (
@@ -155,8 +156,10 @@ def _more_replicas(target: Target, strength: int) -> Proposal:
     edits = replica_edits(manifests, workload, count)
     text = _describe_limits(edits) if workload.scaled_by else f"{count} replicas"
     is_recreated = workload.kind == "Deployment" and target.spec.strategy.type == "Recreate"
+    may_lack_node = bool(host_ports_of(workload.spec)) and not manifests.of_kind("Node")
+    is_guess = workload.replicas == 1 and (is_recreated or may_lack_node)
     verb = "set" if workload.scaled_by else "run"
-    return Proposal(text, edits, caveat, verb=verb, is_guess=is_recreated and bool(caveat))
+    return Proposal(text, edits, caveat, verb=verb, is_guess=is_guess)
 
 
 def _higher_minimum(target: Target, _: int) -> Proposal:

@@ -115,7 +115,10 @@ def _with_new_object(sources: Sources, place: SourceLocation, manifest: Any) -> 
             yield with_values(sources, {(*group, e): offered[e] for e in names if e != "selector"})
     for name in filter(_EXTRA_OBJECTS.fullmatch, map(str, merged)):
         if isinstance(objects := merged[name] or [], list):
-            yield with_values(sources, {(name,): [*objects, manifest]})
+            # Without a namespace, the object goes into that of the release.
+            portable = manifest | {"metadata": {"name": manifest["metadata"]["name"]}}
+            for each in portable, manifest:
+                yield with_values(sources, {(name,): [*objects, each]})
 
 
 def _reaching(

@@ -2,7 +2,8 @@
 
 The edits of a rendered object are made in its sources (``rendered.py``). An object is given whole
 if no diff can have exactly the edits' effect. That is so for JSON, for fields that no value of a
-chart sets, for anchors that other objects share, and for lines that a diff must not show.
+chart sets, for anchors that other objects share, for generated files, and for lines that a diff
+must not show.
 """
 
 from __future__ import annotations
@@ -34,14 +35,17 @@ from wavetank.manifests.fixes.diffs import (
     secret_lines,
 )
 from wavetank.manifests.fixes.edits import Edit, apply_edits
+from wavetank.manifests.fixes.generated_files import is_generated_file
 from wavetank.manifests.fixes.rendered import edit_sources, rendered_changes
 from wavetank.manifests.fixes.sources import Sources, parse_all
+from wavetank.manifests.fixes.values_files import with_new_values_file
 from wavetank.manifests.fixes.yaml_text import Splice, YamlDocument, apply_splices, edit_lines
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.overlay import Overlay
 from wavetank.manifests.repository.renderer import Rendering
 from wavetank.manifests.secret_values import SecretValues, has_placeholder
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.json_data import map_strings
 
 _OTHER_LINE_BREAK = re.compile(r"[\x85\u2028\u2029]|\r(?!\n)")
@@ -90,21 +94,25 @@ class Patch:
             for file, (old, new) in self.texts.items()
         }
 
+    @property
+    def new_texts(self) -> dict[str, str]:
+        """The text of each changed file, by its real path."""
+        return {file: new for file, (_, new) in self.texts.items()}
+
     def overlay(self) -> Overlay:
         """Return what the readers would see if the patch were applied."""
         return Overlay(
-            {file: new for file, (_, new) in self.texts.items()},
+            self.new_texts,
             {(os.path.realpath(e.place.file), e.title): (e.new, *e.added) for e in self.objects},
         )
 
     def effects_on(self, manifests: Manifests) -> list[Edit]:
         """Return what the diff does to manifests, once their changed sources are rendered again."""
-        texts = {file: new for file, (_, new) in self.texts.items()}
-        keys = set(map(_source_key, manifests.places))
+        keys = set(map(source_key, manifests.places))
         found = [e.edit for e in self.edits if e.file in keys and e.file not in self.renderings]
         for key, rendering in self.renderings.items():
             if key in keys:
-                found += rendered_changes(Sources(rendering, texts))
+                found += rendered_changes(Sources(rendering, self.new_texts))
         return found
 
     def lines(self) -> Iterator[str]:
@@ -133,21 +141,35 @@ class Patch:
         ]
 
 
-def _source_key(place: SourceLocation) -> str:
+@memoize_last_call
+def places_by_title(manifests: Manifests) -> dict[str, SourceLocation]:
+    """Return the location of each object, by its kind and key."""
+    return dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
+
+
+def source_key(place: SourceLocation) -> str:
+    """Return the ``file`` of an edit of the object at this location."""
     return place.rendering.key if place.rendering else os.path.realpath(place.file)
 
 
 def build_patch(
-    changes: Iterable[tuple[Manifests, str, Sequence[Edit]]], *, has_diff: bool = True
+    changes: Iterable[tuple[Manifests, str, Sequence[Edit]]],
+    *,
+    has_diff: bool = True,
+    keeps_defaults: bool = False,
 ) -> Patch:
-    """Return the patch for edits of manifests. New objects follow the object with that title."""
+    """Return the patch for edits of manifests. New objects follow the object with that title.
+
+    With ``keeps_defaults``, a chart that has no other values gets a new values file.
+    """
     edits: list[ObjectEdit] = []
     places = {}
     for manifests, title, own in changes:
-        known = dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
         for edit in own:
-            place = known[target := edit.target if edit.path else title]
-            file = _source_key(place)
+            place = places_by_title(manifests)[target := edit.target if edit.path else title]
+            file = source_key(place)
+            if keeps_defaults and place.rendering:
+                place = evolve(place, rendering=with_new_values_file(place.rendering))
             places[file, target] = place
             if (located := ObjectEdit(file, target, edit)) not in edits:
                 edits.append(located)
@@ -222,6 +244,7 @@ def _diff_sources(sources: Sources, secrets: SecretValues | None) -> dict[str, _
         is_unread = not old and Path(file).exists() and Path(file).stat().st_size
         if (
             is_unread
+            or is_generated_file(file)
             or _OTHER_LINE_BREAK.search(old)
             or not (hunks := format_hunks(old, new, secret, secrets))
         ):
@@ -232,7 +255,7 @@ def _diff_sources(sources: Sources, secrets: SecretValues | None) -> dict[str, _
 
 def _diff_file(file: str, objects: Sequence[ChangedObject]) -> _Diff | None:
     """Return a file's old and new text and their hunks, or None if there is no clean diff."""
-    if any(each.place.release for each in objects):
+    if any(each.place.release for each in objects) or is_generated_file(file):
         return None
     with suppress(OSError, UnicodeError, BadInput, yaml.YAMLError):
         old = Path(file).read_bytes().decode()

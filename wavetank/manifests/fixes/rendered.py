@@ -16,6 +16,7 @@ from attrs import evolve
 from wavetank.manifests.documents import Document
 from wavetank.manifests.fixes import chart_values, kustomizations
 from wavetank.manifests.fixes.edits import Edit, split_path, value_at_path
+from wavetank.manifests.fixes.other_values import breaks_other_values
 from wavetank.manifests.fixes.sources import Sources
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.renderer import Rendering
@@ -108,7 +109,7 @@ def _portable(rendering: Rendering, edit: Edit) -> Edit:
 def _renders(sources: Sources, start: Sources, edits: Sequence[Edit]) -> bool:
     """Return whether the sources give the objects of ``start`` with these edits.
 
-    A chart's budget may come with a second replica.
+    A chart's budget may come with a second replica. Its other values files must still render.
     """
     expected = {title: each.item.plain() for title, each in start.render().items()}
     edits = [_portable(sources.rendering, each) for each in edits]
@@ -122,6 +123,7 @@ def _renders(sources: Sources, start: Sources, edits: Sequence[Edit]) -> bool:
         all(t in found and _spec(e) == _spec(found[t].item.plain()) for t, e in expected.items())
         and all(any(is_like(each, wanted) for each in new) for wanted in added)
         and all(each.kind in kinds or each.title in expected for each in new)
+        and not breaks_other_values(sources)
     )
 
 

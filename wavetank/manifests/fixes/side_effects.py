@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -10,32 +11,52 @@ from pathlib import Path
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.confinement import Confinement, git_root
 from wavetank.manifests.file_tree import FileTree
+from wavetank.manifests.fixes.other_values import changes_defaults
 from wavetank.manifests.fixes.patches import Patch
 from wavetank.manifests.fixes.rendered import is_like, new_objects
 from wavetank.manifests.fixes.sources import Sources
+from wavetank.manifests.fixes.values_files import NEW_VALUES_FILE
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import Renderer
 from wavetank.manifests.repository.contents import KUSTOMIZATION_FILE_NAMES
 from wavetank.manifests.repository.kustomize import KustomizeBuild
 from wavetank.manifests.repository.renderer import NotRendered, Rendering
 from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace
+from wavetank.model.identity_cache import memoize_last_call
 
 
-def describe_side_effects(patch: Patch) -> Iterator[str]:
-    """Yield a line for each kind of effect that the description of the edits does not name."""
-    texts = {file: new for file, (_, new) in patch.texts.items()}
+def describe_side_effects(patch: Patch, *, is_tried: bool = False) -> Iterator[str]:
+    """Yield a line for each kind of effect that the description of the edits does not name.
+
+    ``is_tried``: whether the patch was tried in the other overlays and releases too.
+    """
+    texts = patch.new_texts
+    own = _edited_renderings(patch)
     if not texts:
         return
-    own = [
-        each for key, each in patch.renderings.items() if any(e.file == key for e in patch.edits)
-    ]
     for rendering in own:
         yield from _further_objects(patch, Sources(rendering, texts))
-    if others := sorted({*_other_overlays(own, texts), *_other_releases(own, texts)}):
-        yield f"also changes, and was not tried there: {', '.join(others)}"
+    if others := sorted({*other_overlays(patch), *_other_releases(own, texts)}):
+        tried = "was tried" if is_tried else "was not tried"
+        yield f"also changes, and {tried} there: {', '.join(others)}"
     for chart in sorted({each.folder for each in own if each.is_chart}):
-        if any(e == f"{chart}/values.yaml" or e.startswith(f"{chart}/templates/") for e in texts):
+        if changes_defaults(chart, texts):
             yield f"also changes any other release of the chart in {os.path.relpath(chart)}/"
+        elif (file := f"{chart}/{NEW_VALUES_FILE}") in texts and not os.path.lexists(file):
+            chart_path, file_path = (shlex.quote(os.path.relpath(e)) for e in (chart, file))
+            yield f"the chart's defaults stay; install it with: -f {file_path}"
+            yield f"to check only that: wavetank check {chart_path} --values {file_path}"
+
+
+def _edited_renderings(patch: Patch) -> list[Rendering]:
+    edited = {each.file for each in patch.edits}
+    return [each for key, each in patch.renderings.items() if key in edited]
+
+
+@memoize_last_call
+def other_overlays(patch: Patch) -> list[str]:
+    """Return the folders of the kustomizations that a patch reaches, besides its own."""
+    return list(_other_overlays(_edited_renderings(patch), patch.new_texts))
 
 
 def _further_objects(patch: Patch, sources: Sources) -> Iterator[str]:

@@ -74,7 +74,8 @@ class Sources:
         }
 
     def _documents(self) -> Iterable[Document]:
-        with reading_through(Overlay(self.texts)), suppress(BadInput):
+        absent = {each: "" for each in self.rendering.values if not os.path.lexists(each)}
+        with reading_through(Overlay({**absent, **self.texts})), suppress(BadInput):
             if self.rendering.deployer:
                 return self._deploy(self.rendering.deployer)
             found = read_repository(

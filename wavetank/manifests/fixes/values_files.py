@@ -19,9 +19,26 @@ from wavetank.manifests.located_yaml import LocatedValue
 from wavetank.manifests.repository.renderer import Rendering
 from wavetank.manifests.repository.workspace import merge_values
 from wavetank.model.api.structural.schema import EMPTY_SCHEMA
+from wavetank.model.identity_cache import memoize_recent_calls
 
 Keys = tuple[str, ...]
 """The path of a value."""
+
+NEW_VALUES_FILE = "values-availability.yaml"
+"""Holds the fixes of a chart's defaults. ``check`` reads a file of such a name as a variant."""
+
+
+def has_only_defaults(rendering: Rendering) -> bool:
+    """Return whether it is a chart for which neither a release nor a file sets values."""
+    return rendering.is_chart and not rendering.values and rendering.deployer is None
+
+
+@memoize_recent_calls(256)
+def with_new_values_file(rendering: Rendering) -> Rendering:
+    """Give a chart that has only its defaults a values file, which then takes the changes."""
+    if not has_only_defaults(rendering):
+        return rendering
+    return evolve(rendering, values=(f"{rendering.folder}/{NEW_VALUES_FILE}",))
 
 
 def chart_folder(sources: Sources) -> str:

@@ -9,6 +9,7 @@ from attrs import evolve
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump_gaps import is_dump
+from wavetank.manifests.fixes.values_files import NEW_VALUES_FILE
 from wavetank.manifests.inventory.initial_objects import node_port_conflicts
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedError
@@ -30,7 +31,9 @@ def read_like_check(paths: Sequence[str], options: ReadOptions) -> Manifests:
     repository = read_repository(paths, Renderer(options))
     repository.require_manifests(paths)
     repository = without_remote_add_ons(repository)
-    environments = tuple(each for each in repository.environments if each.documents)
+    # A test keeps its chart's defaults when a patch adds a values file, unless it names that.
+    own = (each for each in repository.environments if not each.name.endswith(NEW_VALUES_FILE))
+    environments = tuple(each for each in own if each.documents)
     repository = evolve(repository, environments=environments or repository.environments)
     repository.require_one_environment(paths, "exclude the others")
     (environment,) = repository.environments

@@ -1,15 +1,24 @@
-"""Tries only the changes that a diff can have, as the changed files render them."""
+"""The trials with which earlier releases judged the patch of ``check``."""
 
 from __future__ import annotations
 
 from functools import cache
 
-from wavetank.engine.fixes.candidates import Candidate, Change, Workloads
+from wavetank.checks.patch import CheckPatch, TrialBudget
+from wavetank.core.support.errors import BadInput
+from wavetank.engine.fixes.candidates import Candidate, Change, Workloads, changed_workloads
 from wavetank.engine.fixes.question_trials import QuestionTrials
 from wavetank.engine.fixes.remedies import ANTI_AFFINITY, NODE_SPREAD
+from wavetank.engine.questions import ServiceSurvey
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.patches import Patch
+
+REPLACEMENTS = {
+    "DiffTrials": "wavetank.checks.patch_gate:PatchGate",
+    "MAX_WORKLOAD_STEPS": "wavetank.checks.patch:trial_steps",
+    "try_saved_patch": "wavetank.checks.patch_gate:PatchGate",
+}
 
 
 class DiffTrials(QuestionTrials):
@@ -66,3 +75,52 @@ class DiffTrials(QuestionTrials):
         if self._has_only_objects(candidate):
             return super().edits(candidate, source)
         return (self.saved or self._patch(candidate)).effects_on(source)
+
+
+MAX_WORKLOAD_STEPS = 150_000
+"""The limit for each distinct workload in one play of the questions."""
+
+
+class _BudgetSpent(Exception):
+    """No steps are left for another play of the questions."""
+
+
+class _BudgetedTrials(DiffTrials):
+    """Charges each play of the questions to a budget. A play that has begun is completed."""
+
+    def __init__(self, workloads: Workloads, budget: TrialBudget, activity: str) -> None:
+        super().__init__(workloads, MAX_WORKLOAD_STEPS)
+        self._budget = budget
+        self._activity = activity
+
+    def play(self, survey: ServiceSurvey) -> None:
+        budget = self._budget
+        if budget.steps <= 0:
+            raise _BudgetSpent
+        survey.play(self._steps, lambda text: budget.on_progress(self._activity), budget.jobs)
+        budget.steps -= survey.answers.steps
+
+
+def try_saved_patch(
+    patch: CheckPatch, saved: Patch, targets: Workloads, candidate: Candidate, budget: TrialBudget
+) -> None:
+    """Play the whole patch if it changes tried workloads further, as through a shared base."""
+    names = changed_workloads(candidate)
+    trials = _BudgetedTrials(targets, budget, "trying the whole patch")
+    source = targets.source_of(min(names))
+    tried = trials.edits(candidate, source)
+    titles = names.union(each.target for each in tried)
+    actual = [each for each in saved.effects_on(source) if each.target in titles]
+    if len(actual) == len(tried) and all(each in tried for each in actual):
+        return
+    trials.saved = saved
+    try:
+        if (harm := trials.find_harm(candidate)) is None:
+            return
+        patch.notes.append(f"review the patch as a whole; its trial was {harm.reason}")
+    except _BudgetSpent:
+        patch.is_cut_short = True
+    except BadInput as error:
+        patch.notes.append(f"review the patch as a whole; its trial was rejected: {error}")
+    patch.tried -= names
+    patch.untried |= names
