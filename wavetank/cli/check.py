@@ -278,7 +278,7 @@ def run(options: argparse.Namespace) -> int:
     lacks_input = checked.skipped or (checked.manifests.unread and not checked.workloads)
     has_ended_otherwise = is_violated or checked.invalid or checked.result.interrupted
     if lacks_input and checked.is_undecided and not has_ended_otherwise:
-        from wavetank.cli.next_command import with_next_command
+        from wavetank.cli.check_next_command import with_next_command
 
         with reading.in_effect():
             checked = with_next_command(checked, options, renderer, folder)
