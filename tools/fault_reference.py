@@ -31,7 +31,7 @@ FAULTS = {
     "pause_host": ("a host", HEALED),
     "pause_member": ("a member of the etcd of `full`: `1`", HEALED),
     "slow_disk": ("such a member, and seconds", HEALED),
-    "stall_api_server": ("an API server", HEALED),
+    "stall_api_server": ("an API server", "until healed, or until it restarts"),
     "reconnect": ("a process, and an API server; needs `api_servers=2`", ONE_STEP),
     "break_watch": ('an informer: `"scheduler/Pod"`', "until it relists"),
     "refuse_write": ("a process with a pending request", ONE_REQUEST),
