@@ -15,6 +15,7 @@ from wavetank.core.traces.objects_read import recording_reads
 from wavetank.core.traces.outage_section import OutagePart, format_outage, parse_outage
 from wavetank.model.cluster import control_plane_health
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
+from wavetank.model.cluster.restarts import back_off_end, why_backing_off
 from wavetank.report.explanation.failures import explain_failure
 from wavetank.report.page_data import build_page_data
 from wavetank.stateful import (
@@ -90,6 +91,19 @@ def test_each_part_names_its_own_disturbance(start):
     assert scheduler == (15, "scheduler is down (after scheduler crashes)")
     assert "is starting (after a user deletes pod" in starting[1]
     assert "scheduler crashes" in cause
+
+
+@pytest.mark.slow
+def test_a_pod_that_fits_no_node_is_a_part(start):
+    cluster = start(durations={"startup": 20})
+    cluster.claim(requests_succeed("web", within=40))
+    for node in ("n1", "n2", "n3"):
+        cluster.kubectl.cordon(node)
+    cluster.kubectl.delete(cluster.state.pods_of("web")[0])
+    cluster.run_for(30)
+    cluster.kubectl.uncordon("n2")
+    _, (pending, _) = explain_requests(cluster, 60)
+    assert pending[0] == 30 and "3 node(s) were unschedulable" in pending[1]
 
 
 @pytest.mark.slow
@@ -174,6 +188,48 @@ def test_a_free_lease_counts_only_once_a_replica_could_take_it(start):
 
 
 @pytest.mark.slow
+def test_the_back_off_of_an_api_server_follows_a_long_outage(start):
+    cluster = start(topology={"hosts": 1})
+    cluster.inject("crash", 1)
+
+    def has_long_back_off(state):
+        is_long = (back_off_end(state.plane, "api-1") or 0) > state.clock + 12
+        return is_long and "back-off" in why_backing_off(state.plane, "api-1")
+
+    assert cluster.run_until(has_long_back_off, within=300)
+    cluster.claim(writes_succeed(within=9))
+
+    def play():
+        cluster.run_for(5)
+        cluster.heal("crash", 1)
+        cluster.run_for(20)
+
+    cause, (quorum, *_, back_off) = explain(cluster, "writes_succeed", play)
+    assert quorum[0] == 5 and quorum[1].startswith("etcd has no quorum")
+    assert "api-1 is in its restart back-off" in back_off[1] and "member 1 crashes" in back_off[1]
+    assert "s ago: etcd has no quorum" in cause and "resets the back-off" in cause
+
+
+@pytest.mark.slow
+def test_the_remedy_is_for_a_lost_quorum_and_not_for_its_aftermath(start):
+    cluster = start(topology={"hosts": 3})
+    cluster.claim(writes_succeed(within=20))
+
+    def play():
+        cluster.inject("crash", 1)
+        cluster.inject("crash", 2)
+        cluster.run_for(20)
+        cluster.heal()
+        cluster.run_for(10)
+
+    cause, (quorum, aftermath) = explain(cluster, "writes_succeed", play)
+    assert quorum[0] == 20 and "(after member 2 crashes" in aftermath[1]
+    assert "for 20 s of the outage: etcd has no quorum" in cause
+    assert "member 1 crashes" in cause and "member 2 crashes" in cause
+    assert "usual remedy: bring a member back" in cause
+
+
+@pytest.mark.slow
 def test_a_kubelet_that_stays_on_a_broken_api_server(start):
     cluster = start(topology={"hosts": 3, "routes": {"n1": "cp2"}})
     assert node_of_web(cluster) == "n1"
@@ -250,7 +306,7 @@ def test_an_obstacle_without_an_explanation_is_its_own_cause(start, monkeypatch)
     cluster.kubectl.scale("web", 2)
     cause, _ = explain(cluster, "controllers_reconcile", lambda: cluster.run_for(10))
     _, own, trigger, remedy = cause.splitlines()
-    assert own.startswith("api-1 is haunted, which stops ")
+    assert own.startswith("api-1 is haunted, so ")
     assert trigger == "triggered by: the etcd watch of API server api-1 stalls"
     assert remedy == "usual remedy: move house"
 

@@ -79,19 +79,21 @@ def describe_obstacle(plane: ControlPlane, obstacle: Obstacle) -> str:
     """Return an obstacle in words, with the first of the components that it stops."""
     names = join_with_others(obstacle.components, 2)
     if obstacle.kind is ObstacleKind.OUT_OF_ROTATION:
-        return _describe_dropped_server(plane, obstacle.server)
+        return _describe_dropped_servers(plane, [obstacle.server])
     if obstacle.kind is ObstacleKind.NO_LEASE_HOLDER:
         return f"no replica holds the Lease of {names}"
     if obstacle.kind is ObstacleKind.PROCESS_DOWN:
         return f"{names} {'are' if obstacle.components[1:] else 'is'} down"
     if len(obstacle.components) > 2:
         names = f"{len(obstacle.components)} components"
-    return f"{obstacle.text}, which stops {names}" if names else obstacle.text
+    return f"{obstacle.text}, so {names} cannot work" if names else obstacle.text
 
 
-def _describe_dropped_server(plane: ControlPlane, server: str) -> str:
-    name = f"API server {server}{describe_host(plane, server)}"
-    return f"{name} is not yet back in the balancer's rotation"
+def _describe_dropped_servers(plane: ControlPlane, servers: Sequence[str]) -> str:
+    subject = f"API servers {', '.join(servers)} are"
+    if len(servers) == 1:
+        subject = f"API server {servers[0]}{describe_host(plane, servers[0])} is"
+    return f"{subject} not yet back in the balancer's rotation"
 
 
 def _last_disturbance_of(history: History, text: str, *names: str) -> Action | None:
@@ -240,13 +242,14 @@ def explain_stopped_server(history: History, server: str) -> list[Cause]:
         f"API server {each}{describe_host(plane, each)} {_describe_stopped_server(plane, each)}"
         for each in stopped
     ]
-    clauses += [_describe_dropped_server(plane, each) for each in returning]
+    if returning:
+        clauses.append(_describe_dropped_servers(plane, returning))
     faults = [_last_disturbance_of(history, each) for each in returning]
     faults += [
         history.disturbance_that_changed(partial(_describe_stopped_server, server=each))
         for each in stopped
     ]
-    if is_any_left:
+    if is_any_left or not (stopped or any(faults)):
         advice = ""
     elif len(plane.servers) == 1:
         advice = "run several API servers"
@@ -340,7 +343,9 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
     if fault is not None and (crashes := _explain_crashed_standbys(history, replicas, holder)):
         return [*causes, *control_plane_causes(kind, text, "", fault), *crashes]
     wait = _allow_for_takeover(plane)
-    if is_obstacle_gone:  # a more patient holder would have kept its Lease
+    if is_obstacle_gone and any(each.kind is CauseKind.ETCD_QUORUM for each in causes):
+        advice = ""  # the remedy is that of the lost quorum
+    elif is_obstacle_gone:  # a more patient holder would have kept its Lease
         advice = f"raise the renew_deadline of {topology.renew_deadline} s above such outages"
         advice += f", and lease_duration with it; or {wait}"
     else:

@@ -88,10 +88,12 @@ def _explain_claim(history: History, claim: str) -> list[Cause]:
     )
 
     find = deciding_write_obstacles if claim == WRITES_SUCCEED else deciding_controller_obstacles
-    # The step that makes an outage overdue may also end it.
+    # The step that makes an outage overdue may also end its obstacle.
     index = history.last_step(lambda step: step.after.clock > step.before.clock)
-    if index is not None and not find(plane):
-        history = history.before(index)
+    if index is not None:
+        then = history.before(index)
+        if {each.kind for each in find(then.plane)} != {each.kind for each in find(plane)}:
+            history = then
     return explain_obstacles(history, find(history.plane))
 
 

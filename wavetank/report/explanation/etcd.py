@@ -93,9 +93,17 @@ def explain_etcd(history: History) -> list[Cause]:
     advice = f"allow for an election, which begins after the election_timeout of {timeout} s"
     if isinstance(history.last_disturbance(bool), HostOperation | RemoveMember):
         advice = "before maintenance, move the leadership with move_leader"
+    elif _has_regained_quorum(history):  # the election is only the end of that outage
+        advice = ""
     return _with_member_faults(
         history, CauseKind.ETCD_ELECTION, "etcd is electing a leader", advice
     )
+
+
+def _has_regained_quorum(history: History) -> bool:
+    """Return whether etcd has lacked a quorum since it last had a leader."""
+    led = history.last_step(lambda step: effective_leader(replicated_etcd_of(step.before).group))
+    return not all(has_quorum(then.plane) for then, _ in history.periods(led or 0))
 
 
 def _faster_disks(plane: ControlPlane) -> str:

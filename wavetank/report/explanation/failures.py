@@ -171,7 +171,7 @@ class Explanation:
         rows = list(self._rows())
         lines = [self.headline, *(text for _, text in rows)]
         named = {cause.trigger for cause, _ in rows if _names_its_trigger(cause)}
-        causes = (*self.causes, *(cause for cause, _ in rows))
+        causes = (*self.causes, *self.past, *(cause for cause, _ in rows))
         triggers = [each.trigger for each in causes if each.trigger is not None]
         unexplained = [group[0] for group in disturbances if set(triggers).isdisjoint(group)]
         for index, action in enumerate(dict.fromkeys(unexplained)):
@@ -211,7 +211,7 @@ class Explanation:
 
     def _remedy(self) -> str:
         """Return the usual remedy for a cause in the control plane, or ""."""
-        remedies = [each.advice for each in self._main_causes() if each.advice]
+        remedies = [each.advice for each in (*self.past, *self._main_causes()) if each.advice]
         return remedies[-1] if remedies and is_in_control_plane(self.causes) else ""
 
 

@@ -11,7 +11,7 @@ import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import groupby, pairwise, zip_longest
+from itertools import groupby, zip_longest
 from typing import TypeAlias
 
 from attrs import frozen
@@ -34,7 +34,12 @@ from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
 from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
-from wavetank.report.explanation.causes import CONTROL_PLANE_CAUSES, Cause, CauseKind
+from wavetank.report.explanation.causes import (
+    CONTROL_PLANE_CAUSES,
+    Cause,
+    CauseKind,
+    control_plane_causes,
+)
 from wavetank.report.explanation.control_plane import (
     dated,
     describe_obstacle,
@@ -109,18 +114,24 @@ class Link:
             return bool(causes) or not self.is_stall
         return any(each.trigger == self.trigger for each in causes)
 
-    def as_cause(self, now: History) -> Cause:
-        """Return one cause that stands for this link at the end of a history."""
+    def as_causes(self, now: History) -> list[Cause]:
+        """Return the causes that stand for this link at the end of a history, in one line."""
         if self.is_stall:
-            text = f"for {self.seconds:,} s of the outage: {self.text}"
-            return Cause(kind=self.causes[-1].kind, text=text, trigger=self.trigger)
-        own = (each for each in self.causes if each.trigger == self.trigger)
+            is_one_line = len({each.text for each in self.causes}) == 1
+            text = self.causes[0].text if is_one_line else self.text
+            text = f"for {self.seconds:,} s of the outage: {text}"
+            last = self.causes[-1]
+            triggers = (each.trigger for each in self.causes)
+            return control_plane_causes(last.kind, text, last.advice, *triggers)
+        own = [each for each in self.causes if each.trigger == self.trigger]
+        if not own:  # it has its trigger from the link before it
+            return []
         main = min(own, key=lambda each: each.kind is CauseKind.STARTING)
         versions = (write.obj for _, write in self.history.writes(Pod.kind, main.pod))
         pod = next(versions, None)
         present = (each for each in explain_pod(now, pod) if each.kind is main.kind) if pod else ()
         main = next(iter(present), dated([main], self.history, now)[0])
-        return evolve(main, advice="", trigger=self.trigger)
+        return [evolve(main, advice="", trigger=self.trigger)]
 
 
 @frozen
@@ -157,7 +168,7 @@ class OutageChain:
         for links in group_by(self.links, lambda each: (each.trigger, each.is_stall)).values():
             longest = max(links, key=lambda each: each.seconds)
             if not longest.is_explained_by((*causes, *past)):
-                past += (longest.as_cause(history),)
+                past += tuple(longest.as_causes(history))
         return past
 
 
@@ -291,9 +302,11 @@ def _links(history: History, periods: Iterator[_Period]) -> Iterator[Link]:
     disturbances = [index for index, step in enumerate(history.steps) if step.is_disturbance]
     runs = groupby(periods, lambda e: (_identity(e.holdup), bisect_left(disturbances, e.step)))
     parts = [_link(history, list(run)) for _, run in runs]
-    for index, (previous, link) in enumerate(pairwise(parts), 1):
-        if previous.is_stall and _is_retry(link):
-            parts[index] = evolve(link, trigger=previous.trigger, causes=previous.causes)
+    for index in range(1, len(parts)):
+        previous = parts[index - 1]
+        link = parts[index]
+        if link.trigger is None or (previous.is_stall and _is_retry(link)):
+            parts[index] = evolve(link, trigger=previous.trigger)
     for _, run in groupby(parts, lambda each: (_identity(each.holdup), each.trigger)):
         links = list(run)
         yield evolve(links[0], seconds=sum(each.seconds for each in links))
@@ -324,6 +337,8 @@ def _link(history: History, periods: Sequence[_Period]) -> Link:
     else:
         causes = tuple(explain_obstacles(then, holdup))
         text = "; ".join(dict.fromkeys(describe_obstacle(then.plane, each) for each in holdup))
+        if all(each.kind is ObstacleKind.OUT_OF_ROTATION for each in holdup):
+            text = causes[0].text  # one clause for all of them
     triggers = {each.trigger for each in causes}
     trigger = then.last_disturbance(triggers.__contains__)
     seconds = sum(each.seconds for each in periods)

@@ -14,6 +14,8 @@ from attrs import evolve
 
 from wavetank.model.api.pod import is_active
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.report.explanation.causes import (
     Cause,
     CauseKind,
@@ -73,6 +75,8 @@ _AWAITING_RECONCILIATION = (
 )
 """None of these is a reason for a workload to stay incomplete."""
 
+_NODE_AGENTS = (KUBELET_PREFIX, KUBE_PROXY_PREFIX)
+
 _LEASE_WORD = re.compile(r"controller_leader|holder|(^|_)[Ll]ease")
 _LEADER_WORD = re.compile(r"leader|election|^term$")
 
@@ -124,8 +128,8 @@ def components_named_by(plane: ControlPlane, words: set[str]) -> Sequence[str]:
     """
     if not asks_about_leases(words) and not asks_about_etcd_leader(words):
         return ALL_COMPONENTS
-    candidacies = (each.candidacy for each in plane.processes.values())
-    return by_importance([each.component for each in candidacies if each])
+    names = (each for each in plane.names if not each.startswith(_NODE_AGENTS))
+    return by_importance([*map(component_name_of, names)])
 
 
 def _awaits_control_plane(plane: ControlPlane, cause: Cause) -> bool:

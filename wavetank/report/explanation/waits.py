@@ -13,7 +13,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.invariants.kube.oracle.public_facts import is_process_up
-from wavetank.model.api.meta import condition, is_deleting, key_of
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_active, is_terminal
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
@@ -30,6 +30,7 @@ from wavetank.report.explanation.causes import CauseKind, display_name, object_n
 from wavetank.report.explanation.containers import explain_containers, sandbox_of
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.pods import is_pod_serving
+from wavetank.report.explanation.scheduling import explain_pending
 from wavetank.report.explanation.services import workloads_behind
 from wavetank.report.explanation.workloads import (
     PodTest,
@@ -117,10 +118,10 @@ def _kubelet_wait(plane: ControlPlane, pod: Pod, text: str, *controllers: str) -
 
 def _pod_wait(plane: ControlPlane, pod: Pod) -> Wait:
     node = pod.spec.node_name
-    if not node and condition(pod.status.conditions, "PodScheduled"):
-        wait = _wait_of(plane, pod, "is unschedulable")
-        return evolve(wait, reasons=(CauseKind.UNSCHEDULABLE,))
     if not node:
+        cause = next(explain_pending(plane, pod))
+        if cause.kind is CauseKind.UNSCHEDULABLE:
+            return Wait(cause.text, cause.workload, cause.pod)
         return _wait_of(plane, pod, "waits for the scheduler", "scheduler")
     if lost := _lost_node_wait(plane, pod):
         return lost
