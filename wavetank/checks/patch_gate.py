@@ -77,9 +77,9 @@ class PatchGate:
                 yield [folder], self._renderer
         charts = {each.folder: each for each in patch.renderings.values() if each.is_chart}
         for folder, rendering in charts.items():
-            if changes_defaults(folder, patch.texts):
+            if changes_defaults(folder, patch.new_texts):
                 for other in other_renderings(rendering):
-                    options = evolve(other.options, values=(("", *other.values),))
+                    options = evolve(other.options, values=(("", other.values[0]),))
                     yield [folder], Renderer(options)
 
     def _judge_environment(
