@@ -8,6 +8,7 @@ import pytest
 
 from tests.apart import run_pytest_in_fork
 from tests.paths import ROOT
+from wavetank import read_trace
 
 MANIFEST = """
 apiVersion: apps/v1
@@ -126,4 +127,7 @@ def test_hunts_take_a_driver_and_restrictions(tmp_path):
         *("--tank-seed", "2"),
     )
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["*faults none; user operations scale", "*driver: Hypothesis*"])
+    result.stdout.fnmatch_lines(["  1. a user scales *", "*driver: Hypothesis*"])
+    (saved,) = (tmp_path / "traces").glob("*.json")
+    config = read_trace(saved).config
+    assert not any(config.faults.values()) and config.user_operations == ("scale",)

@@ -299,10 +299,9 @@ class HuntItem(_Item):
 
 def format_with_headline(trace: Trace) -> list[str]:
     """Return a counterexample's lines, under one that gives its invariant and length."""
-    return [
-        f"{trace.invariant} is violated in {format_count(len(trace.actions), 'step')}:",
-        *format_counterexample(trace),
-    ]
+    title = f"{trace.invariant} is violated"
+    lines = (each for each in format_counterexample(trace) if each != f"  {title}:")
+    return [f"{title} in {format_count(len(trace.actions), 'step')}:", *lines]
 
 
 def report_deviation_impact(item: pytest.Item, trace: Trace, folder: Path | None) -> list[str]:

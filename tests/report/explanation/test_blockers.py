@@ -256,3 +256,10 @@ def test_an_own_invariant_is_explained_by_an_outage_only_if_it_read_what_that_af
     cluster.run_for(100)
     assert lines(cluster, endpoints)[1].startswith("etcd has no quorum")
     assert lines(cluster, nodes) == ()
+
+
+def test_the_time_of_a_loss_counts_from_the_failure(tank_simulation):
+    cluster = start(tank_simulation, *NODES, workload("web", 1, pod=on("n1")))
+    cluster.inject("crash_node", "n1")
+    cluster.run_for(500)
+    assert "ran on node n1, which went down 500 s ago" in "\n".join(explain(cluster, ready).lines())

@@ -320,7 +320,11 @@ def test_a_restore_is_the_cause_if_it_left_stale_caches_or_lost_the_object(start
     def finds(_):
         assert client.get("lost-3")
 
-    is_stale = any("restore with a revision bump" in each for each in lines(cluster, fails))
+    def has_status(state):
+        assert state.get("Deployment", "web").status is None
+
+    assert lines(cluster, fails) == ()
+    is_stale = any("restore with a revision bump" in each for each in lines(cluster, has_status))
     assert is_stale == (not bump)
     assert lines(cluster, finds)[1].startswith(
         f"etcd was restored 3 s ago, {'with' if bump else 'without'} a revision bump, "

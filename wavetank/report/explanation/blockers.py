@@ -50,6 +50,17 @@ from wavetank.report.explanation.scheduling import explain_shortage, lacking_res
 from wavetank.report.explanation.services import explain_service
 from wavetank.report.explanation.workloads import desired_pods, is_pod_ready
 
+_AFFINITY_CONFLICTS: dict[object, tuple[str, str]] = {
+    ANTI_AFFINITY_MISMATCH: ("its podAntiAffinity selects them", ""),
+    EXISTING_ANTI_AFFINITY_MISMATCH: (
+        "their podAntiAffinity selects it",
+        "spec.affinity.podAntiAffinity",
+    ),
+}
+"""For each refusal of a node, its reason and the neighbour's field that is responsible."""
+
+_PORT_CONFLICT = ("they use its host port", "spec.containers[0].ports")
+
 
 def with_blockers(history: History, causes: Sequence[Cause]) -> tuple[Cause, ...]:
     """Return the causes with their ``details``. Nothing is said twice."""
@@ -122,11 +133,7 @@ def _explain_conflict(plane: ControlPlane, pod: Pod, name: str, pods: list[Pod])
     )
     refused.pop(None, None)
     for refusal, nodes in refused.items():
-        field, why = "spec.containers[0].ports", "they use its host port"
-        if refusal == ANTI_AFFINITY_MISMATCH:
-            field, why = "", "its podAntiAffinity selects them"
-        elif refusal == EXISTING_ANTI_AFFINITY_MISMATCH:
-            field, why = "spec.affinity.podAntiAffinity", "their podAntiAffinity selects it"
+        why, field = _AFFINITY_CONFLICTS.get(refusal, _PORT_CONFLICT)
         text = f"the pods of {display_name(name)} keep it off {join_first(sorted(nodes))}: {why}"
         yield evolve(
             template_cause(CauseKind.CAPACITY_TAKEN, plane, pods[0], text, field), about=name
@@ -152,7 +159,8 @@ def _explain_full_quota(plane: ControlPlane, cause: Cause) -> Iterator[Cause]:
     if found is None or quota is None:
         return
     entry = found[1]
-    used, finished = Counter[str](), Counter[str]()
+    used = Counter[str]()
+    finished = Counter[str]()
     for row in (each for each in KINDS.values() if entry_applies_to_kind(entry, each)):
         for obj in plane.stored_objects(row.kind):
             is_charged = obj.metadata.namespace == quota.metadata.namespace
@@ -177,7 +185,8 @@ def _with_growth(history: History, causes: Iterator[Cause]) -> Iterator[Cause]:
 def _explain_growth(history: History, name: str) -> Iterator[Cause]:
     """Yield who has given a workload more replicas, in this run or by autoscaling before it."""
     plane = history.plane
-    workload, scaler = object_named(plane, name), autoscaler_of(plane, name)
+    workload = object_named(plane, name)
+    scaler = autoscaler_of(plane, name)
     if (replicas := desired_pods(workload)) is None:
         return
     scaled = last_spec_change(history, workload, "replicas")

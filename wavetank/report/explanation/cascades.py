@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 
 from attrs import evolve
@@ -14,7 +13,13 @@ from wavetank.model.cluster.probe_needs import needable_objects
 from wavetank.model.controllers.autoscaling.metrics import pods_sharing_load
 from wavetank.model.machines.machine import CpuShortage
 from wavetank.report.explanation.autoscalers import explain_inactive_autoscaler
-from wavetank.report.explanation.causes import Cause, CauseKind, object_named, workload_of
+from wavetank.report.explanation.causes import (
+    Cause,
+    CauseKind,
+    object_named,
+    seen_later,
+    workload_of,
+)
 from wavetank.report.explanation.containers import sandbox_of
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.overload import overload_cause
@@ -77,7 +82,7 @@ def _behind_need(history: History, cause: Cause, seen: frozenset[str]) -> Iterat
     else:
         names = [workload_of(history.plane, needed)]
         causes = explain_workload(then, names[0])
-    causes = _seen_from(history, then, causes)
+    causes = seen_later(history.plane.clock - then.plane.clock, causes)
     if not seen.isdisjoint(names):
         text = f"the start waits for itself: {cause.needs} cannot answer until that probe passes"
         yield Cause(
@@ -113,18 +118,8 @@ def _behind_overload(history: History, cause: Cause, seen: frozenset[str]) -> It
         trigger = (then if index is None else then.until(index)).last_disturbance(bool)
         first = [evolve(each, trigger=trigger) for each in first]
     yield from first
-    yield from _seen_from(history, then, with_cascade(then, lost, seen))
+    yield from seen_later(history.plane.clock - then.plane.clock, with_cascade(then, lost, seen))
     yield from explain_inactive_autoscaler(then.plane, workload)
-
-
-def _seen_from(history: History, then: History, causes: Sequence[Cause]) -> tuple[Cause, ...]:
-    """Return the causes of an earlier state, with each ``20 s ago`` counted from the present."""
-    elapsed = history.plane.clock - then.plane.clock
-
-    def shift(match: re.Match[str]) -> str:
-        return f"{int(match[1].replace(',', '')) + elapsed:,} s ago"
-
-    return tuple(evolve(e, text=re.sub(r"(\d[\d,]*) s ago", shift, e.text)) for e in causes)
 
 
 def _cpu_load_in(plane: ControlPlane, name: str) -> int:

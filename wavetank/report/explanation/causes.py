@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Any
@@ -240,6 +241,15 @@ def control_plane_causes(
     """Return a cause that concerns no one workload, once for each of its triggers."""
     known: Sequence[Action | None] = [each for each in triggers if each is not None]
     return [Cause(kind=kind, text=text, advice=advice, trigger=each) for each in known or [None]]
+
+
+def seen_later(elapsed: int, causes: Sequence[Cause]) -> tuple[Cause, ...]:
+    """Return the causes of a state ``elapsed`` seconds ago, with ``20 s ago`` counted from now."""
+
+    def shift(match: re.Match[str]) -> str:
+        return f"{int(match[1].replace(',', '')) + elapsed:,} s ago"
+
+    return tuple(evolve(e, text=re.sub(r"(\d[\d,]*) s ago", shift, e.text)) for e in causes)
 
 
 def is_in_control_plane(causes: Sequence[Cause]) -> bool:

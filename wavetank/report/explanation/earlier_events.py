@@ -72,7 +72,8 @@ def surviving_disturbances(trace: Trace) -> list[list[Action]]:
     """
     if trace.plain_test:
         return []
-    model, machine = model_named(trace.model), trace.machine
+    model = model_named(trace.model)
+    machine = trace.machine
     group_of: dict[int, int] = {}
     for call in machine.calls if machine else ():
         injected = {each.step for each in call.inside if not each.interruption}
@@ -95,7 +96,8 @@ def describe_effect(history: History, action: Action, workloads: Collection[str]
     later = (n for n in range(first + 1, len(steps)) if steps[n].is_disturbance)
     window = history.until(next(later, len(steps)) - 1)
     effects = [*_describe_outage(window, first)]
-    before, after = _serving_nodes(steps[first].before), _serving_nodes(window.plane)
+    before = _serving_nodes(steps[first].before)
+    after = _serving_nodes(window.plane)
     changed = [each for each in {**before, **after} if before.get(each) != after.get(each)]
     if name := min(changed, key=lambda each: each not in workloads, default=""):
         old, new = (join_first(each.get(name, ["no node"]), 5) for each in (before, after))

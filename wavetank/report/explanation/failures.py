@@ -125,6 +125,8 @@ _CONTROL_PLANE_WORD = re.compile(
 )
 """A statement with such a word asks whether the control plane works."""
 
+_REVISION_WORD = re.compile(r"revision|resource_version|cache")
+
 _STATUS_WORDS = frozenset({"status", "ready", "conditions", "taints", "deletion_timestamp"})
 """A statement with one of these words reads what controllers write."""
 
@@ -286,9 +288,11 @@ def explain_failure_in(
     if found := _explain_check(history, reads, requests):
         return _with_earlier_causes(history, found, names)
     causes = list(with_outage(history, (), names))
+    is_affected = bool(causes) and _depends_on_control_plane(history, queries, words)
     if causes and causes[0].kind in (CauseKind.RESTORE, CauseKind.LOST_WRITE):
-        return Explanation("etcd has lost writes", tuple(causes))
-    if causes and _depends_on_control_plane(history, queries, words):
+        if is_affected or _reads_lost_data(causes, names):
+            return Explanation("etcd has lost writes", tuple(causes))
+    elif is_affected:
         return _with_blockers(history, Explanation("the control plane does not work", (*causes,)))
     if causes := explain_failover(history, words):
         return Explanation("the control plane has failed over", tuple(causes))
@@ -315,8 +319,15 @@ def _depends_on_control_plane(history: History, queries: Sequence[Query], words:
     return any(_awaits_controller(plane, each) for each in workloads)
 
 
+def _reads_lost_data(causes: Sequence[Cause], names: set[str]) -> bool:
+    """Return whether a check names a revision, or an object or kind that these causes name."""
+    named = {word for each in causes for word in re.findall(r"[\w.-]+", each.text)}
+    return any(_REVISION_WORD.search(e) or e.rpartition("/")[2] in named for e in names)
+
+
 def _awaits_controller(plane: ControlPlane, name: str) -> bool:
-    workload, pods = object_named(plane, name), pods_of_workload(plane, name)
+    workload = object_named(plane, name)
+    pods = pods_of_workload(plane, name)
     if len(pods) != desired_pods(workload) or not all(is_pod_serving(plane, e) for e in pods):
         return True
     return bool(workload.status.observed_generation != workload.metadata.generation)

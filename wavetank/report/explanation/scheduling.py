@@ -153,7 +153,8 @@ def explain_shortage(
 
     With ``by_others``, it is not the pod's own workload, and it holds enough for that pod.
     """
-    nodes, workload = eligible_nodes(plane, pending), workload_of(plane, pending)
+    nodes = eligible_nodes(plane, pending)
+    workload = workload_of(plane, pending)
     placed = (e for node in nodes for e in plane.pods_on_node(node) if not is_terminal(e))
     amounts = group_pairs(
         (workload_of(plane, pod), pod_requests(pod)[resource])

@@ -28,6 +28,7 @@ from wavetank.report.explanation.causes import (
     object_cause,
     object_named,
     pod_cause,
+    seen_later,
     template_cause,
 )
 from wavetank.report.explanation.containers import explain_restarts, sandbox_of
@@ -219,7 +220,8 @@ def _find_lost_pods(
 def _explain_loss(history: History, pod: Pod, index: int) -> tuple[Cause, ...]:
     """Return why a pod went down in a step. Its later deletion is a consequence of that."""
     then = history.until(index)
-    first, latest = explain_pod(then, pod), explain_pod(history, pod)
+    first = seen_later(history.plane.clock - then.plane.clock, explain_pod(then, pod))
+    latest = explain_pod(history, pod)
     stored = object_named(history.plane, kind_and_key_of(pod))
     is_alive = stored is not None and stored.metadata.uid == pod.metadata.uid and is_active(stored)
     if latest and first and latest[0].kind is first[0].kind:
