@@ -113,6 +113,12 @@ def connected_endpoints(plane: ControlPlane, server: str) -> tuple[MemberId, ...
     return tuple(each for each in endpoints_of(plane, server) if _seems_open(plane, server, each))
 
 
+def hanging_endpoints(plane: ControlPlane, server: str) -> tuple[MemberId, ...]:
+    """Return the connected members that are paused, so that calls hang until the keepalive."""
+    silences = ((m, silence_of(plane, server, m)) for m in connected_endpoints(plane, server))
+    return tuple(m for m, each in silences if each and each.error == KEEPALIVE_TIMEOUT_RESPONSE)
+
+
 def is_watch_connected(plane: ControlPlane, server: str) -> bool:
     """Return whether an API server believes that the member with its watch is connected."""
     member = plane.servers[server].member

@@ -18,10 +18,16 @@ from wavetank.model.apiserver.api_server import ApiServer, InFlightRequest
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_local_effects
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.watch_cache import apply_etcd_event, init_watch_cache
+from wavetank.model.client.election_state import LEADER_ELECTION_KEY
 from wavetank.model.client.process import with_program_fields
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane, InFlightTxn
 from wavetank.model.cluster.commit import commit_store_write
-from wavetank.model.cluster.etcd_endpoints import connected_endpoints, etcd_members, is_open
+from wavetank.model.cluster.etcd_endpoints import (
+    connected_endpoints,
+    etcd_members,
+    hanging_endpoints,
+    is_open,
+)
 from wavetank.model.cluster.etcd_endpoints import replicated_etcd_of as replicated_etcd_of
 from wavetank.model.cluster.hosts import is_timed, topology_of
 from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX
@@ -117,6 +123,10 @@ def call_next_endpoint(
     """Give a handler's call to the next connected member, where it waits if it cannot be taken."""
     server = plane.server_of(key[0])
     connected = connected_endpoints(plane, server.name)
+    if len(connected) > 1 and plane.config.precise_outages and _is_for_election(plane, key):
+        # Chance decides which real calls meet a paused member, and two in a row cost a Lease. The
+        # model takes the worst case, which a recording has reached.
+        connected = hanging_endpoints(plane, server.name) or connected
     later = [each for each in connected if each > server.last_called]
     member = next(iter(later or connected), NO_MEMBER)
     server = evolve(server, last_called=member)
@@ -126,6 +136,12 @@ def call_next_endpoint(
     handling = evolve(handling, call="", member=member, attempt_ends=attempt_ends)
     server = evolve(server, handling=server.handling.set(key, handling))
     return cancel_unawaited_calls(plane.with_api_server(server))
+
+
+def _is_for_election(plane: ControlPlane, key: tuple[ProcessName, int]) -> bool:
+    process, number = key
+    running = plane.processes[process].running.get(number)
+    return running is not None and running.key == LEADER_ELECTION_KEY
 
 
 def call_etcd(

@@ -110,3 +110,10 @@ def test_a_watch_on_a_silent_member_lasts_until_its_keepalive(full, fault):
     cluster = full(etcd="external", etcd_leader="etcd2")
     assert cluster.inject(fault, "etcd1")
     assert seconds_until(cluster, lambda state: not why_controllers_stall(state.plane)) == 40
+
+
+def test_a_paused_external_member_costs_the_leases(full):
+    """A recording has a stop of 54 s."""
+    cluster = full(etcd="external")
+    assert cluster.inject("pause_member", 1)
+    assert 54 <= seconds_until(cluster, lambda state: not why_controllers_stall(state.plane)) <= 60
