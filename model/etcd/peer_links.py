@@ -32,7 +32,7 @@ def advance_links(group: RaftGroup, members: tuple[MemberId, ...], seconds: int)
     """
     links = {link: left - seconds for link, left in group.new_links.items() if left > seconds}
     links |= dict.fromkeys(_broken_links(group, members), HEALTH_INTERVAL_SECONDS)
-    if FrozenMap(links) == group.new_links:
+    if links == dict(group.new_links.items()):
         return group
     return evolve(group, new_links=FrozenMap(links))
 
