@@ -111,10 +111,14 @@ def test_a_wait_that_times_out_is_divided_too(start):
     cluster = start(replicas=2)
     cluster.inject("crash_node", node_of_web(cluster))
 
+    def is_whole(state):
+        return len(state.ready_endpoints("web")) == 2 and len(state.serving_pods("web")) == 2
+
     def waits():
-        assert cluster.run_until(lambda state: len(state.serving_pods("web")) == 2, within=100)
+        assert cluster.run_until(is_whole, within=100)
 
     _, parts = explain(cluster, "waits", waits)
+    assert "not yet marked NotReady" in parts[0][1]
     assert len(parts) == 2 and sum(seconds for seconds, _ in parts) == 100
 
 
@@ -272,15 +276,19 @@ def test_a_stalled_api_server_is_the_cause(start, topology):
 
 
 @pytest.mark.slow
-def test_a_snapshot_of_a_member_that_was_cut_off(start):
+@pytest.mark.parametrize(
+    ("fault", "text"),
+    [(("isolate", 3), "is cut off"), (("cut", 1, 3), "cannot send to member 3")],
+)
+def test_a_snapshot_of_a_member_that_was_cut_off(start, fault, text):
     cluster = start(topology={"hosts": 3})
     cluster.claim(no_acknowledged_write_is_lost())
-    cluster.inject("isolate", 3)
+    cluster.inject(*fault)
     assert cluster.api_client("cp1").create("probe")
     snapshot = cluster.etcdctl.snapshot_save(endpoint=3)
     claim = "no_acknowledged_write_is_lost"
     cause, _ = explain(cluster, claim, lambda: cluster.etcdctl.snapshot_restore(snapshot))
-    assert "the snapshot came from member 3" in cause and "is cut off" in cause
+    assert "the snapshot came from member 3" in cause and text in cause
     assert "usual remedy: save snapshots from the leader" in cause
 
 

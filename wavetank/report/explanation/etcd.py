@@ -241,8 +241,10 @@ def explain_stale_snapshot(history: History) -> list[Cause]:
     member = resolve_endpoint(step.before, step.action.endpoint)
     text = f"the snapshot came from member {member}, which was {format_count(behind, 'revision')}"
     advice = "save snapshots from the leader, or compare the members' revisions first"
+    # Without a fault of its own, it may be behind because another member cannot send to it.
+    faulty = [member] if describe_member_fault(step.before, member) else []
     return _with_member_faults(
-        history, CauseKind.RESTORE, f"{text} behind", advice, [member], step.action
+        history, CauseKind.RESTORE, f"{text} behind", advice, faulty, step.action
     )
 
 

@@ -13,8 +13,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.control_plane_health import (
     CLIENT_WRITE,
     controller_obstacles,
+    event_obstacle,
     server_obstacle,
-    watch_obstacle,
     write_obstacles,
 )
 from wavetank.model.cluster.controller_registry import component_name_of
@@ -121,7 +121,8 @@ def agent_obstacles(plane: ControlPlane, name: ProcessName, node: str) -> tuple[
         return (Obstacle(ObstacleKind.CLOSED_WATCH, f"node {node} cannot reach the API server"),)
     if not has_obstacles(plane):
         return _lost_quorum(plane)
-    obstacle = _storage_obstacle(plane, plane.connections[name]) or watch_obstacle(plane, name)
+    server = plane.connections[name]
+    obstacle = _storage_obstacle(plane, server) or event_obstacle(plane, server)
     if obstacle is None:
         return ()
     route = route_obstacle(plane, name)

@@ -11,8 +11,8 @@ import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import groupby, zip_longest
-from typing import TypeAlias
+from itertools import groupby, pairwise
+from typing import Any, TypeAlias
 
 from attrs import frozen
 
@@ -40,10 +40,7 @@ from wavetank.report.explanation.causes import (
     CauseKind,
     control_plane_causes,
 )
-from wavetank.report.explanation.control_plane import (
-    dated,
-    describe_obstacle,
-)
+from wavetank.report.explanation.control_plane import dated, describe_obstacle
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.obstacles import (
     agent_obstacles,
@@ -60,7 +57,7 @@ from wavetank.report.explanation.waits import (
     service_wait,
     workload_wait,
 )
-from wavetank.report.explanation.workloads import explain_workload, is_pod_ready
+from wavetank.report.explanation.workloads import PodTest, explain_workload, is_pod_ready
 
 _OVERDUE = re.compile(r"false for (\d+) s, and the limit is ")
 
@@ -220,10 +217,22 @@ def _finder_for(end: ControlPlane, query: Query) -> Finder | None:
         return partial(_find_request_wait, query, in_time)
     subject = query.subject() or query.result
     kind = getattr(subject, "kind", "")
-    if kind == "Service" and query.name != "get":
-        return lambda plane: service_wait(plane, subject, is_up, in_time)
-    if kind in WORKLOAD_DEPENDENTS:
-        return lambda plane: workload_wait(plane, [kind_and_key_of(subject)], is_up, in_time)
+    if kind in WORKLOAD_DEPENDENTS or (kind == "Service" and query.name != "get"):
+        return partial(_find_pod_wait, subject, is_up, in_time)
+    return None
+
+
+def _find_pod_wait(
+    subject: Any, is_up: PodTest, in_time: set[str], plane: ControlPlane
+) -> Wait | None:
+    """Return what a workload or a Service waits for. The check may need pods that answer, too."""
+    for test in (is_up, is_pod_answering):
+        if subject.kind == "Service":
+            wait = service_wait(plane, subject, test, in_time)
+        else:
+            wait = workload_wait(plane, [kind_and_key_of(subject)], test, in_time)
+        if wait is not None:
+            return wait
     return None
 
 
@@ -276,7 +285,7 @@ def _with_stalls(periods: Sequence[_Period]) -> Iterator[_Period]:
             continue
         stalls = [(each, _obstacles_to(wait, each.plane)) for each in stage]
         runs = [list(run) for _, run in groupby(stalls, lambda each: not each[1])]
-        for run, following in zip_longest(runs, runs[1:], fillvalue=[]):
+        for run, following in pairwise([*runs, []]):
             states = [each.plane for each, _ in (*run, *following[:1])]
             # A timer keeps running during a stall that its leader survives.
             is_harmless = wait.is_timer and following and _keeps_leader(wait, states)

@@ -184,7 +184,7 @@ def _missing_pod_wait(plane: ControlPlane, name: str) -> Wait:
         return _kubelet_wait(plane, old, text)
     if workload is None:
         return Wait(f"{display_name(name)} does not exist", name)
-    controllers = (workload.kind.lower(),)
+    controllers: tuple[str, ...] = (workload.kind.lower(),)
     if workload.kind == "Deployment":
         controllers += ("replicaset",)
     text = f"a pod of {display_name(name)} has not been created"
