@@ -48,8 +48,6 @@ nav:
       - docs/invariants.md
       - docs/running-clusters.md
       - docs/large-clusters.md
-  - Results:
-      - docs/causes.md
       - docs/traces.md
   - Manifests:
       - docs/repositories.md
