@@ -2,7 +2,8 @@
 
 Each query returns what is in the way, as an ``Obstacle``. It needs no pending request or work, so
 it also answers for an idle cluster. A client is assumed to retry: one working API server in the
-rotation is enough, and so is one working etcd member behind it.
+rotation is enough, and so is one working etcd member behind it. Controllers are stopped even
+by one member without a leader, on which a share of their requests hangs.
 """
 
 from __future__ import annotations
@@ -115,7 +116,7 @@ def controller_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
         server = plane.connections[process]
         if server not in by_server:
             by_server[server] = server_obstacle(plane, server)
-        return by_server[server] or watch_obstacle(plane, process)
+        return by_server[server] or watch_obstacle(plane, process) or _retry_obstacle(plane, server)
 
     stalled: list[tuple[Obstacle, str]] = []
     for component, replicas in group_by(_controller_processes(plane), component_name_of).items():
@@ -128,6 +129,15 @@ def controller_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
     return tuple(
         evolve(each, components=tuple(names)) for each, names in group_pairs(stalled).items()
     )
+
+
+def _retry_obstacle(plane: ControlPlane, server: str) -> Obstacle | None:
+    """Return why too many requests to a working API server hang for a controller, or None."""
+    if plane.etcd is None or not is_timed(plane) or not plane.config.precise_outages:
+        return None
+    from wavetank.model.cluster.etcd_health import leaderless_member_obstacle  # slow to import
+
+    return leaderless_member_obstacle(plane, server)
 
 
 def _controller_processes(plane: ControlPlane) -> Iterator[ProcessName]:

@@ -12,7 +12,9 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.etcd_endpoints import (
+    endpoints_of,
     etcd_voters,
+    is_open,
     replicated_etcd_of,
     working_endpoints,
 )
@@ -109,6 +111,25 @@ def storage_obstacle(plane: ControlPlane, server: str, obj: KubeObject) -> Obsta
         text = f"API server {server} reaches no etcd member that follows the leader"
         return Obstacle(ObstacleKind.NO_WORKING_MEMBER, text, server=server)
     return obstacles[0] if all(obstacles) else None
+
+
+def leaderless_member_obstacle(plane: ControlPlane, server: str) -> Obstacle | None:
+    """Return which member of an API server is cut off from the leader and knows it, or None.
+
+    The etcd client keeps calling such a member. A single write can be retried, but in a recording
+    the controllers kept losing their Leases, and reconciled once in a minute.
+    """
+    group = replicated_etcd_of(plane).group
+    leader = effective_leader(group)
+    for member in endpoints_of(plane, server):
+        if leader is None or is_reachable(group, leader.id, member):
+            continue
+        if is_open(plane, server, member) and not group.running(member).leader:
+            text = f"API server {server} keeps calling etcd member {member}, which has no leader"
+            remedy = "stop that member, or reconnect it to its peers"
+            kind = ObstacleKind.LEADERLESS_MEMBER
+            return Obstacle(kind, text, server, member=member, remedy=remedy)
+    return None
 
 
 def why_etcd_cannot_store(plane: ControlPlane, server: str, obj: KubeObject) -> str:

@@ -24,6 +24,7 @@ class ObstacleKind(Enum):
     NO_ETCD_LEADER = "etcd has no leader"
     ALARM = "etcd has an alarm"
     DATABASE_FULL = "a member's database has reached its quota"
+    LEADERLESS_MEMBER = "an API server keeps calling a member without a leader"
     SLOW_DISK = "a disk of etcd is too slow"
     NO_WORKING_MEMBER = "an API server has no working etcd member"
 

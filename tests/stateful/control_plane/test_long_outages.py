@@ -117,3 +117,13 @@ def test_a_paused_external_member_costs_the_leases(full):
     cluster = full(etcd="external")
     assert cluster.inject("pause_member", 1)
     assert 54 <= seconds_until(cluster, lambda state: not why_controllers_stall(state.plane)) <= 60
+
+
+def test_an_external_member_without_its_peers_stops_the_controllers_but_no_writes(full):
+    cluster = full(etcd="external")
+    assert cluster.inject("isolate", 3)
+    cluster.run_for(4)
+    assert can_write(cluster.state)
+    assert "etcd member 3, which has no leader" in why_controllers_stall(cluster.state.plane)
+    assert cluster.inject("crash", 3)
+    assert seconds_until(cluster, lambda state: not why_controllers_stall(state.plane)) <= 20
