@@ -5,18 +5,22 @@ from functools import partial
 import pytest
 
 from tests.real_control_plane.suite import CAUSES, FILES, SCENARIOS, listed, recordings_of
+from tests.stateful.apps import simulate_documents as simulate_documents
 from tools.real_control_plane.comparison import differences
 from tools.real_control_plane.replay import simulate
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_only_the_listed_differences_remain(name, tank_simulation):
+def test_only_the_listed_differences_remain(name, simulate_documents):
     scenario, runs, found = SCENARIOS[name], {}, {}
     # Recordings with the same start share a simulated run, which must be as long as the longest.
     for real in sorted(recordings_of(name), key=lambda each: -each.seconds):
         if real.before not in runs:
-            runs[real.before] = simulate(scenario, real, partial(tank_simulation, "settings.yaml"))
+            # The built-in invariants would make the long runs with nodes too slow.
+            is_checked = not scenario.nodes or real.seconds <= 100
+            start = partial(simulate_documents, check_model=is_checked)
+            runs[real.before] = simulate(scenario, real, start)
         for subject, lines in differences(scenario, real, runs[real.before]).items():
             found.setdefault(subject.partition("@")[0], []).extend(f"{subject}: {x}" for x in lines)
     assert found.keys() == listed(name), found

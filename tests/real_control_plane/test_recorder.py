@@ -13,16 +13,19 @@ from tools.real_control_plane.journal import Journal
 from tools.real_control_plane.kubelet import restart_delay
 from tools.real_control_plane.layout import Layout, Process
 from tools.real_control_plane.network import cut_rules
+from tools.real_control_plane.static_pod import starts_and_exits
 from tools.real_nodes.isolation import Refused
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="namespaces need Linux")
-def test_nothing_starts_outside_the_namespaces(monkeypatch):
+@pytest.mark.parametrize("arguments", [[], ["node", "n1"]])
+def test_nothing_starts_outside_the_namespaces(monkeypatch, arguments):
     from tools.real_control_plane import inside
 
-    monkeypatch.setattr(inside, "record", lambda _: pytest.fail("it has started"))
+    for function in ("record", "start_runtime"):
+        monkeypatch.setattr(inside, function, lambda _: pytest.fail("it has started"))
     with pytest.raises(Refused, match=r"not isolated: .* tools\.real_control_plane record"):
-        inside.main()
+        inside.main(arguments)
 
 
 def test_an_unknown_name_is_refused_before_any_run(tmp_path, monkeypatch):
@@ -53,13 +56,49 @@ def test_the_answer_of_etcdctl_has_no_log_or_settings():
     assert answer_in(output) == "Member 1 added | Done"
 
 
-def test_the_balancer_needs_three_failures_and_two_passes_in_a_row():
-    balancer = Balancer([1], Journal())
-    rotation = ""
-    for check in "--+---+-++":
-        balancer.count_check(1, has_passed=check == "+")
-        rotation += "I" if balancer.rotation else "o"
-    assert rotation == "IIIIIooooI"
+def texts_of(journal):
+    return [text for _, text in journal.events]
+
+
+def test_the_log_of_haproxy_gives_the_rotation_and_the_ends_of_connections():
+    journal = Journal()
+    balancer = Balancer(Layout("stacked", (1, 2), nodes=(1,)), journal)
+    balancer.read_log(
+        [
+            "Server servers/api1 is DOWN, reason: Layer4 timeout, check duration: 2001ms.",
+            "Server servers/api2 is DOWN, reason: Layer7 wrong status, code: 500",
+            "ended 192.0.2.31 api2 sD",
+            "ended 192.0.2.31 <NOSRV> SC",
+            "Server servers/api1 is UP, reason: Layer7 check passed, code: 200",
+        ]
+    )
+    assert balancer.rotation == {1}
+    assert texts_of(journal) == [
+        "the balancer drops api1: Layer4 timeout",
+        "the balancer drops api2: Layer7 wrong status",
+        "n1 leaves api2: the balancer's timeout",
+        "the balancer takes back api1",
+    ]
+
+
+def test_the_route_of_a_kubelet_is_its_newest_connection():
+    journal = Journal()
+    balancer = Balancer(Layout("stacked", (1, 2), nodes=(1,)), journal)
+    old = "0x1: proto=tcpv4 src=192.0.2.31:4000 fe=servers be=servers srv=api2 ts=00\n"
+    new = "0x2: proto=tcpv4 src=192.0.2.31:3000 fe=servers be=servers srv=api1 ts=00\n"
+    for listing in (old, old, old + new):
+        balancer.read_sessions(listing)
+    assert balancer.route_of(1) == 1
+    assert texts_of(journal) == ["n1 connects to api2", "n1 connects to api1"]
+
+
+def test_the_status_of_a_static_pod_gives_its_starts_and_exits():
+    status = {
+        "state": {"running": {"startedAt": "3"}},
+        "lastState": {"terminated": {"startedAt": "1", "finishedAt": "2", "exitCode": 255}},
+    }
+    events = sorted(starts_and_exits({"status": {"containerStatuses": [status]}}))
+    assert events == [("1", "starts"), ("2", "exits with 255"), ("3", "starts")]
 
 
 def test_restarts_back_off():

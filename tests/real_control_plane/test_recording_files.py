@@ -28,6 +28,7 @@ def test_a_recording_fits_its_scenario(name):
     for recording in recordings_of(name):
         assert recording.what == scenario.what
         assert recording.topology == scenario.topology
+        assert len(recording.before.routes) == scenario.nodes
         assert len(recording.step_times) in (0, len(scenario.steps))
         assert scenario.roles(recording.before).one("leader") == recording.before.leader
 
@@ -46,6 +47,14 @@ def test_a_recording_is_written_as_it_was_read():
         text = path.read_text(encoding="utf-8")
         written = format_recording(parse_recording(text))
         assert json.loads(written) == json.loads(text), path.name
+
+
+def test_the_first_format_has_no_routes_and_a_newer_one_is_refused():
+    [old], [new] = recordings_of("stacked-quorum-is-lost"), recordings_of("nodes-host-is-paused")
+    assert (old.format, old.before.routes) == (1, ())
+    assert (new.format, new.before.routes) == (2, (1, 2, 3))
+    with pytest.raises(ValueError, match="has format 3; expected at most 2"):
+        parse_recording('{"format": 3}')
 
 
 def test_gaps_failures_and_events_are_read():

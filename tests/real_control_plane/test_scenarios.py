@@ -60,6 +60,7 @@ def test_each_form_of_a_step_is_parsed(load, text, step):
         ("member_remove: all", "step 1: unknown host 'all'"),
         ("inspect: new1", "step 1: the spare host 'new1' has no API server"),
         ("restore: true, snapshot", "step 1: restore needs an earlier snapshot"),
+        ("crash_container: 1", "step 1: unknown node 1; `nodes` is 0"),
     ],
 )
 def test_a_mistake_in_a_step_is_reported(load, text, message):
@@ -74,12 +75,17 @@ def test_a_mistake_in_a_step_is_reported(load, text, message):
         ("", "expected a mapping from names to scenarios"),
         ("a: [", "while parsing"),
         ("../a: {}", "../a: expected a name of a-z, 0-9 and hyphens"),
-        ("a: 1", "a: expected a mapping with what, topology, steps, hosts, victim, got 1"),
+        ("a: 1", "a: expected a mapping with what, topology, steps, hosts, victim, nodes, "),
         ("a: {what: x, steps: []}", "a: topology is missing"),
         ("a: {topology: stack}", "a: topology: unknown value 'stack'; did you mean 'stacked'?"),
         ("a: {steps: heal}", "a: steps: expected a list"),
         ("a: {victim: {leases: true}}", "a: victim: leader is missing"),
         ("a: {what: x, topology: stacked, steps: [], hosts: 0}", "a: hosts: expected 1 to 7"),
+        ("a: {what: x, topology: stacked, steps: [], nodes: 6}", "a: nodes: expected at most 5"),
+        (
+            "a: {what: x, topology: stacked, steps: [crash: 1], static_pods: true}",
+            "a: step 1: with `static_pods`, only its kubelet ends or starts an API server",
+        ),
     ],
 )
 def test_a_mistake_in_a_file_is_reported(load, text, message):

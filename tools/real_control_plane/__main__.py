@@ -52,7 +52,7 @@ def _record_one(name: str, definition: Json, destination: Path) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.real_control_plane", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
-    commands.add_parser("fetch", help="unpack etcd, etcdctl and etcdutl under build/")
+    commands.add_parser("fetch", help="unpack etcd, HAProxy and containerd under build/")
     recording = commands.add_parser("record", help="play scenarios, and add their recordings")
     recording.add_argument("file", type=Path, help="a YAML file of scenarios")
     recording.add_argument("names", nargs="*", help="the scenarios to play; by default, all")

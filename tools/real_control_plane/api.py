@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import select
+import socket
 import threading
 from dataclasses import dataclass
 from http.client import HTTPException, HTTPResponse, HTTPSConnection
@@ -55,7 +56,8 @@ def names_in(listing: Answer) -> set[str]:
 class ApiClient:
     """Keeps connections open, as real clients do. Any thread may use it."""
 
-    def __init__(self, host: int, token: str) -> None:
+    def __init__(self, host: int, token: str, port: int = API_PORT) -> None:
+        self._port = port
         self.host = host
         self._token = token
         self._tls = self_signed_context()
@@ -77,9 +79,19 @@ class ApiClient:
                 connection.close()
         return Answer(response.status, text)
 
+    def create(self, path: str, obj: Json) -> None:
+        """Create an object that the run needs. Raises ``RuntimeError``."""
+        answer = self.ask("POST", path, obj)
+        if not answer.is_ok:
+            raise RuntimeError(f"POST {path}: {answer.outcome}")
+
     def open_stream(self, path: str) -> HTTPResponse:
         """Raises ``OSError`` or ``HTTPException``."""
-        return self._send(self._connect(timeout=600), "GET", path, None)
+        connection = self._connect(timeout=10)
+        connection.connect()
+        connection.sock.settimeout(600)
+        _keep_alive(connection.sock)
+        return self._send(connection, "GET", path, None)
 
     def forget_connections(self) -> None:
         """A server that lost power has never closed them."""
@@ -97,7 +109,8 @@ class ApiClient:
         return None
 
     def _connect(self, timeout: float) -> HTTPSConnection:
-        return HTTPSConnection(address_of(self.host), API_PORT, timeout=timeout, context=self._tls)
+        address = address_of(self.host)
+        return HTTPSConnection(address, self._port, timeout=timeout, context=self._tls)
 
     def _send(
         self, connection: HTTPSConnection, method: str, path: str, body: Json | None
@@ -105,6 +118,14 @@ class ApiClient:
         text = json.dumps(body) if body else None
         connection.request(method, path, text, request_headers(self._token, method))
         return connection.getresponse()
+
+
+def _keep_alive(connection: socket.socket) -> None:
+    """A host that has lost power never closes a watch. Like client-go, give up after 45 s."""
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 30)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 5)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 3)
 
 
 def _is_closed(connection: HTTPSConnection) -> bool:

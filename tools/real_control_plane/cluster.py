@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tools.real_control_plane.api import ApiClient
+from tools.real_control_plane.balancer import Balancer
 from tools.real_control_plane.commands import Commands, write_credentials
 from tools.real_control_plane.etcd import EtcdClient
 from tools.real_control_plane.etcdctl import Etcdctl
@@ -10,6 +11,9 @@ from tools.real_control_plane.journal import Journal
 from tools.real_control_plane.kubelet import Kubelet
 from tools.real_control_plane.layout import Layout, Process
 from tools.real_control_plane.network import create_network
+from tools.real_control_plane.nodes import Nodes
+from tools.real_control_plane.scenario import Scenario
+from tools.real_control_plane.static_pod import start_static_pod
 from tools.real_control_plane.steps import Component
 from tools.real_nodes.processes import wait_for
 
@@ -23,7 +27,9 @@ _LEASE_OWNERS: dict[str, Component] = {
 class Cluster:
     """A running control plane, and its clients. Create it only after ``require_isolation``."""
 
-    def __init__(self, layout: Layout) -> None:
+    def __init__(self, scenario: Scenario) -> None:
+        layout = Layout(scenario.topology, scenario.numbers, scenario.node_numbers)
+        self._has_static_pods = scenario.static_pods
         create_network(layout.machines)
         token = write_credentials(layout)
         self.layout = layout
@@ -33,6 +39,10 @@ class Cluster:
         self.etcd = EtcdClient(layout)
         self.kubelet = Kubelet(layout, self.commands, self.apis, self.journal)
         self._start_components()
+        self.balancer = Balancer(layout, self.journal)
+        self.balancer.start()
+        self.nodes = Nodes(layout, self.balancer, self.journal)
+        self.nodes.start(self.apis[1], scenario.toleration_seconds)
         ids = {member: self.etcd.member_id(member) for member in layout.hosts}
         self.etcdctl = Etcdctl(layout, self.journal, ids)
 
@@ -69,5 +79,10 @@ class Cluster:
             wait_for("the Leases", lambda: len(self.lease_holders(1)) == len(_LEASE_OWNERS))
 
     def _start_api_server(self, host: int) -> None:
-        self.kubelet.start(Process("api", host))
+        process = Process("api", host)
+        if self._has_static_pods:
+            self.kubelet.expect(process)
+            start_static_pod(host, self.commands.of(process), self.journal)
+        else:
+            self.kubelet.start(process)
         wait_for(f"API server {host}", lambda: self.apis[host].ask("GET", "/readyz").is_ok)

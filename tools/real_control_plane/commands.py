@@ -1,22 +1,33 @@
 """The command line of each component, wired as in the manifests that kubeadm 1.34 generates.
 
-Unlike there, etcd has no TLS, no fsync and a small quota, and only two controllers run.
+Unlike there, etcd has no TLS, no fsync and a small quota, and only five controllers run.
 """
 
 from __future__ import annotations
 
 from pathlib import Path
 
-from tools.real_control_plane.layout import API_PORT, CLIENT_PORT, Layout, Process, address_of
+from tools.real_control_plane.layout import (
+    API_PORT,
+    CLIENT_PORT,
+    RECORDER_ADDRESS,
+    Layout,
+    Process,
+    address_of,
+)
 from tools.real_nodes.credentials import write_kubeconfig, write_token_file
-from tools.real_nodes.processes import STATE, shell
+from tools.real_nodes.processes import KUBECONFIG, STATE, shell
 
 QUOTA_BYTES = 96 * 2**20
 
 _LOCAL_MEMBER = f"http://127.0.0.1:{CLIENT_PORT}"
+_CONTROLLERS = "deployment,replicaset,serviceaccount,nodelifecycle,taint-eviction-controller"
 _KEY = STATE / "key"
 _CERTIFICATE = STATE / "certificate"
 _TOKENS = STATE / "tokens"
+
+CREDENTIALS = (_KEY, _CERTIFICATE, _TOKENS)
+"""The files that an API server reads."""
 
 
 def data_directory(member: int) -> Path:
@@ -36,6 +47,7 @@ def write_credentials(layout: Layout) -> str:
     token = write_token_file(_TOKENS)
     for host in layout.hosts:
         write_kubeconfig(_kubeconfig(host), f"https://{address_of(host)}:{API_PORT}", token)
+    write_kubeconfig(KUBECONFIG, f"https://{RECORDER_ADDRESS}:{API_PORT}", token)
     return token
 
 
@@ -55,7 +67,7 @@ class Commands:
             return self._api_server(process.host)
         client = [f"--kubeconfig={_kubeconfig(process.host)}", "--secure-port=0", "--leader-elect"]
         if process.component == "manager":
-            return ["kube-controller-manager", *client, "--controllers=replicaset,serviceaccount"]
+            return ["kube-controller-manager", *client, f"--controllers={_CONTROLLERS}"]
         return ["kube-scheduler", *client]
 
     def _etcd(self, member: int) -> list[str]:

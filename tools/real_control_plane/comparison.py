@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 
-from tools.real_control_plane import steps
+from tools.real_control_plane import node_comparison, steps
 from tools.real_control_plane.recording import Gap, Recording
 from tools.real_control_plane.scenario import Scenario
 
@@ -20,6 +20,9 @@ TAKEOVER_SECONDS = 5
 
 RECOVERY_SECONDS = 30
 """How much later a real control plane may recover after a repair."""
+
+LONG_OUTAGE_SECONDS = 90
+"""After this long without etcd, an API server is killed for its liveness probe."""
 
 RARE_REQUESTS = 5
 """Fewer requests than this meet a fault in flight, which no probe of the model does."""
@@ -42,29 +45,35 @@ def is_racy(scenario: Scenario) -> bool:
 
 
 def differences(scenario: Scenario, real: Recording, model: Recording) -> dict[str, list[str]]:
-    """Return the differences by subject: ``answers``, ``errors``, a component, or a probe."""
+    """Return the differences by subject, such as ``errors``, ``write@1`` or ``node@2``."""
     repairs = [
         second
         for second, step in zip(model.step_times, scenario.steps, strict=True)
         if isinstance(step, _REPAIRS)
     ]
     found = {"answers": _compare_answers(real, model), "errors": _compare_errors(real, model)}
-    for name, tolerance in _compared_stops(scenario).items():
+    for name, tolerance in _compared_stops(scenario, real).items():
         stops = _stops(real, name), _stops(model, name)
         found[name] = _compare_stops(*stops, tolerance, repairs, model.seconds)
+    for node in scenario.node_numbers:
+        found[f"node@{node}"] = node_comparison.compare_readiness(node, real, model)
+        found[f"restarts@{node}"] = node_comparison.compare_restarts(node, real, model)
+    found["containers"] = node_comparison.compare_starts(real, model)
     for component in ("manager", "scheduler"):
         found[component] = _compare_exits(component, real, model, is_racy(scenario))
     return {subject: lines for subject, each in found.items() if (lines := list(each))}
 
 
-def _compared_stops(scenario: Scenario) -> dict[str, int]:
+def _compared_stops(scenario: Scenario, real: Recording) -> dict[str, int]:
     if is_racy(scenario):
         return {"write@any": WRITE_SECONDS}
     stops = dict.fromkeys(("reconcile", "schedule"), TAKEOVER_SECONDS)
     stops["write@any"] = WRITE_SECONDS
     for host in scenario.numbers:
         stops |= {f"{probe}@{host}": WRITE_SECONDS for probe in ("write", "watch")}
-        stops |= {f"{probe}@{host}": TAKEOVER_SECONDS for probe in ("cached-list", "balancer")}
+        stops[f"cached-list@{host}"] = TAKEOVER_SECONDS
+        if real.has_real_balancer:
+            stops[f"balancer@{host}"] = TAKEOVER_SECONDS
     return stops
 
 
@@ -72,7 +81,7 @@ def _stops(run: Recording, name: str) -> list[Gap]:
     probe, _, host = name.partition("@")
     if probe != "balancer":
         return run.probe(name).gaps
-    drops = [each.second for each in run.events_matching(f"balancer drops api{host}$")]
+    drops = [each.second for each in run.events_matching(f"balancer drops api{host}")]
     returns = [each.second for each in run.events_matching(f"balancer takes back api{host}$")]
     return [Gap(drop, min([t for t in returns if t > drop] or [run.seconds])) for drop in drops]
 
@@ -81,7 +90,7 @@ def _compare_stops(
     real: list[Gap], model: list[Gap], tolerance: int, repairs: list[float], end: int
 ) -> Iterator[str]:
     recoveries = [
-        Gap(repair, repair + RECOVERY_SECONDS)
+        Gap(repair, _start_of_recovery(repair, model) + RECOVERY_SECONDS)
         for repair in repairs
         if any(gap.start <= repair <= gap.end + tolerance for gap in [*model, *real])
     ]
@@ -94,6 +103,14 @@ def _compare_stops(
             # Probes are a second apart, which widens each stop.
             if (alone := _longest_part_outside(compared, others)) > tolerance + 1:
                 yield f"stops from {stop.start:g} to {stop.end:g} s, {alone:.0f} s only {where}"
+
+
+def _start_of_recovery(repair: float, model: Iterable[Gap]) -> float:
+    """After a long outage, a recovery waits for the end of a back-off, which the model has too."""
+    for stop in model:
+        if stop.start + LONG_OUTAGE_SECONDS < repair <= stop.end:
+            return stop.end
+    return repair
 
 
 def _longest_part_outside(stop: Gap, others: Iterable[Gap]) -> float:

@@ -40,9 +40,10 @@ class Journal:
         sample.done = time.time()
         sample.outcome = outcome
 
-    def succeed(self, probe: str) -> None:
+    def succeed(self, probe: str, at: float | None = None) -> None:
         """Add the success of a probe that has no requests, such as a watch."""
-        self.finish(self.begin(probe), OK)
+        at = at or time.time()
+        self.samples.append(Sample(probe, sent=at, done=at, outcome=OK))
 
     def sent_between(self, start: float, end: float) -> list[Sample]:
         return [sample for sample in self.samples if start < sample.sent < end]

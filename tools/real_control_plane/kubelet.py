@@ -1,6 +1,7 @@
 """Run the components as a kubelet runs static pods: restart them, and probe the API servers.
 
 Only API servers are probed. The thresholds are those of the manifest that kubeadm generates.
+A real kubelet (``static_pod.py``) restarts up to 15 s later, when its pod worker next retries.
 """
 
 from __future__ import annotations
@@ -48,6 +49,7 @@ class Kubelet:
         self._children: dict[Process, Child] = {}
         self._wanted: set[Process] = set()
         self._exits: Counter[Process] = Counter()
+        self._failed_probe: set[Child] = set()
         self._lock = threading.RLock()
 
     def is_wanted(self, process: Process) -> bool:
@@ -70,6 +72,10 @@ class Kubelet:
         if process.component == "api":
             self._apis[process.host].forget_connections()
             in_background(self._probe, process, child)
+
+    def expect(self, process: Process) -> None:
+        """Count a process as wanted, although a real kubelet runs it."""
+        self._wanted.add(process)
 
     def release(self, process: Process) -> None:
         """Do not restart a process."""
@@ -109,8 +115,11 @@ class Kubelet:
         self._journal.note(f"{process} exits with {code}")
         if not self._should_replace(process, child):
             return
-        self._exits[process] += 1
-        time.sleep(restart_delay(self._exits[process]))
+        if child not in self._failed_probe:
+            self._exits[process] += 1
+            time.sleep(restart_delay(self._exits[process]))
+        elif self._exits[process]:  # ``doBackOff`` sees only the exit before the kill
+            self._exits[process] += 1
         with self._lock:
             if self._should_replace(process, child):
                 self.start(process)
@@ -133,6 +142,7 @@ class Kubelet:
                 failures_left -= 1
         consequence = f"SIGTERM, and SIGKILL after {GRACE_SECONDS} s"
         self._journal.note(f"{process} fails its liveness probe: {consequence}")
+        self._failed_probe.add(child)
         child.terminate()
         _kill_after_grace_period(child)
 

@@ -26,12 +26,17 @@ def address_of(machine: int) -> str:
     return f"192.0.2.{10 + machine}"
 
 
+def machine_of_node(node: int) -> int:
+    return 20 + node
+
+
 @dataclass(frozen=True)
 class Layout:
     """Host N is machine N. With external etcd, its member runs on machine 10 + N."""
 
     topology: Topology
     hosts: tuple[int, ...]
+    nodes: tuple[int, ...] = ()
 
     @property
     def members(self) -> range:
@@ -46,7 +51,7 @@ class Layout:
 
     @property
     def machines(self) -> list[int]:
-        return sorted({self.machine_of(process) for process in self.processes})
+        return sorted({*map(self.machine_of, self.processes), *map(machine_of_node, self.nodes)})
 
     def machine_of(self, process: Process) -> int:
         if process.component == "etcd" and self.topology == "external":

@@ -8,19 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from tools.real_control_plane.layout import PEER_PORT, RECORDER_ADDRESS, address_of
+from tools.real_control_plane.layout import PEER_PORT, RECORDER_ADDRESS, address_of, machine_of_node
+from tools.real_nodes.cluster import create_hub
 from tools.real_nodes.processes import STATE, shell
 
 
 def create_network(machines: Iterable[int]) -> None:
-    shell(f"""
-        mount -t tmpfs none /run
-        mkdir {STATE}
-        ip link set lo up
-        ip link add hub address 02:00:00:00:01:00 type bridge
-        ip address add {RECORDER_ADDRESS}/24 dev hub
-        ip link set hub up
-    """)
+    create_hub(RECORDER_ADDRESS)
     for machine in machines:
         name = f"host{machine}"
         shell(f"""
@@ -64,10 +58,24 @@ def drop_everywhere(rules: Collection[str]) -> None:
 
 
 def end_cuts() -> None:
-    shell("nft flush ruleset")
+    _delete_table("cuts")
 
 
-def _add_rules(hooks: Iterable[str], rules: Collection[str]) -> None:
+def cut_node(node: int) -> None:
+    """Only TCP is dropped, so that the node's containers can still report to the recorder."""
+    rules = cut_rules([machine_of_node(node)], "both", peers_only=False)
+    _add_rules(["input", "output"], [f"ip protocol tcp {rule}" for rule in rules], f"n{node}")
+
+
+def heal_node(node: int) -> None:
+    _delete_table(f"n{node}")
+
+
+def _delete_table(table: str) -> None:
+    shell(f"nft 'add table bridge {table}; delete table bridge {table}'")
+
+
+def _add_rules(hooks: Iterable[str], rules: Collection[str], table: str = "cuts") -> None:
     body = "; ".join(rules)
     chains = [f"chain {hook} {{ type filter hook {hook} priority 0; {body}; }};" for hook in hooks]
-    shell(f"nft 'table bridge cuts {{ {' '.join(chains)} }}'")
+    shell(f"nft 'table bridge {table} {{ {' '.join(chains)} }}'")

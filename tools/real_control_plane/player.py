@@ -6,10 +6,11 @@ import os
 import shutil
 import socket
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import partial
 
 from tools.real_control_plane import network, steps
-from tools.real_control_plane.api import names_in
+from tools.real_control_plane.api import ApiClient, names_in
 from tools.real_control_plane.cluster import Cluster
 from tools.real_control_plane.commands import QUOTA_BYTES, data_directory
 from tools.real_control_plane.etcd import EtcdError
@@ -17,6 +18,7 @@ from tools.real_control_plane.etcdctl import BUMP_OPTIONS
 from tools.real_control_plane.layout import RECORDER_ADDRESS, Process
 from tools.real_control_plane.probes import SPARE_OBJECT, WRITES, WRITES_IN_ETCD, Probes
 from tools.real_control_plane.scenario import Roles
+from tools.real_nodes.processes import in_background, wait_for
 
 _WEBHOOKS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 _WEBHOOK_PORT = 8443
@@ -57,6 +59,11 @@ class Player:
                     self._note(f"etcd{member} loses its data")
             case steps.Restore():
                 self._restore(step.bump)
+            case steps.NodeStep():
+                self._play_node_step(step)
+            case steps.Scale():
+                request = partial(self._cluster.nodes.scale, step.replicas)
+                in_background(self._retry, request, f"web is scaled to {step.replicas}")
             case steps.HangWebhook():
                 self._hang_webhook(step)
             case steps.DeleteWebhook():
@@ -131,6 +138,31 @@ class Player:
             case _:
                 raise NotImplementedError(step)
 
+    def _play_node_step(self, step: steps.NodeStep) -> None:
+        nodes, node = self._cluster.nodes, step.node
+        match step:
+            case steps.CrashContainer():
+                nodes.crash_containers(node)
+            case steps.PowerOffNode():
+                nodes.power_off(node)
+            case steps.CutNode():
+                network.cut_node(node)
+                self._note(f"n{node} is cut from the balancer")
+            case steps.HealNode():
+                network.heal_node(node)
+                self._note(f"n{node} reaches the balancer again")
+            case steps.PauseServerOf():
+                self._kubelet.pause(Process("api", self._cluster.balancer.route_of(node)))
+            case steps.DeletePod():
+                request = partial(nodes.delete_pod, node)
+                in_background(self._retry, request, f"a user deletes the pod on n{node}")
+            case _:
+                raise NotImplementedError(step)
+
+    def _retry(self, request: Callable[[ApiClient], bool], text: str) -> None:
+        wait_for(text, lambda: request(self._probes.healthiest_api()))
+        self._note(text)
+
     def _remember_for_heal(self, process: Process) -> None:
         if self._kubelet.is_wanted(process):
             self._ended.add(process)
@@ -151,8 +183,13 @@ class Player:
 
     def _cut(self, step: steps.Cut) -> None:
         machines = self._machines(step)
-        network.drop_between_machines(network.cut_rules(machines, step.direction, step.peers_only))
-        others = "its etcd peers only" if step.peers_only else "the other hosts"
+        rules = network.cut_rules(machines, step.direction, step.peers_only)
+        if step.from_clients:
+            network.drop_everywhere(rules)
+            others = "everything"
+        else:
+            network.drop_between_machines(rules)
+            others = "its etcd peers only" if step.peers_only else "the other hosts"
         direction = "" if step.direction == "both" else f", {step.direction} only"
         self._note(f"{_group_name(machines)} is cut from {others}{direction}")
 

@@ -6,7 +6,7 @@ import itertools
 import time
 from collections.abc import Callable
 
-from tools.real_control_plane.balancer import Balancer
+from tools.real_control_plane.api import ApiClient
 from tools.real_control_plane.cluster import Cluster
 from tools.real_control_plane.etcd import EtcdError
 from tools.real_control_plane.journal import OK
@@ -37,7 +37,10 @@ _REPLICA_SET: Json = {
         "selector": {"matchLabels": {"app": "probe"}},
         "template": {
             "metadata": {"labels": {"app": "probe"}},
-            "spec": {"containers": [{"name": "probe", "image": "none"}]},
+            "spec": {
+                "containers": [{"name": "probe", "image": "none"}],
+                "nodeSelector": {"no-node": "has-this-label"},
+            },
         },
     },
 }
@@ -51,17 +54,18 @@ class Probes:
         }
         self._cluster = cluster
         self._journal = cluster.journal
-        self._balancer = Balancer(hosts, cluster.journal)
+        self._balancer = cluster.balancer
         self._numbers = itertools.count()
         self._last_write = dict.fromkeys(hosts, 0.0)
         self._holders: dict[Component, str] = {}
         self._member = hosts[-1]
 
     def start(self) -> None:
-        self._create("/api/v1/namespaces", {"metadata": {"name": "writes"}})
-        self._create(READS, {"metadata": {"name": "fixed"}})
-        self._create(READS, {"metadata": {"name": "spare"}})
-        self._create("/apis/apps/v1/namespaces/default/replicasets", _REPLICA_SET)
+        create = self._cluster.apis[1].create
+        create("/api/v1/namespaces", {"metadata": {"name": "writes"}})
+        create(READS, {"metadata": {"name": "fixed"}})
+        create(READS, {"metadata": {"name": "spare"}})
+        create("/apis/apps/v1/namespaces/default/replicasets", _REPLICA_SET)
         for host in self._cluster.layout.hosts:
             _on_schedule(0.5, self._write, host)
             for name in _READ_PROBES:
@@ -70,6 +74,8 @@ class Probes:
             _in_turn(1, self.watchers[host].follow)
         _on_schedule(1, self._delete_pod)
         _on_schedule(1, self._note_lease_holders)
+        if self._cluster.layout.nodes:
+            _in_turn(1, self._observe_nodes)
 
     def is_steady(self) -> bool:
         """Whether everything has worked for 3 s, apart from API servers that a step has ended."""
@@ -80,13 +86,14 @@ class Probes:
         recent = self._journal.sent_between(time.time() - 4, time.time() - 1)
         if any(each.outcome != OK for each in recent if not each.probe.endswith(ignored)):
             return False
+        if not self._cluster.nodes.are_steady():
+            return False
         expected = {"schedule", *(f"watch@{host}" for host in wanted)}
         return expected <= {each.probe for each in recent} and wanted <= self._balancer.rotation
 
-    def _create(self, path: str, obj: Json) -> None:
-        answer = self._cluster.apis[1].ask("POST", path, obj)
-        if not answer.is_ok:
-            raise RuntimeError(f"POST {path}: {answer.outcome}")
+    def healthiest_api(self) -> ApiClient:
+        """Return a client of the API server that has most recently stored a write."""
+        return self._cluster.apis[max(self._last_write, key=self._last_write.__getitem__)]
 
     def _write(self, host: int) -> None:
         sample = self._journal.begin(f"write@{host}")
@@ -107,7 +114,6 @@ class Probes:
         sample = self._journal.begin(f"readyz@{host}")
         answer = self._cluster.apis[host].ask("GET", "/readyz", timeout=5)
         self._journal.finish(sample, answer.outcome)
-        self._balancer.count_check(host, answer.is_ok)
 
     def _delete_pod(self) -> None:
         """Delete it in etcd itself, so that no API server stands in the probe's way."""
@@ -124,9 +130,11 @@ class Probes:
             if b"Unschedulable" in pod:
                 self._journal.succeed("schedule")
 
+    def _observe_nodes(self) -> None:
+        self._cluster.nodes.observe(self.healthiest_api())
+
     def _note_lease_holders(self) -> None:
-        healthiest = max(self._last_write, key=self._last_write.__getitem__)
-        for component, holder in self._cluster.lease_holders(healthiest).items():
+        for component, holder in self._cluster.lease_holders(self.healthiest_api().host).items():
             if self._holders.get(component) != holder:
                 self._holders[component] = holder
                 self._journal.note(f"the {component} Lease is held by {holder or 'nobody'}")

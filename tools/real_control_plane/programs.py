@@ -1,4 +1,4 @@
-"""Fetch etcd, and copy the programs to where the cluster's user can read them.
+"""Fetch etcd, HAProxy and nft, and copy the programs to where the cluster's user can read them.
 
 The API server needs the watch progress of etcd 3.5.13 or later. Debian 13 has 3.5.16, and its
 binaries also run on Debian 12.
@@ -11,20 +11,37 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from tools.real_nodes import programs as node_programs
 from tools.real_nodes.isolation import Refused
-from tools.real_nodes.programs import BUILD, KUBERNETES, SYSTEM_PATH, make_readable, unpack_debian
+from tools.real_nodes.programs import BUILD, SYSTEM_PATH, make_readable, unpack_debian
 
-_ETCD = BUILD / "real-control-plane"
-_ETCD_PROGRAMS = ("etcd", "etcdctl", "etcdutl")
-_KUBERNETES_PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
-_SYSTEM_PROGRAMS = {"ip": "iproute2", "nft": "nftables", "openssl": "openssl", "python3": "python3"}
+_ROOT = BUILD / "real-control-plane"
+_PROGRAMS = ("bin/etcd", "bin/etcdctl", "bin/etcdutl", "sbin/haproxy", "sbin/nft")
+_PACKAGES = (
+    "haproxy",
+    "libedit2",
+    "libjansson4",
+    "liblua5.3-0",
+    "libnftables1",
+    "libopentracing-c-wrapper0",
+    "libopentracing1",
+    "nftables",
+)
+_SYSTEM_PROGRAMS = {"gcc": "gcc", "ip": "iproute2", "openssl": "openssl", "python3": "python3"}
 
 _DEBIAN_RELEASE = "trixie"
 _KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
 
 def fetch_programs() -> None:
-    """Unpack etcd under build/, from the system's Debian mirror. apt's own lists do not change."""
+    """Unpack all programs under build/. Installing them would start their services."""
+    node_programs.fetch_programs()
+    unpack_debian(_PACKAGES, _ROOT)
+    _fetch_etcd()
+
+
+def _fetch_etcd() -> None:
+    """Use the system's Debian mirror. apt's own lists do not change."""
     query = ["apt-get", "indextargets", "--format=$(REPO_URI)", "Label: Debian"]
     mirrors = subprocess.check_output(query, text=True).split()
     if not mirrors:
@@ -41,29 +58,27 @@ def fetch_programs() -> None:
         ]
         subprocess.run(["apt-get", *options, "update"], check=True)
         packages = [f"etcd-server/{_DEBIAN_RELEASE}", f"etcd-client/{_DEBIAN_RELEASE}"]
-        unpack_debian(packages, _ETCD, options)
+        unpack_debian(packages, _ROOT, options)
 
 
 def stage(folder: Path) -> dict[str, str]:
     """Fill an empty folder with all that the cluster needs. Return the cluster's environment."""
     _require_programs()
-    binaries = folder / "bin"
-    binaries.mkdir()
-    for name in _KUBERNETES_PROGRAMS:
-        shutil.copy(KUBERNETES / name, binaries)
-    for name in _ETCD_PROGRAMS:
-        shutil.copy(_ETCD / "usr/bin" / name, binaries)
-    for package in ("real_nodes", "real_control_plane"):
-        shutil.copytree(Path(__file__).parents[1] / package, folder / "tools" / package)
+    environment = node_programs.stage_kubernetes(folder)
+    for name in _PROGRAMS:
+        shutil.copy(_ROOT / "usr" / name, folder / "bin")
+    libraries = _ROOT / "usr/lib/x86_64-linux-gnu"
+    shutil.copytree(libraries, environment["LD_LIBRARY_PATH"], symlinks=True, dirs_exist_ok=True)
+    shutil.copytree(Path(__file__).parent, folder / "tools/real_control_plane")
     make_readable(folder)
-    return {"PATH": f"{binaries}:{SYSTEM_PATH}", "PYTHONPATH": str(folder)}
+    return environment
 
 
 def _require_programs() -> None:
-    if not (KUBERNETES / "kube-apiserver").exists():
-        raise Refused("kube-apiserver is missing; run `make programs`")
-    if not (_ETCD / "usr/bin/etcd").exists():
-        raise Refused("etcd is missing; run `python -m tools.real_control_plane fetch`")
+    for name in _PROGRAMS:
+        if not (_ROOT / "usr" / name).exists():
+            fix = "run `python -m tools.real_control_plane fetch`"
+            raise Refused(f"{Path(name).name} is missing; {fix}")
     for program, package in _SYSTEM_PROGRAMS.items():
         if shutil.which(program, path=SYSTEM_PATH) is None:
             raise Refused(f"{program} is missing; run `apt-get install {package}`")

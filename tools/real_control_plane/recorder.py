@@ -18,11 +18,14 @@ from tools.real_control_plane.recording import Event, Recording
 from tools.real_control_plane.scenario import Before, Scenario
 from tools.real_nodes.processes import OUTPUT, wait_for
 
-RECOVERY_SECONDS = 150
+RECOVERY_SECONDS = 400
+"""Longer than the longest restart back-off, which is 300 s."""
+
+_VERSION_COMMANDS = (("kube-apiserver", "--version"), ("etcd", "--version"), ("haproxy", "-v"))
 
 
 def record(scenario: Scenario) -> Recording:
-    cluster = Cluster(Layout(scenario.topology, scenario.numbers))
+    cluster = Cluster(scenario)
     probes = Probes(cluster)
     probes.start()
     before = _arrange(cluster, probes, scenario.arrangement().leader)
@@ -48,7 +51,7 @@ def record(scenario: Scenario) -> Recording:
         scenario=scenario.name,
         what=scenario.what,
         topology=scenario.topology,
-        versions=[_version_of("kube-apiserver"), _version_of("etcd")],
+        versions=[_first_line(*command) for command in _VERSION_COMMANDS],
         load=[round(first_load, 1), round(os.getloadavg()[0], 1)],
         seconds=round(end - zero),
         before=before,
@@ -66,7 +69,12 @@ def _arrange(cluster: Cluster, probes: Probes, leader: int) -> Before:
     time.sleep(5)  # etcd refuses a new member until all members have been connected for 5 s
     wait_for("a steady control plane", probes.is_steady)
     holders = wait_for("the Leases", lambda: cluster.lease_holders(1))
-    return Before(cluster.leader(), _host_in(holders["manager"]), _host_in(holders["scheduler"]))
+    return Before(
+        leader=cluster.leader(),
+        manager=_host_in(holders["manager"]),
+        scheduler=_host_in(holders["scheduler"]),
+        routes=tuple(map(cluster.balancer.route_of, cluster.layout.nodes)),
+    )
 
 
 def _host_in(identity: str) -> int:
@@ -92,5 +100,6 @@ def _elections(layout: Layout) -> Iterator[tuple[float, str]]:
             yield datetime.fromisoformat(stamp).timestamp(), f"etcd{member} leads term {term}"
 
 
-def _version_of(program: str) -> str:
-    return subprocess.check_output([program, "--version"], text=True).splitlines()[0]
+def _first_line(*command: str) -> str:
+    """Leave out the address of its web site, which HAProxy prints after a dash."""
+    return subprocess.check_output(command, text=True).splitlines()[0].partition(" - ")[0]

@@ -5,6 +5,7 @@
 - ``get@N``, ``list@N``, ``cached-list@N`` and ``readyz@N`` read every 2 s. A cached list has
   ``resourceVersion=0``.
 - ``watch@N`` has the events that an informer receives.
+- ``heartbeat@N`` has the renewals of the Lease of node N.
 - ``reconcile`` and ``schedule``: a ReplicaSet's pod is deleted in etcd every second. A controller
   manager replaces it, and a scheduler marks it as unschedulable. A success is the deletion of such
   a pod, so a pod from before an outage of etcd can split one gap into two.
@@ -23,6 +24,9 @@ from typing import NamedTuple
 from tools.real_control_plane.scenario import Before, Topology
 from tools.real_nodes.scenario import Json
 
+FORMAT = 2
+"""Format 1 has no ``format`` field and no nodes. Its balancer was a script that read /readyz."""
+
 SLOW = "ok, but slow"
 """The failure of a request that succeeded after more than 2 s, often because it hung."""
 
@@ -38,7 +42,7 @@ class Event(NamedTuple):
 
 
 class Gap(NamedTuple):
-    """A period without a success: over 1 s for writes, and over 3.5 s for other probes."""
+    """A period without a success: over 1 s for writes, 12 s for heartbeats, and otherwise 3.5 s."""
 
     start: float
     end: float
@@ -105,6 +109,11 @@ class Recording:
     events: list[Event]
     probes: dict[str, Probe]
     step_times: list[float] = field(default_factory=list)
+    format: int = FORMAT
+
+    @property
+    def has_real_balancer(self) -> bool:
+        return self.format > 1
 
     def probe(self, name: str) -> Probe:
         """Return a probe's result, which is empty if nothing went wrong."""
@@ -124,11 +133,16 @@ class Recording:
 
 
 def parse_recording(text: str) -> Recording:
+    """Raises ``ValueError`` for a newer format."""
     row = json.loads(text)
+    version = row.get("format", 1)
+    if version > FORMAT:
+        raise ValueError(f"the recording has format {version}; expected at most {FORMAT}")
     before = Before(
         leader=row["before"]["etcd leader"],
         manager=row["before"]["manager Lease"],
         scheduler=row["before"]["scheduler Lease"],
+        routes=tuple(row["before"].get("kubelets' API servers", ())),
     )
     return Recording(
         scenario=row["scenario"],
@@ -143,6 +157,7 @@ def parse_recording(text: str) -> Recording:
         events=[Event(*each) for each in row["events"]],
         probes={name: _parse_probe(each) for name, each in row["probes"].items()},
         step_times=row.get("step times", []),
+        format=version,
     )
 
 
@@ -154,6 +169,7 @@ def _parse_probe(row: Json) -> Probe:
 
 def format_recording(recording: Recording) -> str:
     row: Json = {
+        "format": recording.format,
         "scenario": recording.scenario,
         "what": recording.what,
         "topology": recording.topology,
@@ -164,6 +180,7 @@ def format_recording(recording: Recording) -> str:
             "etcd leader": recording.before.leader,
             "manager Lease": recording.before.manager,
             "scheduler Lease": recording.before.scheduler,
+            "kubelets' API servers": list(recording.before.routes),
         },
         "acknowledged but lost": recording.acknowledged_but_lost,
         "unacknowledged but stored": recording.unacknowledged_but_stored,
@@ -172,6 +189,8 @@ def format_recording(recording: Recording) -> str:
     }
     if recording.step_times:
         row["step times"] = recording.step_times
+    if recording.format == 1:
+        del row["format"], row["before"]["kubelets' API servers"]
     return _format(row, "") + "\n"
 
 

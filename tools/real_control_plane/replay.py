@@ -6,10 +6,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import product, zip_longest
 
+import yaml
+
 from tools.real_control_plane import steps, summary
 from tools.real_control_plane.player import compare_view
 from tools.real_control_plane.recording import Event, Recording
 from tools.real_control_plane.scenario import Before, Scenario
+from tools.real_control_plane.simulated_nodes import manifests_of
 from tools.real_control_plane.simulated_probes import CONTROLLERS, SimulatedProbes
 from wavetank import ControlPlaneConfig
 from wavetank.stateful import EtcdAnswer, FullMachine
@@ -18,10 +21,12 @@ CORRUPTION_CHECK_SECONDS = 7
 """How long a restored member waits for each peer at its start. The model has no such check."""
 
 OBSERVED_SECONDS = 45
-"""For how long a run is compared after its last step."""
+"""For how long after its last step a run is compared, if the real one never became steady."""
 
 _QUOTA_BYTES = 4 * 2**20
 _FILLER_BYTES = 2**20
+_MANAGER_CONTROLLERS = (CONTROLLERS["manager"], "node-lifecycle-controller")
+"""Those whose work the probes observe."""
 
 Fault = tuple[str | int, ...]
 
@@ -29,11 +34,16 @@ Fault = tuple[str | int, ...]
 def simulate(
     scenario: Scenario, recording: Recording, start: Callable[..., FullMachine]
 ) -> Recording:
-    """Return the model's run from the recording's start. ``start`` takes a machine's options."""
+    """Return the model's run from the recording's start.
+
+    ``start`` takes the text of the manifests, and a machine's options.
+    """
+    routes = {f"n{node}": f"cp{host}" for node, host in enumerate(recording.before.routes, 1)}
     topology = ControlPlaneConfig(
-        hosts=scenario.hosts, etcd=scenario.topology, quota=str(_QUOTA_BYTES)
+        hosts=scenario.hosts, etcd=scenario.topology, quota=str(_QUOTA_BYTES), routes=routes
     )
-    cluster = start(machine=FullMachine, control_plane=topology)
+    manifests = yaml.safe_dump_all(manifests_of(scenario))
+    cluster = start(manifests, machine=FullMachine, control_plane=topology)
     _arrange(cluster, scenario, recording.before)
     player = _Player(cluster, scenario, recording)
     probes = player.probes
@@ -47,7 +57,9 @@ def simulate(
             probes.run_to(end or probes.now + step.seconds)
         else:
             player.play(step)
-    compared = min(recording.seconds, probes.now + OBSERVED_SECONDS)
+    compared = recording.seconds
+    if recording.events_matching("is not steady"):
+        compared = min(compared, probes.now + OBSERVED_SECONDS)
     probes.run_to(min(compared, probes.now + 3))
     while probes.now < compared and not probes.is_steady():
         probes.run_to(probes.now + 1)
@@ -66,15 +78,18 @@ def simulate(
     )
 
 
-def _process(component: str, host: int) -> str:
-    return CONTROLLERS[component] + (f"#{host}" if host > 1 else "")
+def _processes(component: str, host: int) -> list[str]:
+    """In the model, each controller of a manager is a process."""
+    names = _MANAGER_CONTROLLERS if component == "manager" else (CONTROLLERS[component],)
+    return [name + (f"#{host}" if host > 1 else "") for name in names]
 
 
 def _arrange(cluster: FullMachine, scenario: Scenario, before: Before) -> None:
     for component, holder in (("manager", before.manager), ("scheduler", before.scheduler)):
         for host in scenario.numbers if holder != 1 else ():
             if host != holder:
-                assert cluster.inject("crash_process", _process(component, host))
+                for process in _processes(component, host):
+                    assert cluster.inject("crash_process", process)
     cluster.run_for(20)
     cluster.heal()
     assert before.leader == 1 or cluster.etcdctl.move_leader(before.leader)
@@ -85,7 +100,7 @@ def _arrange(cluster: FullMachine, scenario: Scenario, before: Before) -> None:
 
 class _Player:
     def __init__(self, cluster: FullMachine, scenario: Scenario, recording: Recording) -> None:
-        self.probes = SimulatedProbes(cluster, scenario.numbers)
+        self.probes = SimulatedProbes(cluster, scenario)
         self._cluster, self._etcdctl = cluster, cluster.etcdctl
         self._scenario, self._recording = scenario, recording
         self._roles = scenario.roles(recording.before)
@@ -120,6 +135,13 @@ class _Player:
                 self._restore = step
                 for host in self._scenario.numbers:
                     self._inject(("crash", self._members[host]))
+            case steps.PauseServerOf():  # the model pauses an API server only with its host
+                server = self._cluster.state.api_server_of(f"n{step.node}")
+                self._inject(("pause_host", self._cluster.state.host_of(server)))
+            case steps.NodeStep():
+                self.probes.nodes.play(step)
+            case steps.Scale():
+                self.probes.nodes.scale(step.replicas)
             case steps.HangWebhook():
                 assert self._cluster.kubectl.apply(_hanging_webhook(step))
             case steps.DeleteWebhook():
@@ -153,19 +175,20 @@ class _Player:
             host for host in self._never_started if ("crash", self._members[host]) in self._faults
         }
 
-    def _crash_of(self, component: str, host: int) -> Fault:
+    def _crashes_of(self, component: str, host: int) -> list[Fault]:
         if component == "etcd":
-            return ("crash", self._members[host])
+            return [("crash", self._members[host])]
         if component == "api":
-            return ("crash_api_server", f"api-{host}")
-        return ("crash_process", _process(component, host))
+            return [("crash_api_server", f"api-{host}")]
+        return [("crash_process", process) for process in _processes(component, host)]
 
     def _play_process_step(self, step: steps.ProcessStep) -> None:
         hosts = self._roles.many(step.hosts)
         crashes = [
-            self._crash_of(component, host)
+            crash
             for host, component in product(hosts, step.components)
             if component == "etcd" or host in self._scenario.numbers
+            for crash in self._crashes_of(component, host)
         ]
         match step:
             case steps.Start():
@@ -207,6 +230,9 @@ class _Player:
     def _cut(self, step: steps.Cut) -> None:
         """The direction does not matter, because TCP needs both."""
         hosts = self._roles.many(step.hosts)
+        if step.from_clients:  # to all others, this looks like a power failure
+            self.play(steps.PowerOff(step.hosts, step.machine))
+            return
         if not step.peers_only and (len(hosts) == 1 or self._scenario.topology == "external"):
             for host in hosts:
                 self._inject(self._machine_fault("cut_host", step.machine, host))

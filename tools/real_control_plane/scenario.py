@@ -8,6 +8,9 @@ scheduler. A step names a host by its number, or by its role at the start:
 - ``follower1``, ``follower2``...: the remaining hosts, in order.
 - ``new1``, ``new2``: spare hosts, which can run only a member.
 - In a list of hosts, also ``all`` (without the spare ones) and ``others`` (all but the victim).
+
+Worker nodes are numbered from 1 too. Each has a kubelet, and one pod of the Deployment ``web``. The
+kubelet of node N starts on API server N, through the balancer. Further nodes begin again at 1.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ from tools.real_control_plane.steps import Host, Step
 Topology = Literal["stacked", "external"]
 
 MAX_HOSTS = 7
+MAX_NODES = 5
 SPARE_HOSTS = 2
 MAX_SECONDS = 900
 """The longest that the waits of a scenario may take together."""
@@ -37,11 +41,12 @@ class Victim:
 
 @dataclass(frozen=True)
 class Before:
-    """The hosts of the etcd leader and of the Lease holders, at second 0."""
+    """The hosts of the etcd leader, the Lease holders and each node's API server, at second 0."""
 
     leader: int
     manager: int
     scheduler: int
+    routes: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -72,7 +77,11 @@ class Roles:
 
 @dataclass(frozen=True)
 class Scenario:
-    """The input of a real run and of a simulated one. ``what`` describes it in a sentence."""
+    """The input of a real run and of a simulated one. ``what`` describes it in a sentence.
+
+    - ``toleration_seconds``: for how long the pods stay on a node that is not ready.
+    - ``static_pods``: real kubelets run the API servers. No step can then end or pause those.
+    """
 
     name: str
     what: str
@@ -80,10 +89,15 @@ class Scenario:
     steps: tuple[Step, ...]
     hosts: int = 3
     victim: Victim | None = None
+    nodes: int = 0
+    toleration_seconds: int = 300
+    static_pods: bool = False
 
     def __post_init__(self) -> None:
         if not 1 <= self.hosts <= MAX_HOSTS:
             raise ValueError(f"hosts: expected 1 to {MAX_HOSTS}, got {self.hosts}")
+        if self.nodes > MAX_NODES:
+            raise ValueError(f"nodes: expected at most {MAX_NODES}, got {self.nodes}")
         if self.hosts == 1 and self.victim not in (None, Victim(leases=True, leader=True)):
             raise ValueError("victim: the only host holds the Leases and leads etcd")
         waits = sum(step.seconds for step in self.steps if isinstance(step, steps.Wait))
@@ -99,6 +113,10 @@ class Scenario:
     def numbers(self) -> tuple[int, ...]:
         """The hosts of the control plane, without the spare ones."""
         return tuple(range(1, self.hosts + 1))
+
+    @property
+    def node_numbers(self) -> tuple[int, ...]:
+        return tuple(range(1, self.nodes + 1))
 
     def arrangement(self) -> Before:
         """Return the start that the recorder arranges. A recording has the one that it found."""
@@ -137,6 +155,8 @@ class Scenario:
     def _check_step(self, index: int) -> None:
         step = self.steps[index]
         roles = self.roles(self.arrangement())
+        if self.static_pods and _signals_api_server(step):
+            raise ValueError("with `static_pods`, only its kubelet ends or starts an API server")
         match step:
             case steps.ProcessStep() | steps.Cut() | steps.PowerOff() | steps.Wipe():
                 roles.many(step.hosts)
@@ -148,6 +168,15 @@ class Scenario:
                     raise ValueError(f"the spare host {step.at!r} has no API server")
             case steps.RequestStep():
                 roles.one(step.at)
+            case steps.NodeStep():
+                if step.node not in self.node_numbers:
+                    raise ValueError(f"unknown node {step.node}; `nodes` is {self.nodes}")
             case steps.Restore():
                 if not any(isinstance(each, steps.Snapshot) for each in self.steps[:index]):
                     raise ValueError("restore needs an earlier snapshot")
+
+
+def _signals_api_server(step: Step) -> bool:
+    if isinstance(step, steps.ProcessStep):
+        return "api" in step.components
+    return isinstance(step, steps.PowerOff | steps.PauseServerOf)

@@ -57,6 +57,7 @@ class Cut(Step):
     """Silently drop the packets between some machines and all others. Clients still reach both.
 
     - ``peers_only``: drop only the traffic between etcd members.
+    - ``from_clients``: also drop the traffic of the balancer and the probes.
     - ``direction``: drop only the packets to the machines (``inbound``), or from them. TCP needs
       its acknowledgements, so the other direction soon stalls too.
     """
@@ -65,6 +66,7 @@ class Cut(Step):
     peers_only: bool = False
     direction: Literal["both", "inbound", "outbound"] = "both"
     machine: Machine = "etcd"
+    from_clients: bool = False
 
 
 @dataclass(frozen=True)
@@ -76,7 +78,7 @@ class PowerOff(Step):
 
 
 class Heal(Step):
-    """End every cut and pause, and start every process that a step has ended."""
+    """End every cut and pause of a host, and start every process that a step has ended."""
 
 
 @dataclass(frozen=True)
@@ -199,6 +201,44 @@ class DeleteWebhook(Step):
     """Delete that webhook, through API server 1."""
 
 
+@dataclass(frozen=True)
+class NodeStep(Step):
+    """A fault of the worker node with this number."""
+
+    node: int
+
+
+class CrashContainer(NodeStep):
+    """Send SIGKILL to the node's containers."""
+
+
+class PowerOffNode(NodeStep):
+    """End all its processes silently. It never returns."""
+
+
+class CutNode(NodeStep):
+    """Silently drop the packets between its kubelet and the balancer, until ``heal_node``."""
+
+
+class HealNode(NodeStep):
+    """End that cut."""
+
+
+class PauseServerOf(NodeStep):
+    """Send SIGSTOP to the API server that its kubelet uses now. It continues at ``heal``."""
+
+
+class DeletePod(NodeStep):
+    """Delete one of its pods. The request is retried in the background until it succeeds."""
+
+
+@dataclass(frozen=True)
+class Scale(Step):
+    """Scale the Deployment. The request is retried in the background until it succeeds."""
+
+    replicas: int
+
+
 VERBS: dict[str, type[Step]] = {
     "wait": Wait,
     "crash": Crash,
@@ -226,4 +266,11 @@ VERBS: dict[str, type[Step]] = {
     "inspect": Inspect,
     "hang_webhook": HangWebhook,
     "delete_webhook": DeleteWebhook,
+    "crash_container": CrashContainer,
+    "power_off_node": PowerOffNode,
+    "cut_node": CutNode,
+    "heal_node": HealNode,
+    "pause_server_of": PauseServerOf,
+    "delete_pod": DeletePod,
+    "scale": Scale,
 }

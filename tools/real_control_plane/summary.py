@@ -11,7 +11,7 @@ from tools.real_control_plane.journal import OK, Sample
 from tools.real_control_plane.recording import SLOW, UNANSWERED, Failure, Gap, Probe
 
 SLOW_SECONDS = 2
-WRITE_GAP_SECONDS = 1
+GAP_SECONDS = {"write": 1, "heartbeat": 12}
 OTHER_GAP_SECONDS = 3.5
 
 LEAD_SECONDS = 2
@@ -34,7 +34,7 @@ def summarise(samples: Sequence[Sample], zero: float, end: float) -> dict[str, P
             group.append(sample)
     probes = {}
     for name, group in groups.items():
-        shortest = WRITE_GAP_SECONDS if name.startswith("write") else OTHER_GAP_SECONDS
+        shortest = GAP_SECONDS.get(name.partition("@")[0], OTHER_GAP_SECONDS)
         probe = Probe(len(group), _gaps(group, zero, end, shortest), _failures(group, zero, end))
         if probe.gaps or probe.failures:
             probes[name] = probe

@@ -99,7 +99,8 @@ def _change_drop_rules(command: str, node: str) -> None:
     """)
 
 
-def _prepare_namespaces() -> None:
+def create_hub(address: str) -> None:
+    """Hide the host's state folders, and create the bridge that the machines join."""
     for path in cgroup_mounts():
         subprocess.run(["mount", "-o", "remount,bind,ro", path], check=True)
     shell(f"""
@@ -107,8 +108,14 @@ def _prepare_namespaces() -> None:
         mkdir {STATE}
         ip link set lo up
         ip link add hub address 02:00:00:00:01:00 type bridge
-        ip address add {ADDRESS}/24 dev hub
+        ip address add {address}/24 dev hub
         ip link set hub up
+    """)
+
+
+def _prepare_namespaces() -> None:
+    create_hub(ADDRESS)
+    shell("""
         cd /proc/sys/net  # these belong to this network namespace
         echo 1 > ipv4/ip_forward
         echo 0 > ipv4/conf/all/send_redirects

@@ -48,7 +48,7 @@ def address_of(node: str) -> str:
 
 
 def pod_range_of(node: str) -> str:
-    return f"10.244.{node[1:]}.0/24"
+    return f"10.244.{node[-1]}.0/24"
 
 
 def restart_request_of(node: str) -> Path:
@@ -58,6 +58,14 @@ def restart_request_of(node: str) -> Path:
 
 def run_node(name: str) -> None:
     """Run until killed. The node's disk outlives that, as it outlives a power failure."""
+    start_runtime(name)
+    identity = (f"--kubeconfig={KUBECONFIG}", f"--hostname-override={name}")
+    spawn(f"{name}-kube-proxy", "kube-proxy", *identity, *_PROXY_FLAGS)
+    run_kubelet(name, f"--kubeconfig={KUBECONFIG}", f"--node-ip={address_of(name)}")
+
+
+def start_runtime(name: str) -> None:
+    """Mount the node's disk, and start containerd with the stub's images."""
     disk = STATE / name
     _write_configuration(name, disk)
     shell(f"""
@@ -73,11 +81,13 @@ def run_node(name: str) -> None:
     spawn(f"{name}-containerd", "containerd", f"--config={disk}/containerd.toml")
     wait_for("containerd", Path("/run/containerd/containerd.sock").exists)
     shell(f"ctr --namespace k8s.io images import --snapshotter native {STAGE}/images.tar")
-    identity = (f"--kubeconfig={KUBECONFIG}", f"--hostname-override={name}")
-    spawn(f"{name}-kube-proxy", "kube-proxy", *identity, *_PROXY_FLAGS)
-    flags = (*identity, f"--config={disk}/kubelet.json", f"--node-ip={address_of(name)}")
+
+
+def run_kubelet(name: str, *flags: str) -> None:
+    """Run until killed, and restart the kubelet on request."""
+    identity = (f"--hostname-override={name}", f"--config={STATE / name}/kubelet.json")
     while True:
-        kubelet = spawn(f"{name}-kubelet", "kubelet", *flags)
+        kubelet = spawn(f"{name}-kubelet", "kubelet", *identity, *flags)
         while not restart_request_of(name).exists():
             time.sleep(0.2)
             _reap_orphans()
