@@ -44,6 +44,15 @@ class ContainerImage(ApiStruct):
     size_bytes: int = json_field(0, absent=0)
 
 
+class ConditionStatus(str):
+    """The status of a condition as text. Only "True" is true, so that ``assert`` can test it."""
+
+    __slots__ = ()
+
+    def __bool__(self) -> bool:
+        return self == "True"
+
+
 @frozen
 class NodeStatus(ApiStruct):
     """The observed state of a Node.
@@ -60,10 +69,10 @@ class NodeStatus(ApiStruct):
     images: tuple[ContainerImage, ...] = ()
 
     @property
-    def ready(self) -> str:
+    def ready(self) -> ConditionStatus:
         """The status of the Ready condition: "True", "False", or "Unknown" if not reported."""
         found = condition(self.conditions, READY)
-        return "Unknown" if found is None else found.status
+        return ConditionStatus("Unknown" if found is None else found.status)
 
 
 @frozen

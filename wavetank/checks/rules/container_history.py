@@ -214,8 +214,9 @@ def _failing_probes(history: ContainerHistory) -> Iterator[_Symptom]:
         for each in _recent_failures(history)
         if each.probe != STARTUP and not history.is_during_startup(each)
     )
+    fatal = _fatal_failures(history)  # ``_restarts`` reports that probe
     for each in totals_by_probe(filter(_is_hourly, abnormal)):
-        if each.count >= MIN_PROBE_FAILURES:
+        if each.count >= MIN_PROBE_FAILURES and (fatal is None or fatal.probe != each.probe):
             shortage = Shortage.PROBE_TIMEOUT if each.how == TIMES_OUT else None
             risk = "being restarted" if each.probe == LIVENESS else "getting no requests"
             text = f"risks {risk}: {_describe_failures(each)}"

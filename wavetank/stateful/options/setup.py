@@ -233,7 +233,11 @@ def _build_machine_setup(
         has_config = defect is not None and defect.model == model.name and defect.config
         config = defect.config if defect and has_config else model.config()
     if not isinstance(config, model.config):
-        raise BadInput(f"config: expected a {model.config.__name__}, found {config!r:.60}")
+        found = f"{config!r:.60}"
+        if isinstance(config, KubeConfig):
+            found = "a KubeConfig"
+            found += "; write FullConfig(kube=KubeConfig(...))" if model.name == "full" else ""
+        raise BadInput(f"config: expected a {model.config.__name__}, found {found}")
     has_cluster = cluster_config(config) is not None
     # A mistake in this option must not wait for a failure.
     fix_seconds_given(read_option(machine, "fix_seconds"))
