@@ -12,6 +12,7 @@ from wavetank.checks.runner import check_manifests
 from wavetank.cli import main
 from wavetank.cli.check_table import EnvironmentPrinter
 from wavetank.engine.answers import Answer, Answers, Question
+from wavetank.engine.questions import answer_questions
 from wavetank.manifests.read import read_manifests_text
 
 WEB = "Service default/web"
@@ -20,7 +21,7 @@ QUICK = ("--steps=1", "--no-save", "--no-timelines", "--no-patch")
 
 def table_of(objects=None, assumed="start-up 30 s", service=WEB, **fields):
     manifests = read_manifests_text([("app.yaml", as_text(objects or app()))])
-    answers = tuple(Answer(service, each, **fields) for each in Question)
+    answers = tuple(Answer(service, each, assumed=(assumed,), **fields) for each in Question)
     return AnswerTable.of(Answers(answers, (assumed,)), (), manifests)
 
 
@@ -41,6 +42,17 @@ def test_environments_share_a_row_only_if_they_agree():
     assert entry["drain"]["answer"] == "down 40 s"
     answers = {each["name"]: each["drain"]["answer"] for each in entry["environments"]}
     assert answers == {"prod": "survives", "dev": "down 40 s", "staging": "survives"}
+
+
+@pytest.mark.slow
+def test_the_assumed_ranges_are_true_of_every_service():
+    quick = app("cache", fields={"livenessProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 5}})
+    objects = [*quick, *app("api"), *app("web")]
+    manifests = read_manifests_text([("app.yaml", as_text(objects))])
+    table = AnswerTable.of(answer_questions(manifests, questions=[Question.DRAIN]), (), manifests)
+    line = next(table.describe_assumptions())
+    assert line.startswith("assumed: start-up 0 to 30 s, shutdown")
+    assert line.endswith("; but for cache: start-up 0 to 10 s")
 
 
 def test_environments_that_differ_only_in_their_namespace_share_a_row():

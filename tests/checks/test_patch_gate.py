@@ -74,6 +74,16 @@ def test_the_only_pod_of_a_chart_gets_only_a_sleep(wavetank, helm):
 
 
 @pytest.mark.slow
+def test_a_values_file_that_conflicts_with_the_new_one_is_named(wavetank, helm):
+    write_chart({"lifecycle": {}, "affinity": {}}, container=PROBED | {"lifecycle": "=lifecycle"})
+    guard = '{{ if and .Values.drain .Values.lifecycle }}{{ fail "choose one" }}{{ end }}'
+    write({"chart/templates/guard.yaml": guard, "chart/ci/other-values.yaml": "other: true"})
+    write({"chart/ci/drain-values.yaml": "drain: true"})
+    output = wavetank("check", "chart", "--steps", "1").stdout
+    assert "does not render if you combine it with: chart/ci/drain-values.yaml\n" in output
+
+
+@pytest.mark.slow
 def test_a_change_that_gains_nothing_is_left_out(wavetank, monkeypatch):
     write({"app.yaml": as_yaml([small.workload(PROBED), small.service()])})
     useless = Edit("Deployment default/web", "spec.revisionHistoryLimit", 3)

@@ -10,7 +10,7 @@ from tests.checks.small_inputs import as_text, budget, container, node, service,
 from tests.docs.output import assert_documented
 from wavetank.checks.answer_table import AnswerTable, Cell, ServiceRow
 from wavetank.cli import main
-from wavetank.engine.answers import NO_ZONES, Answer, Answers, Question
+from wavetank.engine.answers import FAILED_START, NO_ZONES, Answer, Answers, Question
 from wavetank.engine.question_conditions import ON_ONE_NODE, Condition
 from wavetank.engine.questions import answer_questions
 from wavetank.manifests import Manifests
@@ -24,6 +24,7 @@ GRACEFUL = {
     "lifecycle": {"preStop": {"sleep": {"seconds": 5}}},
 }
 PORTS = [{"containerPort": 80}]
+CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 REGRESSION = "availability-regression"
 
 
@@ -71,6 +72,7 @@ def compared(old, new, question=Question.DRAIN):
         ({}, {"unfinished": "blocked"}, "survives → blocked", True),
         ({}, {"undecided": "why"}, "survives → undecided", False),
         ({"undecided": "why"}, {"down_seconds": 40}, "undecided → down 40 s", False),
+        ({"undecided": FAILED_START}, {"down_seconds": 40}, "undecided → down 40 s", True),
         ({"down_seconds": 34}, {"down_seconds": 50}, "down 34 s → down 50 s", False),
         ({"down_seconds": 34}, {"down_seconds": 420}, "down 34 s → down 7 min", True),
         ({"down_seconds": 420}, {"down_seconds": 480}, "down 7 min → down 8 min", False),
@@ -166,7 +168,7 @@ def test_the_table_says_if_it_assumes_open_ports_after_sigterm(declared, is_stat
     annotations = {f"{BEHAVIOUR_ANNOTATION_PREFIX}web": declared}
     objects[0]["spec"]["template"]["metadata"]["annotations"] = annotations
     manifests = read_manifests_text([("app.yaml", as_text(objects))])
-    answers = Answers((Answer("Service default/web", Question.ROLLOUT),), ("durations",))
+    answers = Answers((Answer("Service default/web", Question.ROLLOUT, assumed=("x",)),))
     table = AnswerTable.merged([AnswerTable.of(answers, (), manifests)])
     scope = "\n".join(table.describe_scope())
     assert ("after SIGTERM, which most servers do not: web;" in scope) is is_stated
@@ -236,6 +238,44 @@ def test_fewer_replicas_that_now_fit_on_one_generated_node_are_no_regression():
     assert "only the size of the generated nodes separates the pods of web" in base.describe_scope()
     (cell,) = table(4).compared_with(base, {}).rows[0].cells
     assert (cell.text, cell.is_regression) == ("survives → down 7 min if on one node", False)
+
+
+@pytest.mark.parametrize(("has_class", "is_regression"), [(False, False), (True, True)])
+def test_a_stateful_set_may_also_survive_only_by_the_size_of_the_nodes(has_class, is_regression):
+    objects = app(replicas=10)
+    objects[0]["kind"] = "StatefulSet"
+    claim = {"metadata": {"name": "data"}, "spec": CLAIM}
+    objects[0]["spec"]["volumeClaimTemplates"] = [claim]
+    if has_class:
+        header = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass"}
+        objects.append(header | {"metadata": {"name": "disk"}, "provisioner": "example.com/disk"})
+    manifests = read_manifests_text([("app.yaml", as_text(objects))])
+    base = table_of(compared({}, {})._replace(manifests=manifests))
+    (cell,) = table_of(compared({}, down((PACKED, 40)))).compared_with(base, {}).rows[0].cells
+    assert cell.is_regression is is_regression
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("replicas", "mode", "condition"),
+    [(2, "Once", ""), (2, "Many", "on one node"), (1, "Once", ""), (1, "Many", "at HPA minimum")],
+)
+def test_pods_that_share_a_single_node_volume_need_no_bad_luck(replicas, mode, condition):
+    mounts = GRACEFUL | {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+    scaling = {"scaleTargetRef": target, "minReplicas": replicas, "maxReplicas": 5}
+    others = [
+        ("v1", "PersistentVolumeClaim", "data", CLAIM | {"accessModes": [f"ReadWrite{mode}"]}),
+        ("autoscaling/v2", "HorizontalPodAutoscaler", "web", scaling),
+    ]
+    objects = app(replicas=replicas, fields=mounts, volumes=volumes)
+    for version, kind, name, spec in others:
+        objects.append({"apiVersion": version, "kind": kind, "metadata": {"name": name}})
+        objects[-1]["spec"] = spec
+    manifests = read_manifests_text([("app.yaml", as_text(objects))])
+    (answer,) = answer_questions(manifests, questions=[Question.DRAIN])
+    assert [str(each) for each, _ in answer.outages] == [condition]
 
 
 @pytest.mark.slow

@@ -77,6 +77,21 @@ def test_a_condition_has_its_own_colour_and_fits_80_columns(terminal, capsys):
     assert out.count("if on") == 5
 
 
+def test_a_name_that_does_not_fit_its_column_has_its_own_line(terminal, capsys):
+    terminal(80, 25)
+    print_answer_table(changed_table("Service default/mastodon-streaming"), 80)
+    assert "mastodon-streaming (exposed)" in STYLE.sub("", capsys.readouterr().out).splitlines()
+
+
+def test_only_a_terminal_repeats_the_rows_of_environments(terminal, capsys):
+    table = changed_table("Service default/web").in_environment("prod")._replace(is_printed=True)
+    print_answer_table(table, 200)
+    assert not capsys.readouterr().out
+    terminal(200, 25)
+    print_answer_table(table, 200)
+    assert "web (exposed) in prod" in capsys.readouterr().out
+
+
 def test_a_log_keeps_each_cell_on_one_line(capsys):
     print_answer_table(changed_table("Service default/web"), 120)
     assert capsys.readouterr().out.count("survives → down 7 min") == len(Question)

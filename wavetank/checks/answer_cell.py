@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from wavetank.checks.findings import ManifestFinding
 from wavetank.engine.answers import (
+    FAILED_START,
     NO_ZONES,
     NOT_AT_MINIMUM,
     Answer,
@@ -21,6 +22,9 @@ from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.zone_nodes import required_zones
 
 ARROW = "→"
+
+_PARTLY_PLAYED = (NOT_AT_MINIMUM, FAILED_START)
+"""With these reasons, only some variants are undecided, so the gate compares the others."""
 
 
 class _Flaw(IntEnum):
@@ -86,7 +90,9 @@ class Cell(NamedTuple):
         """Whether it is worse than a decided answer of the base, by more than noise."""
         old = self.before
         new = self.answer
-        if old is None or old.undecided not in ("", NOT_AT_MINIMUM):
+        if old is None:
+            return False
+        if old.undecided and old.undecided not in _PARTLY_PLAYED:
             return False
         if self.is_in_one_zone:
             return _flaw(old) < _Flaw.STAYS_DOWN

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -78,6 +79,11 @@ class ServiceRow(NamedTuple):
     @property
     def answers(self) -> tuple[Answer, ...]:
         return tuple(each.answer for each in self.cells)
+
+    @property
+    def assumed(self) -> tuple[str, ...]:
+        """A phrase for the range of each duration, or none if nothing was played."""
+        return self.cells[0].answer.assumed
 
     @property
     def outcome(self) -> tuple[ServiceRole, tuple[str, ...]]:
@@ -292,9 +298,10 @@ class AnswerTable(NamedTuple):
 
     def describe_assumptions(self) -> Iterator[str]:
         """Yield what the answers of one environment have assumed."""
-        if not self.assumed:
+        played = [(name, row.assumed) for name, row in self.named_rows() if row.assumed]
+        if not played:
             return
-        yield f"assumed: {max(self.assumed, key=len)}"
+        yield f"assumed: {_describe_durations(played)}"
         if self.accepting:
             yield (
                 "assumed to accept new connections after SIGTERM, which most servers do not: "
@@ -314,6 +321,15 @@ class AnswerTable(NamedTuple):
             for row in table.rows:
                 entries[row.service].setdefault("environments", []).append(own | _encode_row(row))
         return list(entries.values())
+
+
+def _describe_durations(ranges: Sequence[tuple[str, tuple[str, ...]]]) -> str:
+    """Return the ranges of most Services, and then each other range with its Services' names."""
+    ((usual, _),) = Counter(own for _, own in ranges).most_common(1)
+    others = group_pairs((e, name) for name, own in ranges for e in own if e not in usual)
+    exceptions = [f"for {abbreviate_names(names)}: {phrase}" for phrase, names in others.items()]
+    text = ", ".join(usual)
+    return f"{text}; but {'; '.join(exceptions)}" if exceptions else text
 
 
 def _assumed_to_accept(workloads: Iterable[Workload]) -> Iterator[str]:

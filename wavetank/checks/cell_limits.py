@@ -38,18 +38,21 @@ def depends_on_node_size(answer: Answer, manifests: Manifests) -> bool:
         return False
     selections = selections_of(manifests)
     backends = selections.get(answer.service, ())
-    if len(backends) != 1 or _may_be_kept_apart(backends[0]):
+    if len(backends) != 1 or _may_be_kept_apart(backends[0], manifests):
         return False
     budgets = map(kind_and_key_of, manifests.of_kind("PodDisruptionBudget"))
     has_budget = any(backends[0] in selections[each] for each in budgets)
     return not (answer.question is Question.DRAIN and has_budget)
 
 
-def _may_be_kept_apart(workload: Workload) -> bool:
-    """Return whether a hard constraint, or a volume for each pod, may separate its pods."""
+def _may_be_kept_apart(workload: Workload, manifests: Manifests) -> bool:
+    """Return whether a hard constraint, or the input's storage, may separate its pods."""
     spec = workload.spec
-    constraints = anti_affinity_of(spec) or hard_spread_constraints(spec) or host_ports_of(spec)
-    return workload.kind != "Deployment" or bool(constraints)
+    if anti_affinity_of(spec) or hard_spread_constraints(spec) or host_ports_of(spec):
+        return True
+    if workload.kind == "StatefulSet" and workload.template_of.spec.volume_claim_templates:
+        return bool(manifests.of_kind("PersistentVolume") or manifests.of_kind("StorageClass"))
+    return workload.kind == "DaemonSet"
 
 
 def _gathers_if_cordoned(workload: Workload) -> bool:

@@ -20,6 +20,7 @@ from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe
 from wavetank.checks.locations import ObjectIndex, object_index
 from wavetank.checks.severities import ROUTINE_NOTES, service_has_one_pod
 from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.engine.acceptance.finding_ids import ONE_REPLICA
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import STDIN_NAME, format_location
@@ -69,9 +70,7 @@ def collect_notes(findings: Iterable[ManifestFinding], manifests: Manifests) -> 
     groups: dict[str, list[ManifestFinding]] = {}
     for each in findings:
         if each.weight is Severity.NOTE:
-            is_one_pod = each.type.id in SINGLE_POD_OUTAGE_EVENTS and (
-                each.type.id not in ROUTINE_NOTES or service_has_one_pod(each, manifests)
-            )
+            is_one_pod = _follows_from_one_pod(each, manifests)
             key = each.type.headline
             if Assumption.QUICK_HOOK in each.doubts:
                 key += " (conditional)"
@@ -83,6 +82,15 @@ def collect_notes(findings: Iterable[ManifestFinding], manifests: Manifests) -> 
             groups.setdefault(key, []).append(each)
     notes = [Note(tuple(group), is_one_pod=not key) for key, group in groups.items()]
     return sorted(notes, key=_is_routine)
+
+
+def _follows_from_one_pod(finding: ManifestFinding, manifests: Manifests) -> bool:
+    if finding.type.id not in SINGLE_POD_OUTAGE_EVENTS:
+        return False
+    if finding.type.id not in ROUTINE_NOTES:
+        return True
+    # The manifests may be those of another environment, in which the Service has more pods.
+    return ONE_REPLICA in finding.triggers or service_has_one_pod(finding, manifests)
 
 
 def _is_routine(note: Note) -> bool:

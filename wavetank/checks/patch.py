@@ -43,7 +43,7 @@ MAX_PATCHED_WORKLOADS = 50
 RENDERED = "is rendered from a chart or an overlay, and has only notes; omit --no-questions"
 NO_GAIN = "has no remedy that improves a cell or removes a finding"
 OUT_OF_STEPS = "the trials reached their step limit"
-NEEDS_GUESS = "has only remedies that need a guess, such as whether there are zones"
+NEEDS_GUESS = "has only remedies that need a guess"
 UNSAFE = "has no safe remedy"
 UNKNOWN_ZONES = "no spread over zones, since nothing shows that there are any; add your Nodes"
 
@@ -216,7 +216,7 @@ def plan_patch(
         parts = kept
     _plan_of(parts, plan, is_tried=gate is not None and asks_questions)
     _add_manual(plan, manual)
-    for each in parts:
+    for each in (*parts, *manual):
         if (reason := plan.left_over.pop(each.workload, "")).startswith(UNSAFE):
             plan.notes.append(f"for its other findings, {display_name(each.workload)} {reason}")
     return plan
@@ -228,7 +228,7 @@ def _proposed_parts(
     """Return what the findings call for, and record in the ``plan`` why a workload gets nothing."""
     parts: _Parts = {}
     seeds: dict[Workloads, Candidate] = {}
-    wanted: set[str] = set()
+    wanted: dict[str, PlannedFix] = {}
     for finding in findings:
         if (planned := finding.planned) is None or not (
             planned.candidate or finding.verified or Remedy.ACCEPT in finding.remedies
@@ -243,7 +243,7 @@ def _proposed_parts(
             elif reason := _why_not_edited(name, targets):
                 plan.refuse(name, reason)
             elif planned.candidate:
-                wanted.add(name)
+                wanted.setdefault(name, planned)
                 seed = seeds.get(targets, frozenset())
                 seeds[targets] = seed = _with_planned(seed, planned, name)
                 for change in (each for each in in_order(seed) if each.workload == name):
@@ -253,9 +253,14 @@ def _proposed_parts(
             elif finding.verified and name == finding.about:
                 parts[_Part(targets, name, own_edits=finding.verified)] = [finding]
     parts = _without(parts, ())
-    for name in sorted(wanted - {each.workload for each in parts}):
-        plan.refuse(name, NEEDS_GUESS)
+    for name in sorted(wanted.keys() - {each.workload for each in parts}):
+        plan.refuse(name, _describe_guess(wanted[name]))
     return parts
+
+
+def _describe_guess(planned: PlannedFix) -> str:
+    texts = (planned.targets.proposal(each).text for each in in_order(planned.candidate))
+    return f"{NEEDS_GUESS}: {', '.join(dict.fromkeys(texts))}"
 
 
 def _with_planned(seed: Candidate, planned: PlannedFix, name: str) -> Candidate:

@@ -91,9 +91,13 @@ def format_workloads(checked: CheckResult) -> str:
 
 def format_not_read(checked: CheckResult) -> str:
     """Return a clause such as ``10 remote releases and 1 file were not read``, or ""."""
-    nouns = {e.identity: f"remote {e.noun}" if e.is_remote else e.noun for e in checked.skipped}
+    parts = {each.identity: each for each in checked.skipped}.values()
+    remote = [each.noun for each in parts if each.is_remote]
+    nouns = [f"remote {each}" for each in remote]
+    local = (each.noun for each in parts if not each.is_remote)
+    nouns += (f"other {each}" if each in remote else each for each in local)
     verb = "was" if len(nouns) == 1 else "were"
-    return f"{_count_nouns(nouns.values())} {verb} not read" if nouns else ""
+    return f"{_count_nouns(nouns)} {verb} not read" if nouns else ""
 
 
 def describe_limits(checked: CheckResult) -> Iterator[str]:

@@ -187,7 +187,9 @@ def format_test_file(
         imports="import os\n\n" if _secret_variables(options, manifests) else "",
         service=literal(key, port),
         needs=needs,
-        inferred=indent("\n".join(_inferred_options(checked, values, options)), "    "),
+        inferred=indent(
+            "\n".join(_inferred_options(checked, values, options, row.assumed)), "    "
+        ),
     )
     for answer in (each for each in row.answers if each.undecided not in (NO_ZONES, ON_DELETE)):
         if answer.question is Question.COLD_START:
@@ -246,13 +248,12 @@ def _identifier(name: str) -> str:
 
 
 def _inferred_options(
-    checked: CheckResult, values: Sequence[str], options: ReadOptions
+    checked: CheckResult, values: Sequence[str], options: ReadOptions, assumed: Sequence[str] = ()
 ) -> Iterator[str]:
     """Yield the options of the base class, and what they leave to the defaults as comments."""
     notes = [describe_generated_nodes(checked.config.nodes)] if checked.made_up else []
-    notes += (
-        f"assumed: {each}; the durations option changes these" for each in checked.table.assumed[:1]
-    )
+    if assumed:
+        notes.append(f"assumed: {', '.join(assumed)}; the durations option changes these")
     for each in notes:
         yield fill(ascii(each)[1:-1], 96, initial_indent="# ", subsequent_indent="# ")
     yield f"manifests = {json.dumps(list(checked.paths), ensure_ascii=False)}"

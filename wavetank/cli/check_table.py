@@ -82,8 +82,13 @@ class EnvironmentPrinter:
 
 
 def layout_table(table: AnswerTable, width: int) -> list[Line]:
-    """Return the lines of the table. In a terminal, it names fewer Services if it is too tall."""
-    if not table.rows or table.is_printed:
+    """Return the lines of the table. In a terminal, it names fewer Services if it is too tall.
+
+    Only a terminal repeats the rows of environments, which the findings have pushed off its screen.
+    """
+    if not table.rows:
+        return []
+    if table.is_printed and not sys.stdout.isatty():
         return []
     lines = list(layout_lines(table, width, is_verbose()))
     if sys.stdout.isatty() and len(lines) > terminal_height() // 2:
@@ -104,7 +109,11 @@ def layout_lines(
     widths = _column_widths(rows, width)
     for row in rows:
         texts, styles = zip(*row, strict=True)
-        columns = [_wrap_names(texts[0], widths[0]), *map(_wrap_cell, texts[1:], widths[1:])]
+        names = _wrap_names(texts[0], widths[0])
+        if sys.stdout.isatty() and _needs_own_line(names, widths[0]):
+            yield from ([(each, "")] for each in _wrap_names(texts[0], width))
+            names = []
+        columns = [names, *map(_wrap_cell, texts[1:], widths[1:])]
         for parts in zip_longest(*columns, fillvalue=""):
             padded = (part.ljust(size) + GAP for part, size in zip(parts, widths, strict=True))
             yield list(zip(padded, styles, strict=True))
@@ -135,11 +144,12 @@ def _phrases(text: str) -> list[str]:
 
 
 def _wrap_names(names: str, width: int) -> list[str]:
-    """Break a name only in a terminal, where a longer line would be broken anyway."""
-    may_break = sys.stdout.isatty() and max(map(len, names.split())) >= width
-    return wrap(
-        names, width, subsequent_indent=" ", break_on_hyphens=may_break, break_long_words=may_break
-    )
+    return wrap(names, width, subsequent_indent=" ", break_on_hyphens=False, break_long_words=False)
+
+
+def _needs_own_line(names: Sequence[str], width: int) -> bool:
+    """Return whether wrapped names are too wide or too tall to stand beside their cells."""
+    return max(map(len, names)) > width or (width < MIN_NAME_WIDTH and len(names) > 2)
 
 
 def _wrap_cell(text: str, width: int) -> list[str]:

@@ -23,7 +23,8 @@ from wavetank.search.timelines.timeline import Timeline
 
 NO_ZONES = "the nodes are not in several zones"
 ON_DELETE = "with updateStrategy OnDelete, a rollout replaces no pod"
-NOT_AT_MINIMUM = "the pods do not become ready when its autoscaler is at minReplicas"
+NOT_AT_MINIMUM = "at its autoscaler's minReplicas, its pods or other workloads' do not become ready"
+FAILED_START = "its pods do not become ready under some durations or placements"
 
 NOISE_SECONDS = 30
 NOISE_SHARE = 0.25
@@ -125,6 +126,7 @@ class Answer:
       ``counterexample`` may be shorter, and need less bad luck.
     - ``seconds_by_condition``: the longest outage under each condition that has one.
     - ``untried``: the placements that their search has left out.
+    - ``assumed``: a phrase for the range of each duration.
     """
 
     service: str
@@ -138,6 +140,7 @@ class Answer:
     worst: Counterexample | None = None
     seconds_by_condition: Mapping[Condition, float] = field(factory=dict, hash=False)
     untried: tuple[str, ...] = ()
+    assumed: tuple[str, ...] = ()
 
     def with_outage(self, condition: Condition, seconds: float) -> Answer:
         """Return it with an outage in ``seconds_by_condition``, unless that has a longer one."""

@@ -23,7 +23,9 @@ from wavetank.engine.question_runs import FAULTS, USER_OPERATIONS
 from wavetank.engine.setup import Setup
 from wavetank.engine.setups import Setups
 from wavetank.engine.slices import Reduction, Scope
+from wavetank.invariants.feasibility.problem import affinity_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.cascades import with_needed_workloads
 from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.startup_times import longest_startups
@@ -36,6 +38,7 @@ from wavetank.manifests.inventory.workloads import (
     with_capped_replicas,
 )
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
+from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.reduction.partitions import is_large_cluster, partition_around
@@ -115,11 +118,21 @@ class QuestionClusters:
         return self._variant(part._replace(is_partial=True), evolve(config, objects=own))
 
     def is_one_autoscaled_pod(self, service: str) -> bool:
-        """Return whether a Service needs only one pod, to which an autoscaler can add others."""
+        """Return whether a Service needs only one pod, and an autoscaler can add one elsewhere."""
         workload, *others = self._needed(service)
         if others or workload.replicas > 1 or not workload.scaled_by:
             return False
+        if affinity_of(workload.spec):
+            return False
         return autoscaler_of(self._manifests, workload).spec.max_replicas > 1
+
+    def shares_single_node_volume(self, service: str) -> bool:
+        """Return whether all pods of a Service mount a volume that attaches to only one node."""
+        first, *others = (
+            set(map(key_of, single_node_claims(self._manifests, each)))
+            for each in selections_of(self._manifests)[service]
+        )
+        return bool(first.intersection(*others))
 
     def with_zone_nodes(self, part: ServiceSlice, service: str) -> ServiceSlice | None:
         """Return the slice in which a zone has nodes for a Service's pods, or None if it fails."""

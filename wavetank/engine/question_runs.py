@@ -241,13 +241,23 @@ class OutageMeter(TimelineTarget):
         changed = self._changes.advance(plane)
         for name, outage in self.outages.items():
             key = key_in(name)
-            if changed is None or key in changed or outage.down_since is not None:
-                is_down = bool(plane.failing_requests(f"service/{key}", allow_partial=True))
-                outage.record(self.run, is_down, plane.clock)
-                is_strict = self._question is Question.ROLLOUT
-                for each in plane.failing_requests(f"service/{key}") if is_strict else ():
-                    outage.first_failure = outage.first_failure or len(self.run.actions)
-                    outage.failed.setdefault((each.port, each.path, each.reason), each)
+            if changed is None or key in changed:
+                self._send_requests(f"service/{key}", outage)
+            elif outage.down_since is not None:
+                outage.record(self.run, True, plane.clock)
+
+    def _send_requests(self, target: str, outage: Outage) -> None:
+        """Record whether a Service is down, and in a rollout each request that fails."""
+        plane = self.run.state
+        may_be_down = True
+        if self._question is Question.ROLLOUT:
+            failed = plane.failing_requests(target)
+            may_be_down = bool(failed)
+            for each in failed:
+                outage.first_failure = outage.first_failure or len(self.run.actions)
+                outage.failed.setdefault((each.port, each.path, each.reason), each)
+        is_down = may_be_down and bool(plane.failing_requests(target, allow_partial=True))
+        outage.record(self.run, is_down, plane.clock)
 
     def may_matter(self, action: Action) -> bool:
         """Return False for a step of time after which nothing can happen to the Services."""

@@ -18,7 +18,7 @@ from attrs import evolve
 
 from wavetank.core.runs.step_failures import hang_watchdog, small_step_limit, small_steps_checked
 from wavetank.core.support.forking import forked_map
-from wavetank.engine.answers import NO_ZONES, NOT_AT_MINIMUM, ON_DELETE
+from wavetank.engine.answers import FAILED_START, NO_ZONES, NOT_AT_MINIMUM, ON_DELETE
 from wavetank.engine.answers import Answer as Answer
 from wavetank.engine.answers import Answers as Answers
 from wavetank.engine.answers import Question as Question
@@ -55,7 +55,6 @@ SERVER_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")
 NOT_STARTED, LIMIT_REACHED = "its pods do not become ready", "the limit was reached"
 NO_ANSWER = "requests fail without any disturbance"
 NOT_PLAYED = "its disturbance cannot be simulated"
-FAILED_START = "its pods do not become ready under some durations or placements"
 
 _RELEASES = (Question.ROLLOUT, Question.BAD_RELEASE)
 
@@ -82,10 +81,9 @@ _Row: TypeAlias = dict[Question, Answer]
 
 
 class _Outcome(NamedTuple):
-    """The ``rows`` of Services with the same backends, their durations, and their cost."""
+    """The ``rows`` of Services with the same backends, and their cost."""
 
     rows: dict[str, _Row]
-    assumed: dict[str, None]
     steps: int
 
     def objects(self) -> Iterator[Any]:
@@ -126,7 +124,6 @@ class ServiceSurvey:
             name: {each: Answer(name, each, undecided=LIMIT_REACHED) for each in self._questions}
             for name in self._backends
         }
-        self._assumed: dict[str, None] = {}
         self._steps = 0
         self._clusters = QuestionClusters(manifests, self._config)
 
@@ -134,8 +131,9 @@ class ServiceSurvey:
     def answers(self) -> Answers:
         """The answers so far, those of the most exposed Services first."""
         rows = ((name, self._found[like].values()) for name, like in self._played_for.items())
-        cells = (evolve(each, service=name) for name, row in rows for each in row)
-        return Answers(tuple(cells), tuple(self._assumed), self._steps)
+        cells = tuple(evolve(each, service=name) for name, row in rows for each in row)
+        assumed = dict.fromkeys(", ".join(each.assumed) for each in cells if each.assumed)
+        return Answers(cells, tuple(assumed), self._steps)
 
     def play(
         self, steps: float, on_progress: Callable[[str], None] = lambda text: None, jobs: int = 1
@@ -162,7 +160,6 @@ class ServiceSurvey:
                 outcome = next(outcomes)
                 record_origins(outcome.objects(), self._manifests)  # a worker sends copies
                 self._found |= outcome.rows
-                self._assumed |= outcome.assumed
                 self._steps += outcome.steps
 
     def _answer(self, steps: float, names: list[str]) -> _Outcome:
@@ -184,11 +181,11 @@ class ServiceSurvey:
                         decided = [e for e in answering if not self._found[e][question].undecided]
                         self._set_undecided(decided, [question], NOT_AT_MINIMUM)
         rows = {name: self._found[name] for name in names}
-        return _Outcome(rows, self._assumed, small_steps_checked() - first)
+        return _Outcome(rows, small_steps_checked() - first)
 
     def _answering(self, names: list[str], part: ServiceSlice) -> list[str]:
         """Return the Services that answer without a disturbance. The others are undecided."""
-        self._assumed[part.setups.space.describe_ranges()] = None
+        self._update(names, self._questions, assumed=part.setups.space.describe_each_range())
         plane = part.setups.under().start.state
         silent = [e for e in names if plane.failing_requests(f"service/{key_in(e)}")]
         self._set_undecided(silent, self._questions, NO_ANSWER)
@@ -233,22 +230,38 @@ class ServiceSurvey:
         if any(each.has_failed_start for each in clients):
             why = FAILED_START
         untried = tuple(dict.fromkeys(gap for each in clients for gap in each.untried))
-        may_add_pods = question in NODE_QUESTIONS and self._clusters.is_one_autoscaled_pod(names[0])
         for name, answer in answers.items():
-            # A replacement has run on another node, so a second pod could have been there.
-            is_avoidable = may_add_pods and answer.down_seconds != inf
-            known = answer.with_conditions(_at_minimum) if is_avoidable else answer
-            self._found[name][question] = evolve(known, undecided=why, untried=untried)
+            corrected = self._with_corrected_conditions(answer)
+            self._found[name][question] = evolve(corrected, undecided=why, untried=untried)
+
+    def _with_corrected_conditions(self, answer: Answer) -> Answer:
+        """Apply what the timelines do not show: a shared volume, or an autoscaler's other pods."""
+        if answer.question not in NODE_QUESTIONS:
+            return answer
+        if self._clusters.shares_single_node_volume(answer.service):
+            return answer.with_conditions(_always_together)
+        # If the Service has recovered on another node, a second pod could have been there.
+        if self._clusters.is_one_autoscaled_pod(answer.service) and answer.down_seconds != inf:
+            return answer.with_conditions(_at_minimum)
+        return answer
 
     def _set_undecided(self, names: Sequence[str], questions: Sequence[Question], why: str) -> None:
+        self._update(names, questions, undecided=why)
+
+    def _update(self, names: Sequence[str], questions: Sequence[Question], **fields: Any) -> None:
         for row in map(self._found.__getitem__, names):
-            row |= {each: evolve(row[each], undecided=why) for each in questions}
+            row |= {each: evolve(row[each], **fields) for each in questions}
 
 
 def _for_zone(condition: Condition) -> Condition:
     """Return the condition of a node loss as that of the loss of a zone with one node."""
     is_together = condition.placement == ON_ONE_NODE
     return condition._replace(placement=IN_ONE_ZONE) if is_together else condition
+
+
+def _always_together(condition: Condition) -> Condition:
+    is_together = condition.placement in (ON_ONE_NODE, IN_ONE_ZONE)
+    return condition._replace(placement="") if is_together else condition
 
 
 def _at_minimum(condition: Condition) -> Condition:

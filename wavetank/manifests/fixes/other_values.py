@@ -7,6 +7,8 @@ import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from attrs import evolve
+
 from wavetank.manifests.confinement import Confinement, git_root
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.fixes.sources import Sources
@@ -46,7 +48,12 @@ def breaks_other_values(sources: Sources) -> bool:
     """Return whether changed defaults keep a chart from rendering with one of its values files."""
     if not changes_defaults(sources.rendering.folder, sources.texts):
         return False
-    return any(
-        not Sources(each, sources.texts).render() and Sources(each).render()
-        for each in other_renderings(sources.rendering)
-    )
+    return any(broken_values_files(sources))
+
+
+def broken_values_files(sources: Sources, added: tuple[str, ...] = ()) -> Iterator[str]:
+    """Yield the other values files that fail only with these changes and ``added`` values files."""
+    for each in other_renderings(sources.rendering):
+        changed = Sources(evolve(each, values=(*each.values, *added)), sources.texts)
+        if not changed.render() and Sources(each).render():
+            yield each.values[0]

@@ -11,7 +11,7 @@ from pathlib import Path
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.confinement import Confinement, git_root
 from wavetank.manifests.file_tree import FileTree
-from wavetank.manifests.fixes.other_values import changes_defaults
+from wavetank.manifests.fixes.other_values import broken_values_files, changes_defaults
 from wavetank.manifests.fixes.patches import Patch
 from wavetank.manifests.fixes.rendered import is_like, new_objects
 from wavetank.manifests.fixes.sources import Sources
@@ -46,6 +46,9 @@ def describe_side_effects(patch: Patch, *, is_tried: bool = False) -> Iterator[s
             chart_path, file_path = (shlex.quote(os.path.relpath(e)) for e in (chart, file))
             yield f"the chart's defaults stay; install it with: -f {file_path}"
             yield f"to check only that: wavetank check {chart_path} --values {file_path}"
+            sources = Sources(next(each for each in own if each.folder == chart), texts)
+            if broken := [*map(os.path.relpath, broken_values_files(sources, (file,)))]:
+                yield f"the chart does not render if you combine it with: {', '.join(broken)}"
 
 
 def _edited_renderings(patch: Patch) -> list[Rendering]:

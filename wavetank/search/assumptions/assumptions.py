@@ -359,8 +359,12 @@ class AssumptionSpace:
 
     def describe_ranges(self) -> str:
         """Return the ranges, such as ``start-up 0 to 30 s, shutdown 0 to 30 s``."""
+        return ", ".join(self.describe_each_range())
+
+    def describe_each_range(self) -> tuple[str, ...]:
+        """Return a phrase for each duration, such as ``start-up 0 to 30 s``."""
         ranges = self.ranges.describe(lambda key, name, possible: possible)
-        return ", ".join((*ranges, *self._describe_interruptions()))
+        return (*ranges, *self._describe_interruptions())
 
     def _describe_interruptions(self) -> Iterator[str]:
         has_jobs = any(name == RUN and key != ANY_WORKLOAD for key, name, _ in self.ranges)
