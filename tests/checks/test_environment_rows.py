@@ -126,7 +126,7 @@ def test_each_environment_is_printed_once_before_the_next_begins(tmp_path, monke
     rest = capsys.readouterr().out
     assert dev.startswith("in overlays/dev:\n") and "if on one node" not in dev
     assert prod.startswith("in overlays/prod:\n") and "if on one node" in prod
-    assert rest.startswith("in overlays/staging:\nas in overlays/prod: web\n")
+    assert rest.startswith("in overlays/staging: as in overlays/prod: web; assumed: as in ")
     assert "down 7 min" not in rest
     assert "| web in overlays/prod, overlays/staging |" in (tmp_path / "summary.md").read_text()
 

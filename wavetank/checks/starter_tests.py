@@ -184,7 +184,7 @@ def format_test_file(
         needs += "\n"
     text = _HEADER.format(
         name=row.name,
-        imports="import os\n\n" if _secret_variables(options, manifests) else "",
+        imports="import os\n\n" if secret_variables(options, manifests) else "",
         service=literal(key, port),
         needs=needs,
         inferred=indent(
@@ -260,13 +260,13 @@ def _inferred_options(
     files = ("=".join(map(os.path.relpath, filter(None, each))) for each in options.values)
     if values := [*files, *values]:
         yield f"values = {json.dumps(values, ensure_ascii=False)}"
-    secret = _secret_variables(options, checked.manifests)
+    secret = secret_variables(options, checked.manifests)
     if secret:
         yield "# Values of Secrets come from the environment. Export them if the tests need them."
     yield f"read_options = ReadOptions({', '.join(_arguments_of(options, secret))})"
 
 
-def _secret_variables(options: ReadOptions, manifests: Manifests) -> set[str]:
+def secret_variables(options: ReadOptions, manifests: Manifests) -> set[str]:
     """Return the names of the variables that come from a Secret, or that fill one."""
     known = {each.secrets for each in manifests.places if each.secrets}
     return {

@@ -11,7 +11,7 @@ import argparse
 import os
 import re
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -19,6 +19,7 @@ import yaml
 from attrs import define, evolve
 
 from wavetank.checks.result import CheckResult
+from wavetank.checks.starter_tests import secret_variables
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.manifests import Manifests
@@ -31,12 +32,14 @@ from wavetank.manifests.repository.contents import VALUES_FIX_HINT
 from wavetank.manifests.repository.discovery import read_repository
 from wavetank.manifests.repository.helm import ci_values_files
 from wavetank.manifests.repository.required_values import find_placeholders
+from wavetank.manifests.secret_values import may_be_credential
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 MAX_READINGS = 5
 
 _SKIP_REMOTE = "--skip-remote"
 _SKIP_REMOTE_ADVICE = re.compile(rf", or (pass )?{_SKIP_REMOTE}[^;]*")
+_URL_USER = re.compile(r"(?<=://)[^/@]*@")
 _SAMPLES_DIRECTORY = re.compile(r"(.*?/)??(examples?|samples?|docs?|tests?|testdata|hack)(?=/)")
 
 
@@ -54,7 +57,8 @@ def with_next_command(
     with suppress(BadInput, OSError):
         if search.run() and search.options != given:
             typed = getattr(arguments, "command_line", ("check", *checked.paths))
-            checked = evolve(checked, next_command=_format_command(typed, given, search.options))
+            command = _format_command(typed, given, search.options, manifests)
+            checked = evolve(checked, next_command=command)
     if _has_servers([manifests]):
         return checked
     unread = (evolve(e, fix=_SKIP_REMOTE_ADVICE.sub("", e.fix)) for e in manifests.unread)
@@ -178,7 +182,9 @@ def _has_servers(environments: Sequence[Manifests]) -> bool:
     return any(each.kind not in ("Job", "CronJob", "Pod") for each in workloads)
 
 
-def _format_command(typed: Sequence[str], given: ReadOptions, wanted: ReadOptions) -> str:
+def _format_command(
+    typed: Sequence[str], given: ReadOptions, wanted: ReadOptions, manifests: Manifests
+) -> str:
     """Return the user's command line, with the options that turn ``given`` into ``wanted``."""
     added = [f"--values={_quote('='.join(each))}" for each in wanted.values[len(given.values) :]]
     added += (f"--exclude={_quote(each)}" for each in wanted.exclude if each not in given.exclude)
@@ -186,9 +192,28 @@ def _format_command(typed: Sequence[str], given: ReadOptions, wanted: ReadOption
         added.append(_SKIP_REMOTE)
     if wanted.download and not given.download:
         added.append("--download")
-    words = [_quote(each) for each in typed if wanted.skip_remote or each != _SKIP_REMOTE]
+    in_secrets = secret_variables(given, manifests)
+    secret = {
+        name: value
+        for name, value in given.variables.items()
+        if name in in_secrets or may_be_credential(name, value)
+    }
+    kept = (each for each in typed if wanted.skip_remote or each != _SKIP_REMOTE)
+    words = [_without_credentials(each, secret) for each in kept]
     end = words.index("--", 1) if "--" in words[1:] else len(words)
     return " ".join(("wavetank", *words[:end], *added, *words[end:]))
+
+
+def _without_credentials(word: str, secret: Mapping[str, str]) -> str:
+    """Quote an argument, with a ``secret`` variable's value taken from the shell's environment.
+
+    The command may be posted in a pull request. ``--source`` ignores the user of a URL.
+    """
+    for name, value in secret.items():
+        if value and word.endswith(f"{name}={value}"):
+            shell_name = re.sub(r"\W", "_", name)
+            return f'{_quote(word.removesuffix(value))}"${{{shell_name}:?}}"'
+    return _quote(_URL_USER.sub("", word))
 
 
 def _quote(word: str) -> str:

@@ -72,9 +72,14 @@ class EnvironmentPrinter:
         lines += table.describe_gaps()
         assumptions = tuple(table.describe_assumptions())
         first = self._first_with.setdefault(assumptions, environment)
-        is_repeated = assumptions and first != environment
-        lines += [f"assumed: as in {first}"] if is_repeated else assumptions
+        if first == environment:
+            lines += assumptions
+        elif assumptions:
+            lines.append(f"assumed: as in {first}")
         with without_live_line():
+            if not new:
+                print_line(wrap_line(f"in {environment}: {'; '.join(lines)}", self._width))
+                return
             print_line(wrap_line(f"in {environment}:", self._width), style="bold")
             print_answer_table(AnswerTable(new), self._width)
             print_lines(wrap_line(each, self._width) for each in lines)

@@ -75,6 +75,11 @@ SECRET_VARIABLES: set[str] = set()
 """The values of the variables that this process was given in place of those of a Secret."""
 
 
+def may_be_credential(name: str, value: str) -> bool:
+    """Return whether a variable is named like a credential, or has a URL with a password."""
+    return bool(_CREDENTIAL_NAME.search(name) or _PASSWORD.search(value))
+
+
 @define(eq=False)
 class SecretValues:
     """The values of some Secrets.

@@ -110,6 +110,16 @@ def test_the_command_keeps_the_values_files_that_are_checked(helm, check):
     assert code == 3 and out.endswith(" --no-patch --exclude='chart chart'\n")
 
 
+def test_the_command_repeats_no_credential(helm, check):
+    variables = ("DB_PASSWORD=hunter2", "DB=postgres://a:hunter2@db", "REGION=eu")
+    options = [f"--variable={each}" for each in variables]
+    options += ("--source", "https://ci:hunter2@example.com/a=chart", "--summary=summary.md")
+    code, out = check(chart(replicas=f"{REQUIRED} | len"), *options)
+    assert code == 3 and "hunter2" not in out + Path("summary.md").read_text()
+    assert ' --variable=DB_PASSWORD="${DB_PASSWORD:?}" ' in out and " --variable=REGION=eu " in out
+    assert " --source https://example.com/a=chart " in out
+
+
 def test_ci_values_do_not_hide_that_a_change_breaks_the_defaults(helm, check):
     write(chart() | {"chart/ci/a-values.yaml": "size: 2"})
     commit()
