@@ -32,6 +32,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.kubelet import (
     HEARTBEAT_QUEUE_KEY,
     HEARTBEAT_SECONDS,
+    kubelet_controller,
     kubelet_process_name,
 )
 
@@ -115,13 +116,18 @@ def _is_polling_timer(plane: ControlPlane, process: Process, key: Hashable) -> b
 
 
 def _is_heartbeat_steady(plane: ControlPlane, kubelet: Process) -> bool:
-    """Return whether a kubelet's last heartbeat has succeeded, and its next one would."""
+    """Return whether a kubelet's last heartbeat has succeeded, and its next one would repeat it."""
     node = kubelet.name.removeprefix(KUBELET_PREFIX)
     lease = plane.object(Lease, f"{NODE_LEASE_NAMESPACE}/{node}")
     due = min(when for when, key in kubelet.later if key == HEARTBEAT_QUEUE_KEY)
     if lease is not None and due - lease.spec.renew_time >= 2 * HEARTBEAT_SECONDS:
         return False
-    return node in plane.cut or can_send_heartbeat(plane, node)
+    if node in plane.cut:
+        return True
+    cached = plane.view(kubelet_controller(node)).get(Node, node)
+    if cached is not None and cached.status.ready != "True":  # the next one reports it Ready
+        return False
+    return can_send_heartbeat(plane, node)
 
 
 def _may_have_node_pressure(plane: ControlPlane) -> bool:
@@ -162,7 +168,7 @@ def _node_deadlines(
         elif name not in memory.heard:
             yield view.now
         elif not _is_heartbeat_current(plane, view, name):
-            yield memory.heard[name].at + view.flag("node-monitor-grace-period") + 1
+            yield memory.heard[name].at + node_lifecycle.tolerated_silence(view, memory) + 1
 
 
 def _is_heartbeat_current(plane: ControlPlane, view: View, node: str) -> bool:

@@ -26,6 +26,7 @@ from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Delete, Request
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
+from wavetank.model.client.flags import FLAG_DEFAULTS, GRACE_PERIOD_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.controllers.taint_eviction import (
     NOT_READY_TAINT_KEY,
@@ -93,6 +94,8 @@ class NodeLifecycleMemory:
     - ``emptied``: by zone, when a node last got a NoExecute taint, or tainting was last suspended.
     - ``evictions``: the scheduled pod evictions, by pod key.
     - ``reads_status``: a new status counts as a heartbeat. It did not in traces before format 11.
+    - ``is_prompt``: a sync comes after a renewal, or the end of a grace period, that falls in the
+      same second (:func:`tolerated_silence`).
     """
 
     heard: FrozenMap[NodeName, ObservedHeartbeat] = FrozenMap()
@@ -100,6 +103,19 @@ class NodeLifecycleMemory:
     emptied: FrozenMap[str, Moment] = FrozenMap()
     evictions: ScheduledEvictions = FrozenMap()
     reads_status: bool = field(default=False, metadata={"digest": False})
+    is_prompt: bool = field(default=False, metadata={"digest": False})
+
+
+def tolerated_silence(view: View, memory: NodeLifecycleMemory) -> int:
+    """Return the most whole seconds without a heartbeat that leave a node Ready.
+
+    A real sync that is due as the grace period ends runs a moment late, and finds it expired. The
+    model usually waits for the next sync, which is the worse case for a dead node. Acting at once
+    is worse if the period is shorter than the default, because it can then expire while a healthy
+    kubelet is still connected to a silent API server (kubernetes/kubernetes#121793).
+    """
+    grace = view.flag(GRACE_PERIOD_FLAG)
+    return grace - 1 if memory.is_prompt else grace
 
 
 def pod_delete_request(key: ObjectKey) -> Delete:
@@ -116,8 +132,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     now, nodes = view.now, view.list(Node)
     memory: NodeLifecycleMemory = yield Recall()
     heard = observe_heartbeats(view, memory, nodes)
-    grace = view.flag("node-monitor-grace-period")
-    silent = {name for name, each in heard.items() if now - each.at > grace}
+    tolerated = tolerated_silence(view, memory)
+    silent = {name for name, each in heard.items() if now - each.at > tolerated}
     zones = group_by(nodes, zone_of)
     cut_off = is_full_disruption(_compute_zone_state(each, silent) for each in zones.values())
     if memory.cut_off and not cut_off:  # restart the grace period of every node
@@ -131,7 +147,9 @@ def reconcile(view: View, key: str) -> Reconciling:
         if taints != node.spec.taints:
             writes.append(view.update(evolve(node, spec=evolve(node.spec, taints=taints))))
     evictions = schedule_evictions(view, memory.evictions, nodes)
-    yield Remember(NodeLifecycleMemory(heard, cut_off, emptied, evictions, memory.reads_status))
+    yield Remember(
+        evolve(memory, heard=heard, cut_off=cut_off, emptied=emptied, evictions=evictions)
+    )
     for each in due_eviction_keys(evictions, now):
         pod = view.get(Pod.kind, each)
         status = with_disruption_target(pod.status, "DeletionByTaintManager", now)
@@ -161,6 +179,8 @@ def observe_heartbeats(
         before = memory.heard.get(name, heartbeat)
         if reported is not None and reported != before.status_time:
             before = ObservedHeartbeat(before.renew_time, view.now, reported)
+        if memory.is_prompt and renewed == view.now - NODE_MONITOR_PERIOD:
+            heartbeat = evolve(heartbeat, at=renewed)  # the last sync could have seen it
         heard[name] = heartbeat if renewed > before.renew_time else before
     return FrozenMap(heard)
 
@@ -285,7 +305,12 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
 
 
 def _initial_memory(config: Any) -> NodeLifecycleMemory:
-    return NodeLifecycleMemory(reads_status=config.precise_outages)
+    if not config.precise_outages:
+        return NodeLifecycleMemory()
+    default = FLAG_DEFAULTS[GRACE_PERIOD_FLAG]
+    is_short = config.flags.get(GRACE_PERIOD_FLAG, default) < default
+    is_timed = config.control_plane is not None
+    return NodeLifecycleMemory(reads_status=True, is_prompt=is_short and is_timed)
 
 
 NODE_LIFECYCLE_CONTROLLER = Controller(

@@ -42,6 +42,9 @@ from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
+MONITOR_PERIOD = 5
+"""``--node-monitor-period``."""
+
 EVICTION_INTERVAL = 10
 """Seconds between tainting two nodes of a zone (``--node-eviction-rate`` of 0.1)."""
 
@@ -153,15 +156,26 @@ def _with_other_heartbeats(health: NodeHealth, memory: Any, view: View) -> NodeH
     return evolve(health, news=news, status_times=status_times)
 
 
-def _start_sync(health: NodeHealth, view: View) -> NodeHealth:
-    """Return the observations at the start of a sync, including the writes that are due."""
+def _start_sync(health: NodeHealth, view: View, is_prompt: bool = False) -> NodeHealth:
+    """Return the observations at the start of a sync, including the writes that are due.
+
+    With ``is_prompt``, a grace period that ends now has expired, and a renewal in the second of the
+    last sync counts from then.
+    """
     nodes, now = view.list(Node), view.now
     leases = {each.metadata.name: each.spec.renew_time for each in view.list(Lease)}
     heartbeats = {}
     for node in nodes:
         name = node.metadata.name
         renewed, before = leases.get(name, -1), health.news.get(name)
-        heartbeats[name] = (renewed, now) if before is None or renewed > before[0] else before
+        if before is None:
+            heartbeats[name] = (renewed, now)
+        elif renewed <= before[0]:
+            heartbeats[name] = before
+        elif is_prompt and renewed == now - MONITOR_PERIOD:
+            heartbeats[name] = (renewed, renewed)
+        else:
+            heartbeats[name] = (renewed, now)
     evictions = {}
     for node in nodes:
         for pod in view.on_node(Pod, node.metadata.name) if no_execute_taints(node) else ():
@@ -174,6 +188,8 @@ def _start_sync(health: NodeHealth, view: View) -> NodeHealth:
                 fresh = PendingEviction(pod.metadata.uid, now, seconds)
                 evictions[key_of(pod)] = pending if pending is not None and is_pending else fresh
     grace = view.flags.get("node-monitor-grace-period", 50)
+    if is_prompt:
+        grace -= 1
     silent = frozenset(
         name for name, (_, observed_at) in heartbeats.items() if now - observed_at > grace
     )
@@ -388,7 +404,7 @@ def unreachable_node_is_tainted_and_evicted_on_time(
         # a controller that knows no node has restarted, or all nodes were deleted
         previous = (seen.memory.heard and books.get(name)) or _health_from_memory(seen.memory)
         previous = _with_other_heartbeats(previous, seen.memory, seen.view)
-        return books.set(name, _start_sync(previous, seen.view))
+        return books.set(name, _start_sync(previous, seen.view, seen.memory.is_prompt))
     health = books.get(name)
     if health is None:
         return books
