@@ -37,7 +37,7 @@ from wavetank.model.cluster.processes import deliver_api_response, start_process
 from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
 from wavetank.model.cluster.reconnections import connect_on_start
 from wavetank.model.cluster.request_handling import advance_request_handler, why_request_waits
-from wavetank.model.cluster.restarts import record_start, why_backing_off
+from wavetank.model.cluster.restarts import record_process_start, why_backing_off
 from wavetank.model.cluster.servers import can_catch_up_with_etcd, etcd_catch_up_actions
 from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.domains import Domains, UnboundedDomain
@@ -452,7 +452,7 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
         return advance_request_handler(plane, cast[action.process], number, True)
 
     def on_restart(plane: ControlPlane, action: Restart) -> ClusterTransition:
-        plane = record_start(plane, action.process)
+        plane = record_process_start(plane, action.process)
         connected = connect_on_start(cast, plane, action.process)
         return Transition(start_process(connected.state, cast[action.process]), connected.observed)
 

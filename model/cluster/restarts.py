@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_name_of
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.cluster.hosts import (
     infrastructure_of,
     why_host_not_running,
@@ -144,6 +144,13 @@ def forget_restarts(plane: ControlPlane, host: str) -> ControlPlane:
     restarts = infrastructure_of(plane).restarts
     others = {key: each for key, each in restarts.items() if key[0] != host}
     return with_infrastructure(plane, restarts=FrozenMap(others))
+
+
+def record_process_start(plane: ControlPlane, process: ProcessName) -> ControlPlane:
+    """Record that a process starts. The kubelet of a host forgets that host's back-offs."""
+    if plane.infrastructure is not None and process.startswith(KUBELET_PREFIX):
+        return forget_restarts(plane, process.removeprefix(KUBELET_PREFIX))
+    return record_start(plane, process)
 
 
 def restart_delays(plane: ControlPlane) -> Iterator[int]:

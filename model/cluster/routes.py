@@ -129,8 +129,13 @@ def server_in_turn(plane: ControlPlane, process: ProcessName, servers: list[str]
     if len(servers) == 1 or route_of(plane, process) is Route.SERVICE:
         return servers[replica_index_of(process) % len(servers)]
     earlier = takewhile(lambda name: name != process, plane.names)
-    turn = sum(not name.startswith(KUBE_PROXY_PREFIX) for name in earlier)
+    turn = sum(_takes_turn(plane, name) for name in earlier)
     return servers[turn % len(servers)]
+
+
+def _takes_turn(plane: ControlPlane, process: ProcessName) -> bool:
+    """The processes that lie between the kubelets of successive workers take no turn."""
+    return not process.startswith(KUBE_PROXY_PREFIX) and _local_server(plane, process) is None
 
 
 def first_server(plane: ControlPlane, process: ProcessName, node: str) -> str:
@@ -210,7 +215,7 @@ def describe_endpoint(topology: ControlPlaneConfig) -> str:
         return f"host {host} alone as the endpoint"
     connections = "closes" if topology.closes_connections else "keeps"
     balancer = f"a balancer that checks {checks} and {connections} open connections"
-    if ALL_CLIENTS in topology.routes:
+    if set(topology.routes) == {ALL_CLIENTS}:
         return f"{balancer}, with all clients on {topology.routes[ALL_CLIENTS]} at the start"
     if topology.routes:
         return f"{balancer}, with the kubelets placed by `routes` at the start"

@@ -127,3 +127,14 @@ def test_an_external_member_without_its_peers_stops_the_controllers_but_no_write
     assert "etcd member 3, which has no leader" in why_controllers_stall(cluster.state.plane)
     assert cluster.inject("crash", 3)
     assert seconds_until(cluster, lambda state: not why_controllers_stall(state.plane)) <= 20
+
+
+def test_a_restart_of_a_hosts_kubelet_resets_the_back_off(full):
+    cluster = full(hosts=["n1"])
+    assert cluster.inject("crash", 1)
+    cluster.run_for(230)
+    cluster.heal()
+    assert not cluster.run_until(can_write, within=5)
+    assert cluster.inject("crash_process", "kubelet-n1")
+    assert cluster.heal("crash_process", "kubelet-n1")
+    assert cluster.run_until(can_write, within=5)

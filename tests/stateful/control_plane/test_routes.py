@@ -5,7 +5,17 @@ import re
 import pytest
 
 from tests.stateful.control_plane.observe import not_ready, seconds_until
-from wavetank import ControlPlaneConfig, CrashHost, FullConfig, KubeConfig, Restrictions, controller
+from wavetank import (
+    ControlPlaneConfig,
+    CrashHost,
+    FrozenMap,
+    FullConfig,
+    KubeConfig,
+    Node,
+    ObjectMeta,
+    Restrictions,
+    controller,
+)
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
@@ -238,3 +248,39 @@ def test_a_bad_endpoint_is_rejected(options, message):
 def test_a_pass_states_the_endpoint(options, words):
     topology = ControlPlaneConfig(hosts=3, etcd="external", **options)
     assert words in "\n".join(describe_control_plane(with_control_plane(KubeConfig(), topology)))
+
+
+@slow
+def test_a_grace_period_of_40_seconds_ends_before_a_kubelet_leaves_a_silent_host(tank_simulation):
+    config = FullConfig(kube=KubeConfig(flags=FrozenMap({"node-monitor-grace-period": 40})))
+    topology = ControlPlaneConfig(hosts=3, routes=IN_ORDER)
+    cluster = tank_simulation(
+        "web.yaml", machine=FullMachine, config=config, control_plane=topology, check_model=True
+    )
+    assert cluster.inject("crash_host", "cp2")
+    assert 40 <= seconds_until(cluster, not_ready) <= 45
+    assert [bool(node.status.ready) for node in cluster.state.objects("Node")] == [
+        True,
+        False,
+        True,
+    ]
+    assert cluster.run_until(lambda state: not not_ready(state), within=20)
+
+
+def test_the_kubelets_of_hosts_do_not_crowd_the_others_onto_one_api_server():
+    names = ("a-host", "a-worker", "b-host", "b-worker")
+    nodes = tuple(Node(ObjectMeta(name)) for name in names)
+    topology = ControlPlaneConfig(hosts=("a-host", "b-host"), etcd="external")
+    state = kube_model().start(with_control_plane(KubeConfig(nodes=nodes), topology))
+    assert state.api_server_of("a-worker") != state.api_server_of("b-worker")
+
+
+@slow
+def test_no_heartbeat_is_skipped_until_a_kubelet_that_has_moved_reports_its_node_ready(full):
+    cluster = full(routes={"n1": "cp3", "n2": "cp3", "n3": "cp1"})
+    start = cluster.state.clock
+    assert cluster.inject("cut_host", "cp1")
+    assert cluster.inject("crash_api_server", "api-2")
+    assert cluster.run_until(not_ready, within=90)
+    assert cluster.run_until(lambda state: not not_ready(state), within=90)
+    assert cluster.state.clock - start == 121

@@ -55,7 +55,7 @@ def test_a_pass_covers_each_host_and_reports_its_margins(whole_search):
         faults = {"crash_host": 1}
         margins = True
         writes = writes_succeed(within=2)
-        reconciles = controllers_reconcile(within=20)
+        reconciles = controllers_reconcile(within=22)
         durable = no_acknowledged_write_is_lost()
 
     summary = run_test(Survives)

@@ -97,3 +97,10 @@ def test_a_search_has_late_standbys_unless_it_states_otherwise(stated, is_late):
         resumes = controllers_reconcile(within=30)
 
     assert load_machine_setup(Takeover).start.config.kube.control_plane.late_standbys is is_late
+
+
+def test_a_cluster_without_failover_has_the_dumps_grace_period():
+    pod = static_pod(MANAGER, "--node-monitor-grace-period=5m")
+    config = with_control_plane(KubeConfig(static_pods=(pod,)))
+    assert config.control_plane is None
+    assert config.flags["node-monitor-grace-period"] == 300

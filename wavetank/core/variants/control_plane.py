@@ -69,15 +69,17 @@ def with_control_plane(
     """
     if not isinstance(given, ControlPlaneConfig | None):
         raise BadInput(f"control_plane: expected ControlPlaneConfig(hosts=3), found {given!r:.60}")
+    reads_dump = trace_format not in (9, 10)
+    if reads_dump:
+        config = _with_dumped_grace_period(config)
     cluster = cluster_config(config)
     named = given or (cluster and cluster.control_plane)
     if cluster is None or not (named or has_failover(config)):
         return config
     has_raft = cluster is not config
     topology = named or ControlPlaneConfig()
-    if trace_format not in (9, 10):
+    if reads_dump:
         topology = with_dumped_timeouts(topology, cluster)
-        config = with_cluster_config(config, flags=flags_with_dumped_grace_period(cluster))
     members = _chosen_members(config) if has_raft else None
     if has_raft and not topology.hosts and (trace_format == 9 or _nodes_agree(config, topology)):
         topology = _with_hosts_of_nodes(topology, cluster, members)
@@ -101,6 +103,15 @@ def with_control_plane(
         )
     config = with_cluster_config(config, **_cluster_fields(cluster, topology))
     return evolve(config, raft=_raft_config(config, topology)) if has_raft else config
+
+
+def _with_dumped_grace_period(config: Any) -> Any:
+    """The grace period of nodes also applies to a control plane that never fails."""
+    cluster = cluster_config(config)
+    if cluster is None:
+        return config
+    flags = flags_with_dumped_grace_period(cluster)
+    return config if flags == cluster.flags else with_cluster_config(config, flags=flags)
 
 
 def _validate_routes(topology: ControlPlaneConfig, cluster: KubeConfig) -> None:
