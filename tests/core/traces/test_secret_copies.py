@@ -355,8 +355,10 @@ def test_a_trace_of_format_9_keeps_the_names_of_its_pods(machine, tmp_path, tank
     former = first_pod("redacted_1")
     path = saved_by(machine, tmp_path)
     data = json.loads(path.read_text()) | {"version": 9, "digests": []}
-    del data["config"]["crashes_stand_ins"]
-    del data["config"]["precise_outages"]
+    for later_rule in ("crashes_stand_ins", "precise_outages", "copies_topology_labels"):
+        del data["config"][later_rule]
+    calls = json.dumps(data["machine"])  # its pods had no zone label
+    data["machine"] = json.loads(re.sub(r', "topology.kubernetes.io/zone": "[\w-]+"', "", calls))
     path.write_text(json.dumps(data))
     assert any(first_pod(f"MARKER-{number}") != former for number in range(9))
     assert_still_violated(path, tmp_path)
