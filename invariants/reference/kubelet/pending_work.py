@@ -7,7 +7,7 @@ running. No lag can then explain a difference.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
@@ -220,11 +220,17 @@ def kubelet_does_not_hot_loop(
     if any(isinstance(each, Answered) and not each.response.ok for each in observed):
         return
     for event in observed:
-        if isinstance(event, ReconcileRan) and event.requeue_after is not None:
-            programs = after.processes[event.process].running.values()
-            is_blocked = any(each.beside and each.key == event.key for each in programs)
-            if event.requeue_after <= 0 and not is_blocked:
-                yield f"{event.sentence()}, and syncs it again at once, although no request failed"
+        if not isinstance(event, ReconcileRan) or event.requeue_after is None:
+            continue
+        if event.requeue_after <= 0 and not _owes_write(after.processes[event.process], event.key):
+            yield f"{event.sentence()}, and syncs it again at once, although no request failed"
+
+
+def _owes_write(kubelet: Process, key: Hashable) -> bool:
+    """Return whether a pod's write is blocked, or has failed at an earlier step of its sync."""
+    if key in kubelet.memory.unreported:
+        return True
+    return any(each.beside and each.key == key for each in kubelet.running.values())
 
 
 def _is_lease_update(request: Request) -> bool:
