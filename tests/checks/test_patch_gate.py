@@ -84,6 +84,21 @@ def test_a_values_file_that_conflicts_with_the_new_one_is_named(wavetank, helm):
 
 
 @pytest.mark.slow
+def test_a_chart_with_an_unread_dependency_is_left_out_of_the_patch(wavetank, helm):
+    write_chart({"lifecycle": {}, "affinity": {}}, container=PROBED | {"lifecycle": "=lifecycle"})
+    remote = "dependencies: [{name: db, version: 1.0.0, repository: 'https://example.com'}]"
+    write({"chart/Chart.yaml": f"{{apiVersion: v2, name: shop, version: 1.0.0, {remote}}}"})
+    api = [small.workload(PROBED, name="api"), small.service("api", {"app": "api"})]
+    write({"k8s/api.yaml": as_yaml(api)})
+    output = wavetank("check", ".", "--steps", "1", "--no-timelines").stdout
+    assert "cannot be tried, because chart chart was not read completely" in output
+    diff = Path("traces/fixes.patch").read_text()
+    assert "k8s/api.yaml" in diff and NEW_VALUES.name not in diff
+    wavetank("check", "chart", "--steps", "1", "--no-timelines", "--skip-remote")
+    assert NEW_VALUES.name in Path("traces/fixes.patch").read_text()
+
+
+@pytest.mark.slow
 def test_a_change_that_gains_nothing_is_left_out(wavetank, monkeypatch):
     write({"app.yaml": as_yaml([small.workload(PROBED), small.service()])})
     useless = Edit("Deployment default/web", "spec.revisionHistoryLimit", 3)

@@ -201,6 +201,8 @@ def plan_patch(
     """
     plan = CheckPatch()
     parts = _proposed_parts(findings, verify_notes, plan)
+    if gate is not None:
+        parts = _without(parts, {*_undecidable(parts, plan, gate)})
     asks_questions = verify_notes or any(
         each.weight is not Severity.NOTE for own in parts.values() for each in own
     )
@@ -347,6 +349,15 @@ def _unwritten(parts: _Parts, patch: Patch) -> list[_Part]:
         return (source_key(place), edit.target, edit.path) in made
 
     return [each for each in parts if not all(is_made(each, edit) for edit in each.edits)]
+
+
+def _undecidable(parts: _Parts, plan: CheckPatch, gate: PatchGate) -> Iterator[_Part]:
+    """Yield the parts with which the gate would be undecided, and record why in the ``plan``."""
+    for each in parts:
+        place = each.targets.place_of(each.workload)
+        if reason := place and gate.obstacle_at(place):
+            plan.refuse(each.workload, reason)
+            yield each
 
 
 def _refused(

@@ -8,6 +8,7 @@ injected.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 
@@ -34,6 +35,7 @@ from wavetank.manifests.inventory.initial_objects import without_finished_and_ho
 from wavetank.manifests.inventory.prepared_input import prepare_manifests
 from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests.inventory.zone_evidence import has_zones, needs_zones
+from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.overlay import Overlay, reading_through
 from wavetank.manifests.repository import Renderer
 from wavetank.manifests.repository.discovery import read_repository
@@ -50,6 +52,16 @@ class PatchGate:
         # In a comparison, the results have only the new findings.
         self._bases = {} if checked.change else checked.parts
         self._verdicts: dict[str, Verdict] = {}
+        self._skipped = checked.skipped
+
+    def obstacle_at(self, place: SourceLocation) -> str:
+        """Return why the gate cannot pass after any change to the release of an object, or ""."""
+        rendering = place.rendering
+        chart = f"{rendering.folder}/Chart.yaml" if rendering else ""
+        for each in self._skipped:
+            if each.title == place.release or os.path.realpath(each.place.file) == chart:
+                return f"cannot be tried, because {each.title} was not read completely"
+        return ""
 
     def judge(self, patch: Patch, asks_questions: bool) -> Iterator[tuple[WorkloadId, Verdict]]:
         """Yield a verdict for each workload that the patch affects. Raises ``BadInput``."""

@@ -7,7 +7,14 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from wavetank.checks.patch import RENDERED, CheckPatch, TrialBudget, plan_patch, trial_steps
+from wavetank.checks.patch import (
+    NEEDS_GUESS,
+    RENDERED,
+    CheckPatch,
+    TrialBudget,
+    plan_patch,
+    trial_steps,
+)
 from wavetank.checks.runner import CheckResult
 from wavetank.cli.check_report import format_ending, report_width
 from wavetank.cli.check_table import layout_table, print_answer_table
@@ -154,8 +161,8 @@ def _describe(plan: CheckPatch, effects: list[str], width: int) -> Iterator[str]
 
 
 def _describe_refusal(plan: CheckPatch) -> str:
-    """Return the reason for the first workload whose change was refused."""
-    name = plan.refused[0]
+    """Return the reason for the first workload whose change was refused. A guess matters least."""
+    name = min(plan.refused, key=lambda each: plan.left_over[each].startswith(NEEDS_GUESS))
     others = len(plan.left_over) - 1
     more = f" (and {others} more; --verbose has them)" if others else ""
     return hide_in_message(f"{display_name(name)} {plan.left_over[name]}{more}")
