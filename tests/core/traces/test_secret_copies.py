@@ -357,8 +357,8 @@ def test_a_trace_of_format_9_keeps_the_names_of_its_pods(machine, tmp_path, tank
     data = json.loads(path.read_text()) | {"version": 9, "digests": []}
     for later_rule in ("crashes_stand_ins", "precise_outages", "copies_topology_labels"):
         del data["config"][later_rule]
-    calls = json.dumps(data["machine"])  # its pods had no zone label
-    data["machine"] = json.loads(re.sub(r', "topology.kubernetes.io/zone": "[\w-]+"', "", calls))
+    topology_labels = r", 'topology.kubernetes.io/\w+': '[\w-]+'"
+    data["machine"] = json.loads(re.sub(topology_labels, "", json.dumps(data["machine"])))
     path.write_text(json.dumps(data))
     assert any(first_pod(f"MARKER-{number}") != former for number in range(9))
     assert_still_violated(path, tmp_path)
