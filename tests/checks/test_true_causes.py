@@ -21,6 +21,7 @@ from tests.checks.small_inputs import (
 from wavetank.cli import main
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.read import read_manifests_text
+from wavetank.manifests.unmodelled_kinds import may_create_pods
 
 ZONE = "topology.kubernetes.io/zone"
 
@@ -76,11 +77,21 @@ def test_socat_listener_is_not_a_call(tmp_path):
     assert calls.verdicts(tmp_path, relay) == []
 
 
+def test_a_protocol_before_a_port_is_not_a_host(tmp_path):
+    proxy = calls.app("proxy", args=["-instances=$(NAME)=tcp:5432"])
+    assert calls.verdicts(tmp_path, proxy) == []
+
+
 # -- replicas that are not pods ------------------------------------------------------------------
 
 
 def custom(kind, name="web", **spec):
     return obj(kind, name, spec=spec) | {"apiVersion": "data.example.com/v1"}
+
+
+def test_an_image_updater_has_no_pods():
+    assert not may_create_pods("ImageUpdater.argocd-image-updater.argoproj.io")
+    assert may_create_pods("Workflow.argoproj.io")
 
 
 def budget_for(name, labels):

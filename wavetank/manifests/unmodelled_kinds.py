@@ -24,6 +24,7 @@ _CONFIG_ONLY_GROUPS = (
     *(".cert-manager.io", ".external-secrets.io", ".networking.istio.io", ".security.istio.io"),
     *(".traefik.io", ".traefik.containo.us", ".route.openshift.io", ".karpenter.sh"),
     *(".cilium.io", ".projectcalico.org", ".metallb.io", ".kyverno.io", ".gatekeeper.sh"),
+    *(".smi-spec.io", ".argocd-image-updater.argoproj.io"),
 )
 """API groups whose kinds only hold configuration."""
 

@@ -87,6 +87,9 @@ class UnreadInput:
         """Return the record of an object that a cluster rejects."""
         found = cls.of_error(document.place.file, error, document.text)
         found = evolve(found, document=document)
+        if overlay := _overlay_that_changes(document, found.place.path):
+            remark = f" (as {overlay} builds it)"
+            found = evolve(found, reason=found.reason + remark, message=found.message + remark)
         return evolve(found, title=document.title, namespace=document.namespace, is_invalid=True)
 
     @property
@@ -103,7 +106,7 @@ class UnreadInput:
     @property
     def noun(self) -> str:
         """What a summary counts it as."""
-        nouns = ("file", "unused file", "path", "variable", "field")
+        nouns = ("file", "unused file", "path", "variable", "field", "submodule")
         named = (each for each in nouns if self.title.startswith(f"{each} "))
         return next(named, "object" if self.is_invalid else "release")
 
@@ -123,6 +126,16 @@ class UnreadInput:
             return True
         own_kind, _, key = self.title.partition(" ")
         return kind in ("", own_kind) and name in ("", key.rpartition("/")[2])
+
+
+def _overlay_that_changes(document: Document, path: str) -> str:
+    """Return the kustomization's file, if a field or a sibling is not as it is written."""
+    written, kustomization = document.place.overlay or (document.item, None)
+    parent = path.rpartition(".")[0]
+    if kustomization is None or not parent:
+        return ""
+    is_changed = written.find(parent)[0].plain() != document.item.find(parent)[0].plain()
+    return kustomization.file if is_changed else ""
 
 
 def left_out_if_template(unread: UnreadInput) -> UnreadInput:

@@ -11,6 +11,7 @@ import pytest
 from tests.checks.pairs import shop
 from tests.manifests.repository.layouts import BASE, URL, chart, gitops_object, write
 from wavetank.cli import main
+from wavetank.manifests.repository.discovery import read_repository
 
 pytestmark = pytest.mark.slow
 
@@ -105,9 +106,31 @@ def test_a_ci_file_that_does_not_help_is_named(helm, check, text, why):
     assert code == 3 and f"; with chart/ci/a-values.yaml, {why}" in " ".join(out.split())
 
 
+def test_defaults_that_need_values_are_left_out_if_a_values_file_has_them(helm, check):
+    assert check(chart(replicas=REQUIRED) | {"chart/values-staging.yaml": "other: 2"})[0] == 3
+    code, out = check({"chart/values-staging.yaml": "size: 2"})
+    assert code == 0 and "checked with chart/values-staging.yaml" in " ".join(out.split())
+
+
 def test_the_command_keeps_the_values_files_that_are_checked(helm, check):
-    code, out = check(chart(replicas=REQUIRED) | {"chart/values-staging.yaml": "size: 2"})
+    optional = {"chart/templates/shop.yaml": "{{ if .Values.size }}\n" + shop() + "\n{{ end }}"}
+    code, out = check(chart() | optional | {"chart/values-staging.yaml": "size: 2"})
     assert code == 3 and out.endswith(" --no-patch --exclude='chart chart'\n")
+
+
+def test_a_field_that_an_overlay_makes_invalid_names_the_overlay(kustomize):
+    change = "- {op: add, path: /spec/minReadySeconds, value: -1}"
+    overlay = (
+        f"resources: [../base]\npatches: [{{target: {{kind: Deployment}}, patch: '{change}'}}]"
+    )
+    write(BASE | {"prod/kustomization.yaml": overlay})
+    (invalid,) = read_repository(["."]).environments[0].manifests().unread
+    assert invalid.message.endswith(" (as prod/kustomization.yaml builds it)")
+
+
+def test_objects_without_a_separator_get_one_warning_that_says_so(check):
+    code, out = check({"k8s/shop.yaml": shop().replace("---", "") * 2})
+    assert code == 0 and out.count("duplicate field") == 1 and "put a line ---" in out
 
 
 def test_the_command_repeats_no_credential(helm, check):

@@ -33,6 +33,16 @@ def test_overlays_are_separate_and_their_base_is_not_judged(kustomize):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("kind", ["StatefulSet", "Job"])
+def test_an_overlay_that_changes_the_kind_is_an_alternative(kustomize, kind):
+    change = f"- {{op: replace, path: /kind, value: {kind}}}"
+    plain = "namespace: shop\nresources: [../base]\n"
+    changed = plain + f"patches: [{{target: {{kind: Deployment}}, patch: '{change}'}}]"
+    found = read(BASE | {"a/kustomization.yaml": plain, "b/kustomization.yaml": changed})
+    assert [[d.kind for d in e.documents] for e in found.environments] == [["Deployment"], [kind]]
+
+
+@pytest.mark.slow
 def test_overlays_are_combined_only_on_request(kustomize):
     files = {"db/kustomization.yaml": "namespace: dev\nresources: [db.yaml]"}
     assert len(replicas(read(OVERLAYS | files | {"db/db.yaml": shop().replace("shop", "db")}))) == 3

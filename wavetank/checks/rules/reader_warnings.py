@@ -25,6 +25,8 @@ DEFAULT_WARNING_FIXES = {
 }
 """The fixes of the warnings that have none of their own."""
 
+_SEPARATOR_FIX = "if these are several objects, put a line --- between them; only the last is read"
+
 
 def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each warning, about the object that contains its line.
@@ -45,6 +47,11 @@ def _findings_from_warnings(manifests: Manifests) -> Iterator[tuple[object, Mani
     documents = group_pairs(
         ((place.file, place.document), (place, title)) for place, title in titled
     )
+    joined = {
+        (each.place.file, each.place.document)
+        for each in manifests.warnings
+        if each.id == DUPLICATE_KEY.id and each.key == "apiVersion"
+    }
     for warning in dict.fromkeys(manifests.warnings):
         place = warning.place
         neighbours = documents.get((place.file, place.document), ())
@@ -64,7 +71,11 @@ def _findings_from_warnings(manifests: Manifests) -> Iterator[tuple[object, Mani
             about=title,
             place=evolve(place, template=owner.template),
         )
-        yield owner.release if is_rendered else warning, finding
+        key: object = owner.release if is_rendered else warning
+        if warning.id == DUPLICATE_KEY.id and (place.file, place.document) in joined:
+            key = place.file, place.document
+            finding = evolve(finding, suggestion=_SEPARATOR_FIX)
+        yield key, finding
 
 
 def _path_of_duplicate(warning: ReaderWarning, tree: LocatedValue | None) -> str:

@@ -75,6 +75,9 @@ _HOST_PORT = re.compile(rf"{_START}({_HOST}):(\d{{2,5}}){_END}")
 _QUALIFIED_SERVICE_NAME = re.compile(
     rf"{_START}((?:{_DNS_LABEL}\.){{2,3}}svc(?:\.{_DNS_LABEL}){{0,5}}\.?){_END}"
 )
+_PROTOCOLS = ("tcp", "tcp4", "tcp6", "udp", "udp4", "udp6")
+"""What precedes the port of a listener, as in the Cloud SQL proxy's ``INSTANCE=tcp:5432``."""
+
 _SOCAT_LISTENER = re.compile(r"(?i)(tcp|udp|sctp|openssl|ssl)[46]?-(l|listen|recv|recvfrom)")
 _DEV_TCP = re.compile(rf"/dev/tcp/({_HOST})/(\d{{1,5}})\b")
 _HTTP_HEADER_OPTION = re.compile(r"""\s(-H|--header)[ =]?("[\w-]+: [^"\n]*"|'[\w-]+: [^'\n]*')""")
@@ -107,7 +110,7 @@ def addresses_in_text(text: str, *, bare: bool = True) -> Iterator[Address]:
             yield Address(host, int(port or SCHEME_PORTS[scheme]), not port)
     text = _URL.sub(" ", text)
     for host, port in _HOST_PORT.findall(text):
-        if _SOCAT_LISTENER.fullmatch(host):
+        if host.lower() in _PROTOCOLS or _SOCAT_LISTENER.fullmatch(host):
             continue
         # A number below the DNS port is unlikely to be a port.
         if ".svc" in host or (bare and 53 <= int(port) <= 65535):

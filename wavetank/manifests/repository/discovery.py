@@ -51,7 +51,7 @@ from wavetank.manifests.repository.sources import config_or_secret_data
 from wavetank.manifests.repository.substitution import substitute_known_variables
 from wavetank.manifests.repository.workspace import BaseEvidence, ReleaseDraft, Workspace
 from wavetank.manifests.secret_values import hide_variables, share_secrets
-from wavetank.manifests.unread import UnreadReason
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 _PATCH_FILE_PATH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
 _JAVA_FRAGMENT_PATH = re.compile(r"(^|/)src/main/(kubernetes|jkube|fabric8)$")
@@ -122,6 +122,14 @@ def read_repository(
 
 def _needs_values(chart: RootRelease) -> bool:
     return any(each.fix == VALUES_FIX_HINT for each in chart.releases[0].unread)
+
+
+def _left_out_for(values: str, unread: UnreadInput) -> UnreadInput:
+    """Return a chart's failure for lack of values as left out, since that cannot be deployed."""
+    if unread.fix != VALUES_FIX_HINT or unread.obstacle is not UnreadReason.FAILED:
+        return unread
+    reason = f"{unread.reason}; the chart is checked with {values} instead"
+    return evolve(unread, reason=reason, obstacle=UnreadReason.EXCLUDED)
 
 
 @frozen
@@ -303,15 +311,18 @@ class _RootFinder:
             # With values for production, the defaults are only a base.
             own = (each for each in variants if self.real(each) not in self.used_by_builds)
             if not any(re.search("prod|prd", os.path.basename(each)) for each in own):
-                install: Callable[[Sequence[str]], list[RootRelease]] = self._install_defaults
+                install = partial(self._install_defaults, variants)
                 if given:
                     install = partial(self._install, marker, given)
                 yield _RootCandidate(folder, (marker,), install, deploys)
             elif workspace.base and f"chart {folder}" in workspace.base.releases:
                 yield _RootCandidate(folder, (marker,), self._install_former_defaults, deploys)
 
-    def _install_defaults(self, markers: Sequence[str]) -> list[RootRelease]:
-        """Render a chart. If it requires values, take the first file in ci/ that supplies them."""
+    def _install_defaults(self, variants: list[str], markers: Sequence[str]) -> list[RootRelease]:
+        """Render a chart. If it requires values, take the first file in ci/ that supplies them.
+
+        Without such a file, the defaults are left out if one of the ``variants`` supplies them.
+        """
         roots = self._install(markers[0], [], markers)
         if not (self.tries_ci_values and any(map(_needs_values, roots))):
             return roots
@@ -328,6 +339,11 @@ class _RootFinder:
             why = release.unread[0].reason
             remark = "it fails too" if why == first.reason else why
             unread = (evolve(first, reason=f"{first.reason}; with {file}, {remark}"), *others)
+        for file in variants:
+            installed = self._install(markers[0], [file], [file])
+            if any(each.releases[0].documents and not _needs_values(each) for each in installed):
+                unread = tuple(_left_out_for(file, each) for each in defaults.unread)
+                break
         return [evolve(roots[0], releases=(evolve(defaults, unread=unread),))]
 
     def _install_former_defaults(self, markers: Sequence[str]) -> list[RootRelease]:

@@ -49,10 +49,13 @@ class RootRelease:
 
     @cached_property
     def origins(self) -> set[object]:
-        """The releases that it deploys, and where its own workloads are written."""
-        own = (each for each in self.releases[0].documents if each.kind in WORKLOAD_KINDS)
+        """The releases that it deploys, and where its own workloads are written.
+
+        The kind is left out, since an overlay may turn a Deployment into a DaemonSet or a Job.
+        """
+        own = (each for each in self.releases[0].documents if each.kind in (*WORKLOAD_KINDS, "Job"))
         deployed = (each.name for each in self.releases[1:] if each.tool)
-        return {*deployed, *((each.place.file, each.kind, each.name) for each in own)}
+        return {*deployed, *((each.place.file, each.name) for each in own)}
 
     def is_replaced_by(self, other: RootRelease) -> bool:
         """Return whether a conflicting root is an alternative to it, and not just an add-on."""

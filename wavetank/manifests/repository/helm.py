@@ -30,7 +30,7 @@ from wavetank.manifests.repository.published_charts import (
     chart_version,
     find_published_chart,
 )
-from wavetank.manifests.repository.renderer import NotRendered
+from wavetank.manifests.repository.renderer import REMOTE_FIX_HINT, NotRendered, Renderer
 from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, parse_mapping
 from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.schema.tables import RELEASE
@@ -300,7 +300,7 @@ def render_chart(
         output = renderer.render(files, (*command, *flags, "--", release, "./chart"))
     except NotRendered as why:
         if stubs and re.search(r"no template|not defined|nil pointer|of nil|untyped nil", str(why)):
-            raise renderer.remote(f"its dependency {', '.join(dict.fromkeys(stubs))}") from None
+            raise _remote_dependencies(renderer, list(dict.fromkeys(stubs))) from None
         if not defaults and "cannot load values.yaml" in str(why) and "unpacking" not in str(why):
             name = workspace.shown(f"{folder}/values.yaml")
             raise _values_error(name, files["chart/values.yaml"], why) from None
@@ -325,6 +325,12 @@ def render_chart(
             if all(message != known.message for known in draft.warnings):
                 draft.warnings.append(evolve(warning, place=found[-1].place, message=message))
     return found
+
+
+def _remote_dependencies(renderer: Renderer, names: Sequence[str]) -> NotRendered:
+    if len(names) == 1:
+        return renderer.remote(f"its dependency {names[0]}")
+    return renderer.unavailable(f"its dependencies {', '.join(names)} are remote", REMOTE_FIX_HINT)
 
 
 def _values_error(name: str, content: bytes, why: NotRendered) -> NotRendered:
