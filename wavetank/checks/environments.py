@@ -38,6 +38,7 @@ from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key
 from wavetank.manifests.located_yaml import LocatedError, SourceLocation
 from wavetank.manifests.read import InputCompleteness
 from wavetank.manifests.repository import Environment, Renderer
+from wavetank.manifests.repository.development_paths import is_development_path
 from wavetank.manifests.repository.discovery import read_repository
 from wavetank.manifests.repository.plain_manifests import without_remote_add_ons
 from wavetank.manifests.unread import UnreadInput, UnreadReason, distinct_unread_inputs
@@ -63,7 +64,8 @@ def check_environments(
         if upgrade_from:
             repository.require_one_environment(options.paths, "use --base in place of --from")
         prepared = []
-        for environment in repository.environments:
+        # A finding that environments share gets its patch in the first of them.
+        for environment in sorted(repository.environments, key=_is_for_development):
             renderer.on_progress(f"validating {environment.name}")
             manifests = prepare_without_templates(environment)
             prepared.append(
@@ -86,6 +88,10 @@ def check_environments(
     checked = check_manifests(compared, options, upgrades=releases)
     checked = _with_deployers_checked(checked, repository.environments, options.paths)
     return _undecided_if_empty(evolve(checked, upgrade=upgrade.summary, environments=(name,)))
+
+
+def _is_for_development(environment: Environment) -> bool:
+    return is_development_path(environment.name)
 
 
 def _with_deployers_checked(

@@ -28,9 +28,13 @@ from wavetank.engine.fixes.obstacles import GENERATED
 from wavetank.engine.fixes.question_trials import with_companions
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
+from wavetank.manifests.fixes.generated_files import path_in_repository
 from wavetank.manifests.fixes.patches import Patch, build_patch, places_by_title, source_key
+from wavetank.manifests.fixes.replica_comments import find_replica_warning
 from wavetank.manifests.fixes.values_files import NEW_VALUES_FILE, has_only_defaults
 from wavetank.manifests.inventory.zone_evidence import has_zones
+from wavetank.manifests.read import InputCompleteness
+from wavetank.manifests.repository.development_paths import is_development_path
 from wavetank.model.grouping import group_by
 from wavetank.report.explanation.causes import display_name
 
@@ -44,6 +48,7 @@ RENDERED = "is rendered from a chart or an overlay, and has only notes; omit --n
 NO_GAIN = "has no remedy that improves a cell or removes a finding"
 OUT_OF_STEPS = "the trials reached their step limit"
 NEEDS_GUESS = "has only remedies that need a guess"
+FOR_DEVELOPMENT = "is configured for development; check that overlay or values file alone"
 UNSAFE = "has no safe remedy"
 UNKNOWN_ZONES = "no spread over zones, since nothing shows that there are any; add your Nodes"
 
@@ -254,7 +259,7 @@ def _proposed_parts(
                         own.append(finding)
             elif finding.verified and name == finding.about:
                 parts[_Part(targets, name, own_edits=finding.verified)] = [finding]
-    parts = _without(parts, ())
+    parts = _without(parts, _unwanted_replicas(parts, plan))
     for name in sorted(wanted.keys() - {each.workload for each in parts}):
         plan.refuse(name, _describe_guess(wanted[name]))
     return parts
@@ -263,6 +268,17 @@ def _proposed_parts(
 def _describe_guess(planned: PlannedFix) -> str:
     texts = (planned.targets.proposal(each).text for each in in_order(planned.candidate))
     return f"{NEEDS_GUESS}: {', '.join(dict.fromkeys(texts))}"
+
+
+def _unwanted_replicas(parts: _Parts, plan: CheckPatch) -> list[_Part]:
+    """Return the further replicas that a comment warns against, and record that in the ``plan``."""
+    unwanted = []
+    for part in (each for each in parts if each.remedy is remedies.MORE_REPLICAS):
+        place = part.targets.place_of(part.workload)
+        if place and (comment := find_replica_warning(place)):
+            plan.refuse(part.workload, f"{UNSAFE}: read the comment on its replicas ({comment})")
+            unwanted.append(part)
+    return unwanted
 
 
 def _with_planned(seed: Candidate, planned: PlannedFix, name: str) -> Candidate:
@@ -306,6 +322,11 @@ def _why_not_edited(name: str, targets: Workloads) -> str:
     is_test = any(each.startswith(f"{rendering.folder}/ci/") for each in rendering.values)
     if is_test and not rendering.options.values:
         return "has the values of the chart's tests; pass your own with --values"
+    extent = targets.source_of(name).extent
+    is_named = rendering.options.values or extent is not InputCompleteness.PARTIAL
+    paths = map(path_in_repository, (rendering.folder, *rendering.values))
+    if not is_named and any(map(is_development_path, paths)):
+        return FOR_DEVELOPMENT
     return ""
 
 

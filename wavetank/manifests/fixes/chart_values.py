@@ -61,6 +61,17 @@ def locate_field(sources: Sources, place: SourceLocation, path: str) -> tuple[st
     return None
 
 
+def likely_settings(sources: Sources, place: SourceLocation, path: str) -> list[tuple[str, int]]:
+    """Return each file and line that sets the likeliest value for a field. Nothing is rendered."""
+    keys = split_path(path)
+    return [
+        (file, sources.settings(file).line_of(".".join(guess.value)))
+        for guess in _guesses(sources, place, keys, value_at_path(place.data(), keys))[:1]
+        for file in values_files(sources)
+        if setting_file(sources, [file], guess.value)
+    ]
+
+
 def without_release_labels(value: Any) -> Any:
     """Return selectors without the release's name, for a chart whose release name is assumed."""
     if isinstance(value, dict) and isinstance(labels := value.get("matchLabels"), dict):

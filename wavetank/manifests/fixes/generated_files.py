@@ -24,14 +24,18 @@ _GENERATED_PATH = re.compile(
 )
 
 
+def path_in_repository(real: str) -> str:
+    """Return a real path relative to its Git repository, or else to the current directory."""
+    return os.path.relpath(real, git_root(str(Path(real).parent)) or os.path.realpath(os.curdir))
+
+
 def is_generated_file(file: str) -> bool:
     """Return whether a file's path in its repository, or its first comment, says so.
 
     Examples are ``vendor/redis/values.yaml``, ``# DO NOT EDIT``, and the output of Helm.
     """
     real = os.path.realpath(file)
-    root = git_root(str(Path(real).parent)) or os.path.realpath(os.curdir)
-    if _GENERATED_PATH.search(os.path.relpath(real, root)):
+    if _GENERATED_PATH.search(path_in_repository(real)):
         return True
     if not Path(real).is_file():
         return False

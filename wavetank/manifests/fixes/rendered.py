@@ -6,7 +6,7 @@ A change of the sources counts only if they then render the edited objects, and 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import ItemsView, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -24,6 +24,7 @@ from wavetank.model.apiserver.patch import without_nulls
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.json_data import without_keys
 
+Labels = ItemsView[str, str]
 PlacedEdit = tuple[SourceLocation, Edit]
 """An edit, and the location of its object or of the one that a new object belongs to."""
 
@@ -86,7 +87,7 @@ def _proposals(
         is_made = edit.applied_to(place.data()) == place.data()
     else:  # a chart may add its budget to a second replica
         present = new_objects(sources if sources.rendering.is_chart else start)
-        is_made = any(is_like(each, edit) for each in present)
+        is_made = any(is_like(each, edit, start) for each in present)
     if is_made:
         return iter([sources])
     if sources.rendering.is_chart:
@@ -121,14 +122,17 @@ def _renders(sources: Sources, start: Sources, edits: Sequence[Edit]) -> bool:
     kinds = "PodDisruptionBudget", *(each.value["kind"] for each in added)
     return (
         all(t in found and _spec(e) == _spec(found[t].item.plain()) for t, e in expected.items())
-        and all(any(is_like(each, wanted) for each in new) for wanted in added)
+        and all(any(is_like(each, wanted, start) for each in new) for wanted in added)
         and all(each.kind in kinds or each.title in expected for each in new)
         and not breaks_other_values(sources)
     )
 
 
-def is_like(found: Document, wanted: Edit) -> bool:
-    """Return whether an object will do for a new one. A chart's budget has its own form."""
+def is_like(found: Document, wanted: Edit, sources: Sources | None = None) -> bool:
+    """Return whether an object will do for a new one.
+
+    A chart's budget has its own form, and may select the same pods of ``sources`` by other labels.
+    """
     if found.kind != wanted.value["kind"]:
         return False
     if found.namespace and not wanted.target.partition(" ")[2].startswith(f"{found.namespace}/"):
@@ -138,7 +142,17 @@ def is_like(found: Document, wanted: Edit) -> bool:
         return bool(one == other)
     labels = [(value_at_path(e, ["selector", "matchLabels"]) or {}).items() for e in (one, other)]
     limits = [one[each] for each in ("minAvailable", "maxUnavailable") if each in one]
-    return limits == [1] and (labels[0] <= labels[1] or labels[1] <= labels[0])
+    if limits != [1]:
+        return False
+    if labels[0] <= labels[1] or labels[1] <= labels[0]:
+        return True
+    return sources is not None and _select_same_pods(sources, *labels)
+
+
+def _select_same_pods(sources: Sources, one: Labels, other: Labels) -> bool:
+    pods = [e.get("spec.template.metadata.labels", {}).items() for e in sources.render().values()]
+    selected = [one <= each for each in pods]
+    return any(selected) and selected == [other <= each for each in pods]
 
 
 def _spec(manifest: Any) -> Any:

@@ -65,7 +65,8 @@ def other_overlays(patch: Patch) -> list[str]:
 def _further_objects(patch: Patch, sources: Sources) -> Iterator[str]:
     wanted = [each.edit for each in patch.edits if not each.edit.path]
     for each in new_objects(sources):
-        if each.kind == "PodDisruptionBudget" and not any(is_like(each, e) for e in wanted):
+        is_wanted = any(is_like(each, edit, sources) for edit in wanted)
+        if each.kind == "PodDisruptionBudget" and not is_wanted:
             yield f"with these values, the chart also adds PodDisruptionBudget {each.name}"
 
 
