@@ -180,7 +180,7 @@ def _leaderless_obstacle(plane: ControlPlane, replicas: Sequence[ProcessName]) -
     """Return why none of a component's replicas leads."""
     ends = {back_off_end(plane, each) or 0: each for each in replicas}
     if end := min(ends):
-        text = f"every replica is in its restart back-off until t={end} s"
+        text = "every replica is in its restart back-off"
         return _back_off_obstacle(text, plane.host_of(ends[end]))
     has_election = plane.processes[replicas[0]].candidacy is not None
     return _NO_LEASE_HOLDER if has_election else _PROCESS_DOWN

@@ -80,13 +80,12 @@ def back_off_end(plane: ControlPlane, name: str) -> Moment | None:
 
 
 def why_backing_off(plane: ControlPlane, name: str) -> str | None:
-    """Return that an API server or a process is in its back-off, and until when; or None."""
-    end = back_off_end(plane, name)
-    if end is None:
+    """Return that an API server or a process is in its back-off, or None."""
+    if back_off_end(plane, name) is None:
         return None
     if restarts_of(plane, name).killed_at is not None:
-        return f"{name} has failed its liveness probe, and shuts down until t={end} s"
-    return f"{name} is in its restart back-off until t={end} s"
+        return f"{name} has failed its liveness probe, and is shutting down"
+    return f"{name} is in its restart back-off"
 
 
 def record_exit(plane: ControlPlane, name: str, at: Moment) -> ControlPlane:

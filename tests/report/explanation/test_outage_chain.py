@@ -9,7 +9,7 @@ import yaml
 
 from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
-from tests.report.explanation.scenarios import service, workload
+from tests.report.explanation.scenarios import resource, service, workload
 from wavetank import ControlPlaneConfig, read_trace
 from wavetank.core.traces.objects_read import recording_reads
 from wavetank.core.traces.outage_section import OutagePart, format_outage, parse_outage
@@ -230,7 +230,73 @@ def test_the_remedy_is_for_a_lost_quorum_and_not_for_its_aftermath(start):
     assert quorum[0] == 20 and "(after member 2 crashes" in aftermath[1]
     assert "for 20 s of the outage: etcd has no quorum" in cause
     assert "member 1 crashes" in cause and "member 2 crashes" in cause
-    assert "usual remedy: bring a member back" in cause
+    assert "usual remedy: bring a member back sooner" in cause and "snapshot" not in cause
+
+
+@pytest.mark.slow
+def test_one_host_at_a_time_is_not_advised_if_only_one_was_stopped(start):
+    cluster = start(topology={"hosts": 2})
+    cluster.claim(writes_succeed(within=3))
+    cluster.hosts.shut_down("cp2")
+    cause, _ = explain(cluster, "writes_succeed", lambda: cluster.run_for(5))
+    assert "3 members would survive the loss of 1" in cause and "all others" not in cause
+
+
+@pytest.mark.slow
+def test_an_operation_during_an_election_has_not_caused_it(start):
+    cluster = start(topology={"hosts": 5})
+    cluster.claim(writes_succeed(within=0))
+    cluster.inject("crash_host", "cp1")
+    cluster.hosts.shut_down("cp5")
+    cause, _ = explain(cluster, "writes_succeed", lambda: cluster.run_for(5))
+    assert "allow for an election" in cause and "move_leader" not in cause
+
+
+@pytest.mark.slow
+def test_a_repeated_fault_is_marked(start):
+    cluster = start(durations={"startup": 20})
+    cluster.claim(requests_succeed("web", within=25))
+    cluster.inject("container_crashes", "default/web-0-1")
+    cluster.run_for(10)
+    cluster.inject("container_crashes", "default/web-0-1")
+    _, parts = explain_requests(cluster, 40)
+    assert parts[0][1].endswith("crashes)") and parts[-1][1].endswith("crashes again)")
+
+
+@pytest.mark.slow
+def test_a_webhook_without_pods_is_divided_by_their_recovery(tank_simulation, tmp_path):
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"]}
+    webhook = {
+        "name": "guard.example.com",
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+        "clientConfig": {"service": {"name": "web", "namespace": "default", "port": 80}},
+        "rules": [rule | {"resources": ["configmaps"]}],
+    }
+    kind = "ValidatingWebhookConfiguration"
+    guard = resource("admissionregistration.k8s.io/v1", kind, "guard", webhooks=[webhook])
+    path = tmp_path / "app.yaml"
+    path.write_text(yaml.safe_dump_all([workload("web", 1), service("web"), guard]))
+    hosts = ControlPlaneConfig(hosts=1)
+    cluster = tank_simulation(str(path), machine=FullMachine, control_plane=hosts)
+    cluster.claim(writes_succeed(within=90))
+    cluster.inject("crash_node", node_of_web(cluster))
+    cause, (detection, eviction) = explain(cluster, "writes_succeed", lambda: cluster.run_for(100))
+    assert "guard.example.com" in cause
+    assert "not yet marked NotReady" in detection[1] and "toleration" in eviction[1]
+
+
+@pytest.mark.slow
+def test_a_past_outage_is_described_by_its_longest_obstacle(start):
+    cluster = start(topology={"hosts": 3})
+    cluster.claim(requests_succeed("web", within=80))
+    cluster.inject("crash_host", "cp1")
+    cluster.inject("crash_host", "cp2")
+    cluster.inject("crash_node", node_of_web(cluster))
+    cluster.run_for(40)
+    cluster.heal("crash_host", "cp2")
+    cause, _ = explain_requests(cluster, 45)
+    assert "etcd has no quorum" in cause.splitlines()[1]
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ from wavetank.model.cluster.control_plane_health import (
     write_obstacles,
 )
 from wavetank.model.cluster.obstacles import ObstacleKind
+from wavetank.model.cluster.restarts import back_off_end
 
 pytestmark = pytest.mark.slow
 
@@ -47,7 +48,8 @@ def test_the_obstacle_names_the_back_off_and_converge_waits_for_it(full):
     cluster.run_for(5)
     obstacle = write_obstacles(cluster.state.plane)[0]
     assert obstacle.kind is ObstacleKind.RESTART_BACK_OFF
-    assert obstacle.text == f"API server api-1 is in its restart back-off until t={end} s"
+    assert obstacle.text == "API server api-1 is in its restart back-off"
+    assert back_off_end(cluster.state.plane, "api-1") == end
     assert cluster.converge()
     assert scales(cluster)
 

@@ -45,6 +45,7 @@ from wavetank.report.explanation.causes import (
 from wavetank.report.explanation.deletions import explain_scaling, last_spec_change
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.node_choice import eligible_nodes
+from wavetank.report.explanation.preconditions import find_preconditions
 from wavetank.report.explanation.rejections import failing_webhook_service
 from wavetank.report.explanation.scheduling import explain_shortage, lacking_resources
 from wavetank.report.explanation.services import explain_service
@@ -63,13 +64,14 @@ _PORT_CONFLICT = ("they use its host port", "spec.containers[0].ports")
 
 
 def with_blockers(history: History, causes: Sequence[Cause]) -> tuple[Cause, ...]:
-    """Return the causes with their ``details``. Nothing is said twice."""
+    """Return the causes with their ``details`` and ``preconditions``. Nothing is said twice."""
     known = {each.identity for each in causes}
     detailed = []
     for cause in causes:
         details = {e.identity: e for e in _find_blockers(history, cause) if e.identity not in known}
         known.update(details)
-        detailed.append(evolve(cause, details=tuple(details.values())))
+        needed = tuple(find_preconditions(history, cause))
+        detailed.append(evolve(cause, details=tuple(details.values()), preconditions=needed))
     return tuple(detailed)
 
 

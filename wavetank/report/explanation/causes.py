@@ -127,6 +127,7 @@ class Cause:
     - ``seconds``: how long a container has been starting.
     - ``shortage``, ``needs``: the overload of the pod, and the key of a Service that a probe lacks.
     - ``details``: the causes in other objects that are behind this one, such as a neighbour's.
+    - ``preconditions``: the other disturbances that it needs, such as the cordon of another node.
     """
 
     kind: CauseKind
@@ -142,6 +143,7 @@ class Cause:
     shortage: CpuShortage | None = None
     needs: str = ""
     details: tuple[Cause, ...] = ()
+    preconditions: tuple[Action, ...] = ()
 
     @property
     def identity(self) -> tuple[object, ...]:

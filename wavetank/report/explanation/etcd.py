@@ -31,6 +31,7 @@ from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.etcd.maintenance_requests import NOSPACE
 from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.ticks import effective_leader
+from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import stops
 from wavetank.model.interface import Action
 from wavetank.model.raft.group.observed import BecameLeader, Committed
@@ -41,6 +42,7 @@ from wavetank.report.explanation.history import History
 from wavetank.report.model_views.etcd_health import describe_member_fault
 from wavetank.report.model_views.hosts import describe_host
 
+_REGAIN_QUORUM = "bring a member back, or restore a snapshot"
 _LEARNER_FIRST = "add a member as a learner, and promote it once it has caught up"
 _REMOVE_FIRST = "remove a dead member before you add its replacement"
 _ONE_HOST_AT_A_TIME = (
@@ -91,18 +93,29 @@ def explain_etcd(history: History) -> list[Cause]:
         return []
     timeout = topology_of(plane).election_timeout
     advice = f"allow for an election, which begins after the election_timeout of {timeout} s"
-    if isinstance(history.last_disturbance(bool), HostOperation | RemoveMember):
-        advice = "before maintenance, move the leadership with move_leader"
-    elif _has_regained_quorum(history):  # the election is only the end of that outage
+    if _has_regained_quorum(history):  # the election is only the end of that outage
         advice = ""
+    elif _follows_maintenance(history):
+        advice = "before maintenance, move the leadership with move_leader"
     return _with_member_faults(
         history, CauseKind.ETCD_ELECTION, "etcd is electing a leader", advice
     )
 
 
+def _follows_maintenance(history: History) -> bool:
+    """Return whether etcd has lost its leader to a user's operation, and not to a fault."""
+    led = _last_step_with_leader(history)
+    cause = None if led is None else history.until(led).last_disturbance(bool)
+    return isinstance(cause, HostOperation | RemoveMember)
+
+
+def _last_step_with_leader(history: History) -> int | None:
+    return history.last_step(lambda step: effective_leader(replicated_etcd_of(step.before).group))
+
+
 def _has_regained_quorum(history: History) -> bool:
     """Return whether etcd has lacked a quorum since it last had a leader."""
-    led = history.last_step(lambda step: effective_leader(replicated_etcd_of(step.before).group))
+    led = _last_step_with_leader(history)
     return not all(has_quorum(then.plane) for then, _ in history.periods(led or 0))
 
 
@@ -122,7 +135,7 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     text = f"etcd has no quorum, which needs {quorum_size(len(voters))} of "
     text += format_count(len(voters), "member")
     faults = {_fault_of(history, each) for each in faulty}
-    advice = "bring a member back, or restore a snapshot"
+    advice = _REGAIN_QUORUM
     if all(_is_only_disconnected(plane, each) for each in faulty):
         advice = "repair the network between the members"
     if _would_more_members_help(plane, faulty, faults):
@@ -135,13 +148,22 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     unstarted = [each for each in faulty if _has_never_started(history, each)]
     if unstarted:
         advice = _LEARNER_FIRST if unstarted == faulty else f"{_REMOVE_FIRST}; {_LEARNER_FIRST}"
+    are_overlapping = len(faults) > 1 and all(isinstance(each, HostOperation) for each in faults)
     if any(isinstance(each, RemoveHost) for each in faults):
         advice = _MEMBER_BEFORE_HOST
-    elif not unstarted and all(isinstance(each, HostOperation) for each in faults):
+    elif are_overlapping and not unstarted:
         advice = _ONE_HOST_AT_A_TIME
     if len(faults) == 1 and stops(faults.pop(), "zone"):
         advice = "spread etcd's hosts over three zones, so that no zone has half of the members"
     return _with_member_faults(history, CauseKind.ETCD_QUORUM, text, advice, faulty, removal)
+
+
+def with_present_advice(plane: ControlPlane, causes: tuple[Cause, ...]) -> tuple[Cause, ...]:
+    """Return the causes without the advice to restore a snapshot, if the quorum is back."""
+    if not has_quorum(plane):
+        return causes
+    sooner = "bring a member back sooner"
+    return tuple(evolve(e, advice=e.advice.replace(_REGAIN_QUORUM, sooner)) for e in causes)
 
 
 def _is_only_disconnected(plane: ControlPlane, member: MemberId) -> bool:

@@ -7,6 +7,7 @@ that the failing statement read, one without any pod up, or else the last one th
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, partial
 from typing import Any
@@ -166,22 +167,26 @@ class Explanation:
     ) -> tuple[str, ...]:
         """Return the headline, the main causes with their details, and what triggered them.
 
-        The text mentions one of each group of ``disturbances``. If that has triggered no cause, its
-        line is what ``describe`` returns. A cause in the control plane ends with its usual remedy,
-        since no fix is searched for that.
+        A group of ``disturbances`` that has triggered no cause gets the line that ``describe``
+        returns for one of them. A cause in the control plane ends with its usual remedy, since no
+        fix is searched for that.
         """
         rows = list(self._rows())
         lines = [self.headline, *(text for _, text in rows)]
         named = {cause.trigger for cause, _ in rows if _names_its_trigger(cause)}
         causes = (*self.causes, *self.past, *(cause for cause, _ in rows))
         triggers = [each.trigger for each in causes if each.trigger is not None]
-        unexplained = [group[0] for group in disturbances if set(triggers).isdisjoint(group)]
-        for index, action in enumerate(dict.fromkeys(unexplained)):
-            if index < MAX_EFFECTS and (effect := describe(action)):
+        unexplained = [tuple(group) for group in disturbances if set(triggers).isdisjoint(group)]
+        for index, group in enumerate(dict.fromkeys(unexplained)):
+            if index < MAX_EFFECTS and (effect := next(filter(None, map(describe, group)), "")):
                 lines.append(effect)
-            else:
-                triggers.append(action)
-        if sentences := [*dict.fromkeys(e.sentence() for e in triggers if e not in named)]:
+                named.update(group)
+            elif len(set(group)) == 1:  # of several operations, any one may be harmless
+                triggers.append(group[0])
+        triggers += (action for each in causes for action in each.preconditions)
+        counts = Counter(action for group in disturbances for action in set(group))
+        sentences = [_with_count(e.sentence(), counts[e]) for e in triggers if e not in named]
+        if sentences := [*dict.fromkeys(sentences)]:
             lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")
         if remedy := self._remedy():
             lines.append(f"usual remedy: {remedy}")
@@ -215,6 +220,10 @@ class Explanation:
         """Return the usual remedy for a cause in the control plane, or ""."""
         remedies = [each.advice for each in (*self.past, *self._main_causes()) if each.advice]
         return remedies[-1] if remedies and is_in_control_plane(self.causes) else ""
+
+
+def _with_count(sentence: str, count: int) -> str:
+    return f"{sentence}, {count} times" if count > 1 else sentence
 
 
 def _names_its_trigger(cause: Cause) -> bool:
@@ -269,6 +278,11 @@ def explain_failure(
     if causes := chain.causes_in_place_of(found.causes, history):
         found = _with_blockers(history, evolve(found, causes=causes))
     past = chain.with_earlier_parts(found.past, found.causes, history)
+    if plane.etcd is not None:
+        from wavetank.report.explanation.etcd import with_present_advice  # slow to import
+
+        past = with_present_advice(plane, past)
+        found = evolve(found, causes=with_present_advice(plane, found.causes))
     return evolve(found, past=past, outage=chain.lines())
 
 

@@ -50,6 +50,7 @@ from wavetank.report.explanation.obstacles import (
     explain_obstacles,
 )
 from wavetank.report.explanation.pods import explain_pod, is_pod_serving
+from wavetank.report.explanation.rejections import failing_webhook_service
 from wavetank.report.explanation.waits import (
     Wait,
     is_pod_answering,
@@ -57,6 +58,7 @@ from wavetank.report.explanation.waits import (
     service_wait,
     workload_wait,
 )
+from wavetank.report.explanation.webhooks import explain_blocking_webhook
 from wavetank.report.explanation.workloads import PodTest, explain_workload, is_pod_ready
 
 _OVERDUE = re.compile(r"false for (\d+) s, and the limit is ")
@@ -75,6 +77,9 @@ _STALLS = set(CONTROL_PLANE_CAUSES) - {
 
 _VARYING_KINDS = (ObstacleKind.STALE_CACHE, ObstacleKind.SLOW_DISK)
 """One such obstacle has several texts while it lasts, for example one for each revision."""
+
+_WORDED_BY_CAUSE = (ObstacleKind.OUT_OF_ROTATION, ObstacleKind.WEBHOOK)
+"""The cause of these is shorter: one clause for all API servers, or the error without its URL."""
 
 Holdup: TypeAlias = Wait | tuple[Obstacle, ...]
 """What keeps a claim false in one state. Of several obstacles, none would do so alone."""
@@ -102,6 +107,13 @@ class Link:
     def is_stall(self) -> bool:
         """Whether a component cannot work, as opposed to a stage of recovery taking its time."""
         return not isinstance(self.holdup, Wait)
+
+    def describe_trigger(self) -> str:
+        """Return the trigger in words, and whether it had happened before; "" if there is none."""
+        if self.trigger is None:
+            return ""
+        count = sum(step.action == self.trigger for step in self.history.steps)
+        return self.trigger.sentence() + (" again" if count > 1 else "")
 
     def is_explained_by(self, causes: Sequence[Cause]) -> bool:
         """Return whether a cause has this trigger. A stall needs one in the control plane."""
@@ -143,8 +155,7 @@ class OutageChain:
         if len(self.links) < 2:
             return ()
         parts = [
-            OutagePart(each.seconds, each.text, each.trigger.sentence() if each.trigger else "")
-            for each in self.links
+            OutagePart(each.seconds, each.text, each.describe_trigger()) for each in self.links
         ]
         return tuple(format_outage(parts, self.has_ended))
 
@@ -206,9 +217,9 @@ def _outage_seconds(queries: Sequence[Query], evidence: Sequence[str]) -> int:
 def _finder_for(end: ControlPlane, query: Query) -> Finder | None:
     """Return the function that finds what is wrong with a query's subject in any state."""
     if query.name == WRITES_SUCCEED:
-        return deciding_write_obstacles
+        return partial(_find_behind_webhook, deciding_write_obstacles)
     if query.name == CONTROLLERS_RECONCILE:
-        return deciding_controller_obstacles
+        return partial(_find_behind_webhook, deciding_controller_obstacles)
     is_up = _POD_TESTS.get(query.name, is_pod_ready)
     if query.name == REQUEST_QUERY:
         is_up = is_pod_answering
@@ -220,6 +231,20 @@ def _finder_for(end: ControlPlane, query: Query) -> Finder | None:
     if kind in WORKLOAD_DEPENDENTS or (kind == "Service" and query.name != "get"):
         return partial(_find_pod_wait, subject, is_up, in_time)
     return None
+
+
+def _find_behind_webhook(
+    find: Callable[[ControlPlane], tuple[Obstacle, ...]], plane: ControlPlane
+) -> Holdup:
+    """Return the obstacles. If a webhook has no pod that serves, return what that pod waits for."""
+    obstacles = find(plane)
+    if not obstacles or any(each.kind is not ObstacleKind.WEBHOOK for each in obstacles):
+        return obstacles
+    for cause in explain_blocking_webhook(History(plane), obstacles[0].text):
+        service = failing_webhook_service(plane, cause)
+        if service is not None and not plane.serving_endpoints(service):
+            return service_wait(plane, service, is_pod_answering, ()) or obstacles
+    return obstacles
 
 
 def _find_pod_wait(
@@ -346,8 +371,8 @@ def _link(history: History, periods: Sequence[_Period]) -> Link:
     else:
         causes = tuple(explain_obstacles(then, holdup))
         text = "; ".join(dict.fromkeys(describe_obstacle(then.plane, each) for each in holdup))
-        if all(each.kind is ObstacleKind.OUT_OF_ROTATION for each in holdup):
-            text = causes[0].text  # one clause for all of them
+        if all(each.kind in _WORDED_BY_CAUSE for each in holdup):
+            text = causes[0].text
     triggers = {each.trigger for each in causes}
     trigger = then.last_disturbance(triggers.__contains__)
     seconds = sum(each.seconds for each in periods)

@@ -8,7 +8,9 @@ time since the disturbance.
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from collections.abc import Iterable, Sequence
+from itertools import accumulate
 
 from attrs import evolve
 
@@ -124,12 +126,13 @@ def asks_about_etcd_leader(words: Iterable[str]) -> bool:
 def components_named_by(plane: ControlPlane, words: set[str]) -> Sequence[str]:
     """Return the prefixes of the components that a statement with these words may depend on.
 
-    No leadership depends on a kubelet.
+    Those that it names come first. No leadership depends on a kubelet.
     """
     if not asks_about_leases(words) and not asks_about_etcd_leader(words):
         return ALL_COMPONENTS
     names = (each for each in plane.names if not each.startswith(_NODE_AGENTS))
-    return by_importance([*map(component_name_of, names)])
+    components = by_importance([*map(component_name_of, names)])
+    return sorted(components, key=lambda each: each not in words)
 
 
 def _awaits_control_plane(plane: ControlPlane, cause: Cause) -> bool:
@@ -162,13 +165,17 @@ def _explain_delay(history: History, causes: Sequence[Cause]) -> list[Cause]:
     stalls = [each for each in periods if is_stalled(each[0].plane, WORKLOAD_COMPONENTS)]
     stalled = sum(seconds for _, seconds in stalls)
     is_most = 2 * stalled >= total
-    if is_stalled(history.plane, WORKLOAD_COMPONENTS):
+    prefixes: Sequence[str] = WORKLOAD_COMPONENTS
+    if any(each.kind is CauseKind.STALE_ROUTE for each in causes) and not is_node_loss:
+        prefixes = ("endpointslice", *prefixes)
+    if is_stalled(history.plane, prefixes):
         is_long = is_most or stalled >= LONG_OUTAGE_SECONDS
-        return explain_stall(history, WORKLOAD_COMPONENTS) if is_long else []
+        return explain_stall(history, prefixes) if is_long else []
     if not stalls or not is_most:
         return []
-    then = stalls[len(stalls) // 2][0]
-    return dated(explain_stall(then, WORKLOAD_COMPONENTS), then, history)
+    ends = list(accumulate(seconds for _, seconds in stalls))
+    then = stalls[bisect_right(ends, stalled // 2)][0]  # the middle second
+    return dated(explain_stall(then, prefixes), then, history)
 
 
 def _explain_consequence(causes: Sequence[Cause]) -> list[Cause]:

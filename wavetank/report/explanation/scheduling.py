@@ -13,6 +13,7 @@ from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.api.volume_binding import volume_affinity_matches, volume_affinity_terms
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_pairs
 from wavetank.model.scheduler.cache import build_cycle_snapshot
@@ -153,7 +154,7 @@ def explain_shortage(
 
     With ``by_others``, it is not the pod's own workload, and it holds enough for that pod.
     """
-    nodes = eligible_nodes(plane, pending)
+    nodes = [each for each in eligible_nodes(plane, pending) if not is_node_unreachable(each)]
     workload = workload_of(plane, pending)
     placed = (e for node in nodes for e in plane.pods_on_node(node) if not is_terminal(e))
     amounts = group_pairs(
@@ -161,6 +162,7 @@ def explain_shortage(
         for pod in placed
         if pod_requests(pod).get(resource)
     )
+    most = max(map(sum, amounts.values()), default=0)
     if by_others:
         wanted = pod_requests(pending)[resource]
         amounts = {k: each for k, each in amounts.items() if k != workload and sum(each) >= wanted}
@@ -169,8 +171,9 @@ def explain_shortage(
     name = max(amounts, key=lambda each: sum(amounts[each]))
     total = sum(each.status.allocatable.get(resource, 0) for each in nodes)
     used, allocatable = (format_resource_quantity(resource, n) for n in (sum(amounts[name]), total))
+    share = f"the most {resource}" if sum(amounts[name]) == most else f"{resource} too"
     text = (
-        f"{display_name(name)} holds the most {resource}: {used} of the nodes' {allocatable}, in "
+        f"{display_name(name)} holds {share}: {used} of the nodes' {allocatable}, in "
         f"{format_count(len(amounts[name]), 'pod')}"
     )
     owner = object_named(plane, name)
