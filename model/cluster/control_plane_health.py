@@ -172,7 +172,7 @@ def server_obstacle(
 
 
 def _back_off_obstacle(text: str, host: str, server: str = "") -> Obstacle:
-    remedy = f"restart the kubelet of {host} after the repair, which resets the back-off"
+    remedy = f"after the repair, reboot {host} or restart its kubelet, which resets the back-off"
     return Obstacle(ObstacleKind.RESTART_BACK_OFF, text, server, host, remedy=remedy)
 
 

@@ -488,7 +488,7 @@ def test_crashed_standbys_are_the_reason_that_nobody_takes_the_lease(tmp_path):
     (tmp_path / "test_plane.py").write_text(WITHOUT_STANDBYS)
     report = run_pytest_in_fork(tmp_path, "-q").stdout.str()
     assert "because a crash has stopped scheduler#2 and scheduler#3" in report
-    assert "usual remedy: keep a standby running" in report
+    assert "usual remedy: restart a crashed replica" in report
     assert "lease_duration" not in report
     assert "test_plane.py:13: cluster.run_for(60)" in report
     assert "raise AssertionError" not in report

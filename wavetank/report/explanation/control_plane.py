@@ -16,6 +16,7 @@ from wavetank.invariants.plurals import join_with_others
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.api_client import is_api_client
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.control_plane_config import BALANCER
 from wavetank.model.cluster.control_plane_health import (
     controller_obstacles,
     event_obstacle,
@@ -205,8 +206,9 @@ def explain_server(history: History, server: str) -> list[Cause]:
         roots = _explain_exit(history, server) if is_restarting else []
         return [*roots, *explain_by_sentence(history, obstacle)]
     name = f"API server {server}{describe_host(plane, server)}"
-    is_stopped, causes = _describe_stopped_server(plane, server), _explain_etcd(history)
-    if causes and not (is_stopped and causes[0].kind is CauseKind.SLOW_DISK):
+    is_stopped = _describe_stopped_server(plane, server)
+    causes = _explain_etcd(history)
+    if causes and not (is_stopped and _is_etcd_only_slow(plane, causes)):
         return causes
     if is_stopped:
         return explain_stopped_server(history, server)
@@ -215,6 +217,15 @@ def explain_server(history: History, server: str) -> list[Cause]:
     from wavetank.report.explanation.etcd import explain_unusable_member  # slow to import
 
     return explain_unusable_member(history, server, name)
+
+
+def _is_etcd_only_slow(plane: ControlPlane, causes: Sequence[Cause]) -> bool:
+    """Return whether etcd has a leader despite a slow disk, so that an API server could start."""
+    from wavetank.model.cluster.etcd_health import commit_obstacle  # slow to import
+
+    obstacle = commit_obstacle(plane)
+    is_leaderless = obstacle is not None and obstacle.kind is ObstacleKind.NO_ETCD_LEADER
+    return causes[0].kind is CauseKind.SLOW_DISK and not is_leaderless
 
 
 def _explain_exit(history: History, server: str) -> list[Cause]:
@@ -232,7 +243,9 @@ def explain_stopped_server(history: History, server: str) -> list[Cause]:
     """Return that an API server has stopped or is out of the rotation. If all are, name each."""
     plane = history.plane
     stopped = [each for each in plane.servers if _describe_stopped_server(plane, each)]
-    dropped = plane.infrastructure.dropped if plane.infrastructure else ()
+    dropped: Sequence[str] = ()
+    if plane.infrastructure is not None and topology_of(plane).endpoint == BALANCER:
+        dropped = plane.infrastructure.dropped
     returning = [each for each in dropped if each not in stopped]
     is_any_left = len(stopped) + len(returning) < len(plane.servers)
     if is_any_left:
@@ -338,9 +351,11 @@ def _explain_lost_lease(history: History, leaderless: Sequence[Sequence[Process]
         return [*causes, *lease, *explain_by_sentence(history, back_off)]
     topology = topology_of(plane)
     if not any(is_server_usable(plane, plane.connections[each]) for each in replicas):
-        advice = "run three control-plane hosts" if len(topology.hosts) < 2 else ""
+        is_server_at_fault = all(each.kind is CauseKind.API_SERVER_DOWN for each in causes)
+        would_hosts_help = is_server_at_fault and len(topology.hosts) < 2
+        advice = "run three control-plane hosts" if would_hosts_help else ""
         return [*causes, *control_plane_causes(kind, text, advice, fault)]
-    if fault is not None and (crashes := _explain_crashed_standbys(history, replicas, holder)):
+    if fault is not None and (crashes := _explain_crashed_standbys(history, replicas, fault)):
         return [*causes, *control_plane_causes(kind, text, "", fault), *crashes]
     wait = _allow_for_takeover(plane)
     if is_obstacle_gone and any(each.kind is CauseKind.ETCD_QUORUM for each in causes):
@@ -362,18 +377,18 @@ def _back_off_of(plane: ControlPlane, component: str) -> Obstacle | None:
 
 
 def _explain_crashed_standbys(
-    history: History, replicas: Sequence[ProcessName], holder: str
+    history: History, replicas: Sequence[ProcessName], holders_fault: Action
 ) -> list[Cause]:
-    """Return that faults have stopped every standby that could take the Lease, if they have."""
+    """Return that further faults have stopped every replica that could take the Lease, if so."""
     plane = history.plane
-    others = (each for each in replicas if each != holder)
-    standbys = [each for each in others if is_server_usable(plane, plane.connections[each])]
-    faults = [history.disturbance_that_changed(partial(_is_up, name=each)) for each in standbys]
-    if not standbys or None in faults or any(_is_up(plane, each) for each in standbys):
+    usable = [each for each in replicas if is_server_usable(plane, plane.connections[each])]
+    stops = {each: history.disturbance_that_changed(partial(_is_up, name=each)) for each in usable}
+    faults = {name: each for name, each in stops.items() if each != holders_fault}
+    if not faults or None in faults.values() or any(_is_up(plane, each) for each in faults):
         return []
-    text = f"no standby takes over, because a crash has stopped {' and '.join(standbys)}"
-    advice = "keep a standby running on another host"
-    return control_plane_causes(CauseKind.LOST_LEASE, text, advice, *faults)
+    text = f"no standby takes over, because a crash has stopped {' and '.join(faults)}"
+    advice = "restart a crashed replica before another one stops"
+    return control_plane_causes(CauseKind.LOST_LEASE, text, advice, *faults.values())
 
 
 def _is_up(plane: ControlPlane, name: ProcessName) -> bool:

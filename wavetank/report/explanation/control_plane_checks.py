@@ -16,9 +16,11 @@ from wavetank.core.traces.objects_read import (
 )
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.control_plane_health import is_outage_response, write_obstacles
+from wavetank.model.cluster.routes import endpoint_obstacle, has_routes
 from wavetank.report.explanation.causes import Cause, CauseKind
 from wavetank.report.explanation.control_plane import (
     dated,
+    explain_by_sentence,
     explain_server,
     is_server_usable,
 )
@@ -107,8 +109,19 @@ def _explain_slow_call(history: History, server: str, sent: int, ended: int) -> 
             causes = explain_server(then, server)
             is_lasting = causes == explain_server(history, server)
             causes = [_with_advice_to_retry(then.plane, each) for each in causes]
+            causes += _explain_sole_route(then, server)
             return causes if is_lasting else dated(causes, then, history)
     return []
+
+
+def _explain_sole_route(history: History, server: str) -> list[Cause]:
+    """Return that the endpoint leads only to this API server, if another one would work."""
+    plane = history.plane
+    route = endpoint_obstacle(plane) if has_routes(plane) else None
+    if route is None or route.server != server:
+        return []
+    has_other = any(is_server_usable(plane, each) for each in plane.servers)
+    return explain_by_sentence(history, route) if has_other else []
 
 
 def _with_advice_to_retry(plane: ControlPlane, cause: Cause) -> Cause:

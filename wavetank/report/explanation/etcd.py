@@ -135,7 +135,9 @@ def _explain_lost_quorum(history: History) -> list[Cause]:
     text = f"etcd has no quorum, which needs {quorum_size(len(voters))} of "
     text += format_count(len(voters), "member")
     faults = {_fault_of(history, each) for each in faulty}
-    advice = _REGAIN_QUORUM
+    group = replicated_etcd_of(plane).group
+    running = [each for each in voters if group.node(each) is not None]
+    advice = "bring a member back" if len(running) >= quorum_size(len(voters)) else _REGAIN_QUORUM
     if all(_is_only_disconnected(plane, each) for each in faulty):
         advice = "repair the network between the members"
     if _would_more_members_help(plane, faulty, faults):
@@ -210,19 +212,23 @@ def explain_unusable_member(history: History, server: str, name: str) -> list[Ca
     if not failing:
         return []
     member, fault = failing[0], describe_member_fault(plane, failing[0])
-    if member in disks_that_risk_leadership(plane):
+    node = group.node(member)
+    is_running = node is not None and member not in group.paused
+    is_cut_off = bool(group.network.cut) and member not in working_endpoints(plane, server)
+    if member in disks_that_risk_leadership(plane) and is_running and not is_cut_off:
         text = f"{name} waits for a slow disk of etcd"
         return _with_member_faults(
             history, CauseKind.SLOW_DISK, text, _faster_disks(plane), failing
         )
-    node = group.node(member)
-    if node is not None and member not in group.paused and (group.network.cut or not node.leader):
+    if node is not None and is_running and (group.network.cut or not node.leader):
         text = f"{name} keeps using etcd member {member}, which it reaches but which has no leader"
         advice = f"repair the network, or stop member {member}: no client avoids such a member"
         return _with_member_faults(history, kind, text, advice, failing if fault else ())
     if len(endpoints) == 1:
         advice = "use external etcd, whose members every API server shares"
         return _with_member_faults(history, kind, f"{name} cannot use its only etcd member", advice)
+    if not working_endpoints(plane, server):
+        return _with_member_faults(history, kind, f"{name} gets no answer from any etcd member", "")
     text = f"{name} gets no answer from etcd member {member}"
     advice = "stop a silent member, so that it refuses connections"
     return _with_member_faults(history, kind, text, advice, failing if fault else ())

@@ -39,6 +39,7 @@ from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import origin_of
 from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
 from wavetank.model.client.observed import Answered
@@ -307,10 +308,20 @@ def explain_failure_in(
         if is_affected or _reads_lost_data(causes, names):
             return Explanation("etcd has lost writes", tuple(causes))
     elif is_affected:
-        return _with_blockers(history, Explanation("the control plane does not work", (*causes,)))
+        headline = _describe_unready_nodes(queries) or "the control plane does not work"
+        return _with_blockers(history, Explanation(headline, tuple(causes)))
     if causes := explain_failover(history, words):
         return Explanation("the control plane has failed over", tuple(causes))
     return None
+
+
+def _describe_unready_nodes(queries: Sequence[Query]) -> str:
+    """Return which of the Nodes that these queries have returned are not Ready, or ""."""
+    nodes = (o for each in queries for o in _objects_returned(each) if isinstance(o, Node))
+    names = sorted({each.metadata.name for each in nodes if each.status.ready != "True"})
+    if len(names) > 1:
+        return f"nodes {join_first(names)} are NotReady"
+    return f"node {names[0]} is NotReady" if names else ""
 
 
 def _depends_on_control_plane(history: History, queries: Sequence[Query], words: set[str]) -> bool:

@@ -49,6 +49,8 @@ def deciding_write_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
     for each in write_obstacles(plane):
         is_dropped = each.kind is ObstacleKind.OUT_OF_ROTATION
         obstacles += _obstacles_of_dropped(plane, each) if is_dropped else [each]
+    if plane.etcd is not None and any(each.kind is ObstacleKind.ROUTE for each in obstacles):
+        obstacles += _lost_quorum(plane)  # another API server would not help
     return _most_general(sorted(dict.fromkeys(obstacles), key=lambda each: each.server))
 
 

@@ -39,9 +39,14 @@ def describe_member_fault(plane: ControlPlane, member: MemberId) -> str:
     if member in group.network.isolated:
         return "is cut off from the other hosts"
     voters = etcd_voters(plane)
-    targets = [str(each) for each in voters if (member, each) in group.network.cut]
-    if 1 < len(targets) == len(voters) - 1:
+
+    def is_cut_off(sender: MemberId) -> bool:
+        others = [each for each in voters if each != sender]
+        return len(others) > 1 and all((sender, each) in group.network.cut for each in others)
+
+    if is_cut_off(member):
         return "is cut off from the other members"
+    targets = [str(e) for e in voters if (member, e) in group.network.cut and not is_cut_off(e)]
     if targets:
         return f"cannot send to member {' or '.join(targets)}"
     disk = group.slow_disks.get(member)
