@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.etcd_endpoints import etcd_voters
+from wavetank.model.cluster.etcdctl import RemoveMember
 from wavetank.model.cluster.host_status import host_status
 from wavetank.model.cluster.hosts import all_hosts, planned_stop_of
 from wavetank.model.cluster.infrastructure import BOOTING
@@ -26,10 +27,14 @@ def explain_unready_host(history: History, host: str) -> list[Cause]:
     if status.has_booted and (causes := explain_etcd(history)):
         return causes
     stop = planned_stop_of(plane, host)
+    trigger = history.disturbance_that_changed(obstacle)
     advice = "stop the procedure when a host does not come back, or replace that host"
     if stop is not None and stop.phase == BOOTING and status.has_power:
         advice = f"wait longer: a boot takes {plane.config.host_boot_seconds} s in this run"
     elif status.has_booted and status.member not in etcd_voters(plane):
         advice = "add a member on the host with etcdctl.member_add, and promote it"
-    trigger = history.disturbance_that_changed(obstacle)
+        removal = history.last_disturbance(
+            lambda each: isinstance(each, RemoveMember) and plane.host_of(each.member) == host
+        )
+        trigger = removal or trigger
     return control_plane_causes(CauseKind.API_SERVER_DOWN, text, advice, trigger)
