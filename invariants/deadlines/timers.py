@@ -19,7 +19,7 @@ from wavetank.model.cluster.behaviour_change import SetBehaviour
 from wavetank.model.cluster.clock import pending_timer_delays
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
-from wavetank.model.cluster.heartbeats import can_send_heartbeat
+from wavetank.model.cluster.heartbeats import can_predict_heartbeats, can_send_heartbeat
 from wavetank.model.cluster.kubectl import DrainKey
 from wavetank.model.cluster.users import is_operation_named
 from wavetank.model.controllers import node_lifecycle, pod_gc
@@ -106,7 +106,7 @@ def _is_polling_timer(plane: ControlPlane, process: Process, key: Hashable) -> b
         # The heartbeat also measures node pressure.
         if key != HEARTBEAT_QUEUE_KEY or _may_have_node_pressure(plane):
             return False
-        return not plane.config.precise_outages or _is_heartbeat_steady(plane, process)
+        return not can_predict_heartbeats(plane) or _is_heartbeat_steady(plane, process)
     controller = component_name_of(process.name)
     if controller == pod_gc.POD_GARBAGE_COLLECTOR.name:
         return not process.memory  # no missing node is in quarantine
@@ -177,6 +177,6 @@ def _is_heartbeat_current(plane: ControlPlane, view: View, node: str) -> bool:
     lease = view.get(Lease, f"{NODE_LEASE_NAMESPACE}/{node}")
     if kubelet is None or lease is None:
         return False
-    if plane.config.precise_outages and not can_send_heartbeat(plane, node):
+    if can_predict_heartbeats(plane) and not can_send_heartbeat(plane, node):
         return False
     return (lease.spec.renew_time + HEARTBEAT_SECONDS, HEARTBEAT_QUEUE_KEY) in kubelet.later

@@ -22,7 +22,7 @@ from wavetank.model.cluster.control_plane_clock import (
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.endpoint_lag import propagation_delays, record_propagation
 from wavetank.model.cluster.health_checks import health_check_delays, record_health_checks
-from wavetank.model.cluster.heartbeats import assume_skipped_heartbeats
+from wavetank.model.cluster.heartbeats import assume_skipped_heartbeats, can_predict_heartbeats
 from wavetank.model.cluster.idle_leases import has_lease_traffic, idle_leases
 from wavetank.model.cluster.initial_state import start_optional_controller
 from wavetank.model.cluster.leadership import next_attempt_times, terminate_expired_leaders
@@ -123,7 +123,7 @@ def advance_clock(
     if config.simulates_cascades and seconds:
         plane = update_responses(plane)
     plane = record_health_checks(plane, seconds)
-    if config.timely_heartbeats and config.precise_outages:
+    if config.timely_heartbeats and can_predict_heartbeats(plane):
         plane = assume_skipped_heartbeats(plane, seconds)
     is_timed = plane.infrastructure is not None
     if is_timed:

@@ -15,6 +15,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.control_plane_health import event_obstacle, server_obstacle
+from wavetank.model.cluster.hosts import is_timed
 from wavetank.model.cluster.obstacles import Obstacle
 from wavetank.model.cluster.processes import with_process
 from wavetank.model.cluster.request_deadlines import HEARTBEAT_TIMEOUT_SECONDS
@@ -30,6 +31,16 @@ from wavetank.model.kubelet.kubelet import (
     kubelet_process_name,
     node_lease,
 )
+
+
+def can_predict_heartbeats(plane: ControlPlane) -> bool:
+    """Return whether the state decides if a heartbeat would succeed.
+
+    It does not with a replicated etcd that has no timing, nor in traces before format 11.
+    """
+    if not plane.config.precise_outages:
+        return False
+    return plane.etcd is None or is_timed(plane)
 
 
 def heartbeat_obstacle(plane: ControlPlane, node: str) -> Obstacle | None:
@@ -80,11 +91,11 @@ def _is_due(plane: ControlPlane, node: str, last: ObservedHeartbeat, seconds: in
 
 
 def awaits_heartbeat(controller: Controller, plane: ControlPlane) -> bool:
-    """Return whether the node lifecycle ``controller`` waits, as in traces before format 11.
+    """Return whether the node lifecycle ``controller`` waits, if heartbeats are unpredictable.
 
-    It did so while the Lease of any running kubelet was old, whatever the reason.
+    It does so while the Lease of any running kubelet is old, whatever the reason.
     """
-    if plane.config.precise_outages:
+    if can_predict_heartbeats(plane):
         return False
     if not controller.name.startswith(NODE_LIFECYCLE_CONTROLLER.name):
         return False

@@ -3,7 +3,10 @@
 import pytest
 
 from tests.stateful.control_plane.observe import not_ready, seconds_until
-from wavetank import ControlPlaneConfig
+from wavetank import ControlPlaneConfig, FullConfig, KubeConfig, Restrictions
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.full import full_model
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.heartbeats import can_send_heartbeat, heartbeat_obstacle
 from wavetank.model.cluster.obstacles import ObstacleKind
@@ -90,3 +93,12 @@ def test_a_controller_that_outlasts_a_lost_quorum_marks_the_nodes(full):
     cluster.heal()
     assert cluster.run_until(not_ready, within=15)
     assert cluster.run_until(lambda state: not not_ready(state), within=60)
+
+
+def test_time_passes_with_a_replicated_etcd_that_has_no_timing():
+    model = full_model()
+    config = FullConfig(kube=KubeConfig(precise_outages=True))
+    run = Run(model, Restrictions(True, {}).apply(model, config), Checker.of(model, ()))
+    start = run.state.clock
+    run.step(PassTime(60))
+    assert run.state.clock == start + 60
