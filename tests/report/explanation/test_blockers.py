@@ -263,3 +263,13 @@ def test_the_time_of_a_loss_counts_from_the_failure(tank_simulation):
     cluster.inject("crash_node", "n1")
     cluster.run_for(500)
     assert "ran on node n1, which went down 500 s ago" in "\n".join(explain(cluster, ready).lines())
+
+
+def test_a_dependency_that_is_starting_is_described_as_it_is_now(tank_simulation):
+    cache = workload("cache", 1, {"readinessProbe": PROBE}, strategy={"type": "Recreate"})
+    objects = needing("web", 1, "cache"), cache, service("cache")
+    cluster = start(tank_simulation, *objects, options={"durations": {"cache": {"startup": 90}}})
+    cluster.kubectl.rollout_restart("cache")
+    cluster.run_for(60)
+    (starting,) = [e for e in explain(cluster, ready).causes if e.kind is CauseKind.STARTING]
+    assert 55 <= starting.seconds <= 60

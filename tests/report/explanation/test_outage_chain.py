@@ -300,6 +300,16 @@ def test_a_past_outage_is_described_by_its_longest_obstacle(start):
 
 
 @pytest.mark.slow
+def test_a_failover_is_not_blamed_on_a_kubelet_that_reconnects_late(start):
+    cluster = start(topology={"hosts": 3, "routes": "cp1"})
+    cluster.claim(requests_succeed("web", within=65))
+    cluster.inject("crash_node", node_of_web(cluster))
+    cluster.inject("crash_host", "cp1")
+    cause, _ = explain_requests(cluster, 70)
+    assert "no replica holds the Lease" in cause and "kubelet" not in cause
+
+
+@pytest.mark.slow
 def test_a_kubelet_that_stays_on_a_broken_api_server(start):
     cluster = start(topology={"hosts": 3, "routes": {"n1": "cp2"}})
     assert node_of_web(cluster) == "n1"

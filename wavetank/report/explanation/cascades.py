@@ -82,7 +82,8 @@ def _behind_need(history: History, cause: Cause, seen: frozenset[str]) -> Iterat
     else:
         names = [workload_of(history.plane, needed)]
         causes = explain_workload(then, names[0])
-    causes = seen_later(history.plane.clock - then.plane.clock, causes)
+    elapsed = history.plane.clock - then.plane.clock
+    causes = tuple(_with_present_start(history, e, elapsed) for e in seen_later(elapsed, causes))
     if not seen.isdisjoint(names):
         text = f"the start waits for itself: {cause.needs} cannot answer until that probe passes"
         yield Cause(
@@ -92,6 +93,14 @@ def _behind_need(history: History, cause: Cause, seen: frozenset[str]) -> Iterat
         # The dependency may still be down for another reason, such as a need of its own.
         causes = (*(c for e in names for c in explain_workload(history, e) if c.needs), *causes)
     yield from with_cascade(history, causes, seen) or _unreachable(then, cause)
+
+
+def _with_present_start(history: History, cause: Cause, elapsed: int) -> Cause:
+    """Return how far a pod's start is now, or else date a cause that is ``elapsed`` seconds old."""
+    if cause.kind is not CauseKind.STARTING or not elapsed:
+        return cause
+    present = (e for e in explain_workload(history, cause.workload) if e.identity == cause.identity)
+    return next(present, evolve(cause, text=f"{elapsed:,} s ago: {cause.text}"))
 
 
 def _behind_overload(history: History, cause: Cause, seen: frozenset[str]) -> Iterator[Cause]:

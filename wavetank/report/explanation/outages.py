@@ -79,6 +79,8 @@ _AWAITING_RECONCILIATION = (
 
 _NODE_AGENTS = (KUBELET_PREFIX, KUBE_PROXY_PREFIX)
 
+_CONTROLLERS = tuple(each for each in WORKLOAD_COMPONENTS if each != "kubelet")
+
 _LEASE_WORD = re.compile(r"controller_leader|holder|(^|_)[Ll]ease")
 _LEADER_WORD = re.compile(r"leader|election|^term$")
 
@@ -165,17 +167,22 @@ def _explain_delay(history: History, causes: Sequence[Cause]) -> list[Cause]:
     stalls = [each for each in periods if is_stalled(each[0].plane, WORKLOAD_COMPONENTS)]
     stalled = sum(seconds for _, seconds in stalls)
     is_most = 2 * stalled >= total
-    prefixes: Sequence[str] = WORKLOAD_COMPONENTS
-    if any(each.kind is CauseKind.STALE_ROUTE for each in causes) and not is_node_loss:
-        prefixes = ("endpointslice", *prefixes)
-    if is_stalled(history.plane, prefixes):
+    if is_stalled(history.plane, WORKLOAD_COMPONENTS):
         is_long = is_most or stalled >= LONG_OUTAGE_SECONDS
-        return explain_stall(history, prefixes) if is_long else []
+        return explain_stall(history, WORKLOAD_COMPONENTS) if is_long else []
     if not stalls or not is_most:
         return []
-    ends = list(accumulate(seconds for _, seconds in stalls))
-    then = stalls[bisect_right(ends, stalled // 2)][0]  # the middle second
-    return dated(explain_stall(then, prefixes), then, history)
+    if all(each.kind is not CauseKind.NODE_UNREACHABLE for each in causes):
+        # A kubelet that is slow to reconnect may have nothing to do with this workload.
+        stalls = [each for each in stalls if is_stalled(each[0].plane, _CONTROLLERS)] or stalls
+    then = _middle_of(stalls)
+    return dated(explain_stall(then, WORKLOAD_COMPONENTS), then, history)
+
+
+def _middle_of(periods: Sequence[tuple[History, int]]) -> History:
+    """Return the history before the period that has the middle one of all their seconds."""
+    ends = list(accumulate(seconds for _, seconds in periods))
+    return periods[bisect_right(ends, ends[-1] // 2)][0]
 
 
 def _explain_consequence(causes: Sequence[Cause]) -> list[Cause]:
