@@ -1,4 +1,7 @@
-"""The other object that is in a workload's way: a neighbour, a budget, or a webhook's backend."""
+"""The other object that is in a workload's way: a neighbour, a budget, or a webhook's backend.
+
+A closed node or a deleted object is named by the disturbance that closed or deleted it.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +14,7 @@ from attrs import evolve
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.kind_table import KINDS
+from wavetank.model.api.node import Node, matches_required_node_affinity
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import find_untolerated_taint
 from wavetank.model.api.volume_attachment import pod_claim_keys
@@ -21,7 +25,10 @@ from wavetank.model.apiserver.admission.quota_usage import (
     quota_usage_of,
 )
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster_import import is_node_unreachable
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.grouping import group_pairs
+from wavetank.model.interface import Action
 from wavetank.model.scheduler.affinity import (
     ANTI_AFFINITY_MISMATCH,
     EXISTING_ANTI_AFFINITY_MISMATCH,
@@ -45,7 +52,6 @@ from wavetank.report.explanation.causes import (
 from wavetank.report.explanation.deletions import explain_scaling, last_spec_change
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.node_choice import eligible_nodes
-from wavetank.report.explanation.preconditions import find_preconditions
 from wavetank.report.explanation.rejections import failing_webhook_service
 from wavetank.report.explanation.scheduling import explain_shortage, lacking_resources
 from wavetank.report.explanation.services import explain_service
@@ -60,6 +66,8 @@ _AFFINITY_CONFLICTS: dict[object, tuple[str, str]] = {
 }
 """For each refusal of a node, its reason and the neighbour's field that is responsible."""
 
+_MISSING_OBJECT = re.compile(r'(\w+) "([^"]+)" not found')
+
 _PORT_CONFLICT = ("they use its host port", "spec.containers[0].ports")
 
 
@@ -70,7 +78,7 @@ def with_blockers(history: History, causes: Sequence[Cause]) -> tuple[Cause, ...
     for cause in causes:
         details = {e.identity: e for e in _find_blockers(history, cause) if e.identity not in known}
         known.update(details)
-        needed = tuple(find_preconditions(history, cause))
+        needed = tuple(_find_preconditions(history, cause))
         detailed.append(evolve(cause, details=tuple(details.values()), preconditions=needed))
     return tuple(detailed)
 
@@ -200,3 +208,47 @@ def _explain_growth(history: History, name: str) -> Iterator[Cause]:
             f"{display_name(name)}; its maxReplicas is {scaler.spec.max_replicas}"
         )
         yield object_cause(CauseKind.SCALED, plane, scaler, text, "spec.maxReplicas", workload=name)
+
+
+def _find_preconditions(history: History, cause: Cause) -> Iterator[Action]:
+    """Yield the disturbances that have closed a Pending pod's nodes, or deleted what it needs."""
+    plane = history.plane
+    found: list[Action | None] = []
+    pod = plane.stored_object(Pod.kind, cause.pod) if cause.pod else None
+    if missing := _MISSING_OBJECT.search(cause.text):
+        found.append(_deletion_of(history, missing[1], missing[2]))
+    elif pod and cause.kind is CauseKind.UNSCHEDULABLE:
+        nodes = (
+            e for e in plane.stored_objects(Node.kind) if matches_required_node_affinity(pod, e)
+        )
+        found += (_closure_of(history, each, pod) for each in nodes)
+    return (each for each in found if each is not None)
+
+
+def _deletion_of(history: History, kind: str, name: str) -> Action | None:
+    for index, write in history.observations(ApiEvent):
+        if write.kind.lower() == kind.lower() and write.key.rpartition("/")[2] == name:
+            is_gone = history.plane.stored_object(write.kind, write.key) is None
+            return history.operation_behind(index, write) if is_gone else None
+    return None
+
+
+def _closure_of(history: History, node: Node, pod: Pod) -> Action | None:
+    """Return the disturbance since which a node does not accept a pod, or None."""
+    name = node.metadata.name
+
+    def is_connected(plane: ControlPlane) -> bool:
+        return name in plane.machines and plane.has_power(name) and name not in plane.cut
+
+    def is_closed(version: Node) -> bool:
+        taint = find_untolerated_taint(version.spec.taints, pod.spec.tolerations)
+        return version.spec.unschedulable or taint is not None
+
+    if not is_closed(node):
+        return None
+    if is_node_unreachable(node):
+        return history.disturbance_that_changed(is_connected)
+    for index, write in history.updates(node):
+        if not is_closed(write.before):
+            return history.operation_behind(index, write)
+    return None
