@@ -106,7 +106,7 @@ def test_a_lag_beyond_the_limit_is_refused(tank_simulation, app):
 @pytest.mark.slow
 def test_the_lag_of_a_configuration_has_a_threshold(app):
     options = {"ok": requests_succeed("web"), "config": KubeConfig(endpoint_lag=9), "vary": ()}
-    trace = counterexample(released(app(web(pre_stop(4)), SERVICE), **options))
+    trace = counterexample(released(app(web(pre_stop(4)), SERVICE), margins=True, **options))
     assert "reach the proxies in under 4 s" in sections(trace)["Margin"][0]
 
 

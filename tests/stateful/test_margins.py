@@ -32,15 +32,15 @@ def sections(trace):
 @pytest.mark.slow
 @pytest.mark.parametrize("fields", ["", PROBE])
 def test_the_threshold_of_a_startup_is_exact(app, fields):
-    def machine(**durations):
+    def machine(margins=False, **durations):
         base = app(web(fields, strategy="Recreate"))
-        return released(base, outage=20, vary=["durations"], durations={"shutdown": 0, **durations})
+        options = {"vary": ["durations"], "durations": {"shutdown": 0, **durations}}
+        return released(base, outage=20, margins=margins, **options)
 
-    trace = counterexample(machine())
     if fields:
-        assert_documented("\n".join(format_explanation(trace)))
-    margin = sections(trace)["Margin"]
-    assert margin == ("this timeline passes if web starts in under 17 s; this run assumes 30 s",)
+        assert_documented("\n".join(format_explanation(counterexample(machine()))))
+    margin = sections(counterexample(machine(margins=True)))["Margin"]
+    assert margin == ("holds if web starts in under 17 s; this run assumes 30 s",)
     run_test(machine(startup=(0, 16)))
     assert counterexample(machine(startup=(0, 17)))
 
@@ -54,13 +54,6 @@ def test_a_stored_failure_has_its_margin_too(app):
 
 
 @pytest.mark.slow
-def test_a_threshold_is_confirmed_on_request(app):
-    machine = released(app(web()), vary=["durations"], margins=True)
-    (margin,) = sections(counterexample(machine))["Margin"]
-    assert margin == "holds if web starts in under 1 s; this run assumes 30 s"
-
-
-@pytest.mark.slow
 def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
     machine = released(app(web(replicas=3)), faults={"crash_node": 1}, margins=True)
     (margin,) = sections(counterexample(machine))["Margin"]
@@ -69,7 +62,7 @@ def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
 
 @pytest.mark.slow
 def test_the_lag_is_compared_with_the_pre_stop_hook(app):
-    options = {"ok": requests_succeed("web"), "durations": {"endpoints": (0, 9)}}
+    options = {"ok": requests_succeed("web"), "durations": {"endpoints": (0, 9)}, "margins": True}
     trace = counterexample(released(app(web(pre_stop(4)), SERVICE), vary=["durations"], **options))
     assert "reach the proxies in under 4 s; this run assumes 9 s" in sections(trace)["Margin"][0]
 
