@@ -9,6 +9,8 @@ controller.
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.apiserver.requests import Update
 from wavetank.model.client.controller import Controller
@@ -46,8 +48,13 @@ def can_predict_heartbeats(plane: ControlPlane) -> bool:
 def heartbeat_obstacle(plane: ControlPlane, node: str) -> Obstacle | None:
     """Return why the API server of a node's kubelet cannot renew the node's Lease now, or None."""
     server = plane.connections[kubelet_process_name(node)]
-    renewal = Update(node_lease(node, plane.clock))
-    return server_obstacle(plane, server, renewal, HEARTBEAT_TIMEOUT_SECONDS)
+    return server_obstacle(plane, server, _renewal(node), HEARTBEAT_TIMEOUT_SECONDS)
+
+
+@lru_cache(1024)
+def _renewal(node: str) -> Update:
+    """Return the write that stands for a node's heartbeats. Its time decides nothing."""
+    return Update(node_lease(node))
 
 
 def can_send_heartbeat(plane: ControlPlane, node: str) -> bool:

@@ -117,6 +117,7 @@ class CheckPatch:
     - ``manual``, ``manual_edits``: the changes that no diff can have, which are not tried.
     - ``tried``, ``untried``: the changed workloads, by whether the default questions were played.
     - ``left_over``: why a workload has no change, as a phrase that follows its name.
+    - ``unsafe``: the workloads whose change was left out because it may do harm.
     - ``refused``: the workloads that lack a change which a finding suggests, in order.
     - ``is_cut_short``: whether the budget has left a change out.
     """
@@ -127,6 +128,7 @@ class CheckPatch:
     tried: set[str] = field(factory=set)
     untried: set[str] = field(factory=set)
     left_over: dict[str, str] = field(factory=dict)
+    unsafe: set[str] = field(factory=set, kw_only=True)
     refused: list[str] = field(factory=list)
     is_cut_short: bool = False
     manual: list[str] = field(factory=list)
@@ -166,7 +168,13 @@ class CheckPatch:
         if name not in self.refused:
             self.left_over[name] = reason
             self.refused.append(name)
-        self.is_cut_short |= reason.endswith(OUT_OF_STEPS)
+
+    def refuse_as_unsafe(self, name: str, harm: str) -> None:
+        """Record that a change of a workload is left out, because it may do this harm."""
+        if name not in self.refused:
+            self.unsafe.add(name)
+        self.refuse(name, f"{UNSAFE}: {harm}")
+        self.is_cut_short |= harm == OUT_OF_STEPS
 
 
 def _describe_edits(name: str, edits: Sequence[Edit]) -> str:
@@ -224,7 +232,8 @@ def plan_patch(
     _plan_of(parts, plan, is_tried=gate is not None and asks_questions)
     _add_manual(plan, manual)
     for each in (*parts, *manual):
-        if (reason := plan.left_over.pop(each.workload, "")).startswith(UNSAFE):
+        reason = plan.left_over.pop(each.workload, "")
+        if reason and each.workload in plan.unsafe:
             plan.notes.append(f"for its other findings, {display_name(each.workload)} {reason}")
     return plan
 
@@ -276,7 +285,7 @@ def _unwanted_replicas(parts: _Parts, plan: CheckPatch) -> list[_Part]:
     for part in (each for each in parts if each.remedy is remedies.MORE_REPLICAS):
         place = part.targets.place_of(part.workload)
         if place and (comment := find_replica_warning(place)):
-            plan.refuse(part.workload, f"{UNSAFE}: read the comment on its replicas ({comment})")
+            plan.refuse_as_unsafe(part.workload, f"read the comment on its replicas ({comment})")
             unwanted.append(part)
     return unwanted
 
@@ -392,7 +401,7 @@ def _refused(
             plan.refuse(each.workload, f"has no valid remedy: {error}")
         return list(parts)
     ids = {e: WorkloadId.of(e.targets.source_of(e.workload), e.workload) for e in parts}
-    withdrawn: dict[_Part, str] = {}
+    harms: dict[_Part, str] = {}
     judged = set[_Part]()
     useful = set[_Part]()
     for workload, verdict in verdicts:
@@ -403,14 +412,16 @@ def _refused(
         useful.update(each for each in own if _is_useful(each, parts[each], verdict))
         if verdict.harm:
             suspects = _riskiest({each: parts[each] for each in own} or parts)
-            withdrawn |= dict.fromkeys(suspects, f"{UNSAFE}: {verdict.harm}")
-    harmful = {ids[each] for each in withdrawn}
-    for each in judged if withdrawn else parts:
-        if each not in useful and ids[each] not in harmful:
-            withdrawn[each] = NO_GAIN
-    for each in (each for each in parts if each in withdrawn):
-        plan.refuse(each.workload, withdrawn[each])
-    return list(withdrawn)
+            harms |= dict.fromkeys(suspects, verdict.harm)
+    harmful = {ids[each] for each in harms}
+    candidates = judged if harms else parts
+    useless = {each for each in candidates if each not in useful and ids[each] not in harmful}
+    for each in parts:
+        if each in harms:
+            plan.refuse_as_unsafe(each.workload, harms[each])
+        elif each in useless:
+            plan.refuse(each.workload, NO_GAIN)
+    return [each for each in parts if each in harms or each in useless]
 
 
 def _is_useful(part: _Part, findings: Sequence[ManifestFinding], verdict: Verdict) -> bool:
