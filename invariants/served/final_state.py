@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import parse_json, parse_json_object
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import REGION_LABEL, ZONE_LABEL
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.json_data import map_strings
@@ -116,7 +117,7 @@ def final_state(
         if _is_revision_history(obj):
             continue
         data = encode_object(obj)
-        content = {"labels": _own_labels(obj), **desired_state(data)} if is_created else {}
+        content = {"labels": _own_labels(plane, obj), **desired_state(data)} if is_created else {}
         if is_custom:
             content["status"] = without_volatile_status(data.get("status") or {}, plane.clock)
             if meta.deletion_timestamp is not None:
@@ -126,7 +127,11 @@ def final_state(
             kept = {
                 key: text for key, text in annotations if not _BOOKKEEPING_ANNOTATION.search(key)
             }
-            content = {"labels": _own_labels(obj), "annotations": kept, **desired_state(data)}
+            content = {
+                "labels": _own_labels(plane, obj),
+                "annotations": kept,
+                **desired_state(data),
+            }
         if is_detailed and (is_created or not is_custom):
             content[DETAILS] = _details(obj, data, content.get("annotations", ()))
             content[DETAILS].update(_claim_sizes(plane, obj))
@@ -134,11 +139,15 @@ def final_state(
     return entries
 
 
-def _own_labels(obj: Any) -> dict[str, str]:
-    """Return the labels, except those that a Job without any takes from its pod template.
+def _own_labels(plane: ControlPlane, obj: Any) -> dict[str, str]:
+    """Return the labels, except those that the API server has copied from elsewhere.
 
-    They are stored with the Job's next write, so they only show whether there was one.
+    A pod's topology labels only show where it runs. A Job without labels takes those of its pod
+    template with its next write, so they only show whether there was one.
     """
+    if obj.kind == "Pod" and plane.config.copies_topology_labels:
+        copied = (ZONE_LABEL, REGION_LABEL)
+        return {key: value for key, value in obj.metadata.labels.items() if key not in copied}
     is_default = obj.kind == "Job" and obj.metadata.labels == obj.spec.template.labels
     return {} if is_default else dict(obj.metadata.labels)
 

@@ -4,14 +4,6 @@
 
 # -- The model lacks something
 
-- kubernetes: Restarts a container on a partitioned node, because statuses are written separately.
-  model: Waits until the pod's status is written, and so until the partition heals.
-  always:
-    partition-local-restart:
-    - "old pod: web starts earlier on real nodes"
-    - "old pod: web starts precedes unready on real nodes"
-    - "old pod: web starts precedes endpoint unused on real nodes"
-
 - kubernetes: >-
     Kills and restarts a container that fails its liveness probe in one sync, so a pod without a
     readiness probe stays Ready.
