@@ -1,59 +1,45 @@
-"""A report begins with the violation, and prints nothing twice."""
+"""No label overlaps another or is clipped, at 1280 pixels.
+
+The suite checks a spread of traces. ``WAVETANK_ALL_TRACES=1 pytest tests/report/test_layout.py``
+checks every shipped trace.
+"""
+
+import os
 
 import pytest
 
-from tests.paths import ROOT
-from wavetank import read_trace
-from wavetank.core.traces.trace import with_section
-from wavetank.engine.coverage import SearchScope
-from wavetank.report.source_files import _FILE_BY_ACTION_MODULE
-from wavetank.report.terminal import format_counterexample, format_explanation
+from tests.report.browser import layout_problems, layout_problems_in_every_view
+from tests.shipped_traces import shipped_traces
+from wavetank.core.traces.trace_file import read_trace
+
+pytestmark = pytest.mark.slow
+
+SPREAD = ("raft-R5-", "etcd-E17-", "full-R3-", "kube-A1-", "kube-C2-", "kube-G1-", "network-N1-")
+PATHS = (
+    shipped_traces()
+    if os.environ.get("WAVETANK_ALL_TRACES")
+    else [shipped_traces(prefix)[0] for prefix in SPREAD]
+)
 
 
-def shipped(name):
-    return read_trace(next((ROOT / "traces").glob(f"{name}-*")))
+@pytest.mark.parametrize("path", PATHS, ids=lambda path: path.stem)
+def test_no_label_overlaps_or_is_clipped(opened, path):
+    tab = opened(read_trace(path))
+    chart, violation = (tab.locator(each).bounding_box() for each in ("#chart", ".violation"))
+    assert chart["height"] >= 0.55 * tab.viewport_size["height"]
+    assert chart["y"] < violation["y"] < chart["y"] + chart["height"], "it opens at the violation"
+    assert layout_problems_in_every_view(tab) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "component"),
+    ("style", "problem"),
     [
-        ("raft-R3", "model/raft/step.py"),
-        ("etcd-E8", "model/etcd/watch_stream.py"),
-        ("kube-G9", "scheduler-2, model/scheduler/scheduler.py"),
+        (".line { height: 4px }", "overlap"),
+        (".label { max-width: 60px; white-space: nowrap; overflow: hidden }", "clipped"),
+        (".label { margin-left: 700px }", "clipped"),
     ],
 )
-def test_a_built_in_invariant_comes_first_with_its_files(name, component):
-    trace = shipped(name)
-    title, evidence, _, defined, acted, *rest = format_counterexample(trace)
-    assert (title, evidence) == (f"  {trace.invariant} is violated:", f"    {trace.evidence[0]}")
-    assert f"def {trace.invariant}(" in (ROOT / defined.removeprefix("  defined in: ")).read_text()
-    assert acted == f"  acted last: {component}"
-    assert not [each for each in rest if "is violated" in each or "Allowed" in each]
-
-
-def test_the_files_of_the_components_exist():
-    assert all((ROOT / each).is_file() for each in _FILE_BY_ACTION_MODULE.values())
-
-
-def test_steps_that_another_trace_has_shown_are_left_out():
-    text = "\n".join(format_counterexample(shipped("raft-R3"), shared_steps=4))
-    assert "\n  (the first 4 steps as above)\n  5. " in text
-    assert "  4. " not in text and "Configuration" not in text
-
-
-def test_that_no_fix_was_tried_is_not_printed_but_advice_is():
-    trace = shipped("raft-R3")
-    assert not format_explanation(with_section(trace, "Fix", ["none tried: no remedy"]))
-    advised = with_section(trace, "Fix", ["none tried: no remedy", "more nodes"])
-    assert format_explanation(advised) == ["Fix:", "  more nodes"]
-
-
-def test_a_pass_has_a_line_for_each_kind_of_run():
-    scope = SearchScope(complete=["all 3 singles", "all 9 pairs"], sampled=["2 of 7 timings"])
-    assert list(scope.describe(5, 0, has_built_ins=True))[:4] == [
-        "complete: all 3 singles",
-        "complete: all 9 pairs",
-        "sampled: 2 of 7 timings",
-        "sampled: 5 random runs",
-    ]
+def test_the_check_detects_a_broken_layout(opened, style, problem):
+    tab = opened("kube-B1-")
+    tab.add_style_tag(content=style)
+    assert any(each.startswith(problem) for each in layout_problems(tab))
