@@ -119,3 +119,18 @@ def test_replacements_are_admitted_as_in_the_model(policy, application):
     assert placement.verdict in (
         ("feasible", "undecided") if expected == "works" else ("infeasible",)
     )
+
+
+def test_the_overhead_of_a_runtime_leaves_a_pod_best_effort():
+    quota = {"scopes": ["NotBestEffort"], "hard": {"limits.cpu": "200m"}}
+    runtime = {"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": "vm"}}
+    labels = {"app": "db"}
+    pod = {"containers": [{"name": "db", "image": "db"}], "runtimeClassName": "vm"}
+    template = {"metadata": {"labels": labels}, "spec": pod}
+    spec = {"selector": {"matchLabels": labels}, "template": template}
+    policy = [
+        {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "q"}, "spec": quota},
+        runtime | {"handler": "vm", "overhead": {"podFixed": {"cpu": "100m"}}},
+    ]
+    db = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "db"}, "spec": spec}
+    test_replacements_are_admitted_as_in_the_model.hypothesis.inner_test(policy, (db,))

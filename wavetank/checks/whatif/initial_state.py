@@ -30,6 +30,7 @@ from wavetank.manifests.inventory.admission import security_annotations
 from wavetank.manifests.inventory.new_pods import admit_replacement_pod, replacement_spec_of
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner
 from wavetank.model.api.batch import Job, JobSpec
+from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.kinds import owner_of
@@ -340,6 +341,8 @@ class InitialStateBuilder:
         spec, quotas = pod.spec, self.facts.creator.quotas
         if not (spec.init_containers or spec.overhead or spec.resources):
             return False
+        if spec.overhead and qos_class(minimal_spec_of(pod, "")) != qos_class(spec):
+            return True  # the scope of a quota may depend on the class
         return pod.metadata.namespace in self._rejecting_namespaces or quotas.requires_more_of(pod)
 
     def _with_runtime_class(self, spec: PodSpec) -> PodSpec:
