@@ -100,7 +100,7 @@ def write_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
 
 
 def _obstacles_of_empty_rotation(plane: ControlPlane) -> tuple[Obstacle, ...]:
-    """Return why every API server is broken, or else that the balancer has yet to take one back."""
+    """Return why no API server can write, or else that the balancer has yet to take one back."""
     obstacles = [server_obstacle(plane, each, CLIENT_WRITE) for each in balanced_servers(plane)]
     if None in obstacles:
         return (Obstacle(ObstacleKind.OUT_OF_ROTATION, "the balancer has dropped all API servers"),)

@@ -172,7 +172,7 @@ def stop_etcd_member(plane: ControlPlane, member: MemberId) -> ClusterTransition
 
 
 def advance_peer_links(plane: ControlPlane, seconds: int = 0) -> ControlPlane:
-    """Note the links between members that are broken now, and count ``seconds`` for the others."""
+    """Note the links between members that are down now, and count ``seconds`` for the others."""
     if not (plane.config.precise_outages and is_timed(plane)):
         return plane
     etcd = replicated_etcd_of(plane)

@@ -180,7 +180,7 @@ def endpoint_obstacle(plane: ControlPlane) -> Obstacle | None:
 
 
 def route_obstacle(plane: ControlPlane, process: ProcessName) -> Obstacle | None:
-    """Return why a client does not leave its API server if that is broken, or None."""
+    """Return why a client does not leave its API server if that fails, or None."""
     if not has_routes(plane):
         return None
     server = plane.connections[process]

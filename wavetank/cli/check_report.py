@@ -143,7 +143,7 @@ def print_details(checked: CheckResult, saved: SavedTraces) -> None:
 
 
 def announce_patch(checked: CheckResult) -> None:
-    """Print the verdict, so that nobody has to wait for the patch."""
+    """Print the verdict before the search for a patch begins."""
     print_result(f"{format_verdict(checked)}; searching for a patch", style="bold")
 
 

@@ -139,7 +139,7 @@ def _is_template_syntax_error(text: str, line: int) -> bool:
 
 
 def _parses_without_tags(name: str, text: str) -> bool:
-    """Tell a template from a damaged manifest that only quotes one, as an alerting rule does."""
+    """Return whether a text is a template, and not a damaged manifest that only quotes one."""
     filled = _TEMPLATE_TAG.sub("TAG", text)
     return not parse_text(name, re.sub(r"(?m)^( *TAG)+\s*$", "", filled)).unread
 

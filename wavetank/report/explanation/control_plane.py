@@ -122,7 +122,7 @@ def _unusual_obstacle(plane: ControlPlane, server: str) -> Obstacle | None:
 
 
 def has_obstacles(plane: ControlPlane) -> bool:
-    """Return whether the model can tell its obstacles. It cannot for an etcd without a clock."""
+    """Return whether the model reports obstacles. It does not for an etcd without a clock."""
     return plane.etcd is None or plane.infrastructure is not None
 
 

@@ -658,7 +658,7 @@ def with_cause(trace: Trace, run: Run[Any], reads: Reads | None = None) -> Trace
 
 def _format_cause(trace: Trace, run: Run[Any], found: Explanation) -> tuple[str, ...]:
     """Return the lines of a trace's cause, which mention each disturbance that it needs."""
-    history = cache(partial(History.of_run, run))  # most causes need no second look at the run
+    history = cache(partial(History.of_run, run))  # most causes do not need it
     workloads = {
         e.workload for cause in (*found.causes, *found.past) for e in (cause, *cause.details)
     }
