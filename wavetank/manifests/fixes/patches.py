@@ -108,11 +108,12 @@ class Patch:
 
     def effects_on(self, manifests: Manifests) -> list[Edit]:
         """Return what the diff does to manifests, once their changed sources are rendered again."""
+        texts = self.new_texts
         keys = set(map(source_key, manifests.places))
         found = [e.edit for e in self.edits if e.file in keys and e.file not in self.renderings]
         for key, rendering in self.renderings.items():
             if key in keys:
-                found += rendered_changes(Sources(rendering, self.new_texts))
+                found += rendered_changes(Sources(rendering, texts))
         return found
 
     def lines(self) -> Iterator[str]:

@@ -74,7 +74,8 @@ def explain_pending(
     field = next((path for text, path in _FIELD_BY_REJECTION.items() if text in message), "")
     if "node affinity/selector" in message and not field:
         field = "spec.nodeSelector" if pod.spec.node_selector else "spec.affinity.nodeAffinity"
-    short = [name for name in lacking_resources(pod, message) if name != "pods"]
+    lacking = lacking_resources(pod, message)
+    short = [name for name in lacking if name != "pods"]
     requests = f"; it requests {describe_requests(pod)}" if short else ""
     volumes = list(_explain_claims(plane, pod, message))
     text = f"is Pending: {message}{requests}"
@@ -92,7 +93,7 @@ def explain_pending(
     yield from explain_node_supply(plane, pod)
     if short:
         yield from explain_lost_capacity(start or plane, plane, pod, short[0])
-    for resource in lacking_resources(pod, message)[:1]:
+    for resource in lacking[:1]:
         yield from explain_shortage(plane, pod, resource)
 
 
