@@ -53,8 +53,8 @@ test-long-shards: $(READY)  ## Run all four shards in one session
 $(SHARDS): test-%: $(READY)  ## Run one shard
 	WAVETANK_COMPAT=all $(PYTEST) --tier=$*
 
-durations: $(READY)  ## Merge the logs of earlier runs into tests/durations.txt
-	$(BIN)/python -m tests.durations $(wildcard $(LOGS)/*.jsonl)
+durations: $(READY)  ## Merge the logs of earlier runs into tests/support/durations.txt
+	$(BIN)/python -m tests.support.durations $(wildcard $(LOGS)/*.jsonl)
 
 test-lowest: $(READY)  ## Run a sample of the tests on the lowest declared dependencies
 	$(call test_sample,$(BIN)/python,lowest-direct)

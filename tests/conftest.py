@@ -13,12 +13,12 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests.apart import ProcessResult, run_in_fork
-from tests.cause_oracle import cause_complaints, causes_are_checked  # noqa: F401
-from tests.clock import HANG_SECONDS, ManualClock
-from tests.real_programs import find_program, require_program
-from tests.registries import restored_registries
-from tests.selection import (  # noqa: F401
+from tests.support.apart import ProcessResult, run_in_fork
+from tests.support.cause_oracle import cause_complaints, causes_are_checked  # noqa: F401
+from tests.support.clock import HANG_SECONDS, ManualClock
+from tests.support.real_programs import find_program, require_program
+from tests.support.registries import restored_registries
+from tests.support.selection import (  # noqa: F401
     pytest_addoption,
     pytest_collection_modifyitems,
     pytest_configure,

@@ -16,7 +16,7 @@ from wavetank.core.traces.trace_file import read_trace
 
 sys.path.insert(0, str(ROOT))
 
-from tests.shipped_traces import INDEX, shipped_traces
+from tests.support.shipped_traces import INDEX, shipped_traces
 
 INTRODUCTION = """\
 # Traces of known bugs and anomalies

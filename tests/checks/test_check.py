@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow

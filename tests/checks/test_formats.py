@@ -6,8 +6,8 @@ from xml.etree import ElementTree as Xml
 
 import pytest
 
-from tests.paths import ROOT
 from tests.report.test_run_report import embedded_report
+from tests.support.paths import ROOT
 from wavetank.cli import main
 
 NO_DRAIN = str(ROOT / "examples" / "broken" / "no-drain")

@@ -8,7 +8,7 @@ import yaml
 from tests.checks.harmless_edits import BYSTANDER, with_former_names, with_harmless_edits
 from tests.checks.small_inputs import as_text
 from tests.checks.zone_inputs import TIED_TO_A_ZONE, with_claim
-from tests.paths import ROOT, TESTS
+from tests.support.paths import ROOT, TESTS
 from wavetank.checks.advice import review_findings
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.paths import TESTS
+from tests.support.paths import TESTS
 from wavetank.cli import main
 
 CASES = TESTS / "checks" / "reported_faults"

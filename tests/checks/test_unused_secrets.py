@@ -9,7 +9,7 @@ import yaml
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.registries import restored_registries
+from tests.support.registries import restored_registries
 from wavetank.cli import main
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.read import read_manifests_text

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT, TESTS
+from tests.support.paths import ROOT, TESTS
 from wavetank.checks.entry_point import check
 from wavetank.checks.findings import Severity
 from wavetank.checks.runner import run_static_checks

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
 from tests.checks.small_inputs import as_text, container, service, workload
 from tests.manifests.repository.layouts import write
 from tests.plugin.test_patch_file import APP
+from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import KubeMachine, ReadOptions

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.apart import ProcessResult
-from tests.paths import ROOT
+from tests.support.apart import ProcessResult
+from tests.support.paths import ROOT
 from wavetank.cli import COMMANDS, main
 from wavetank.core.support.errors import BadInput
 from wavetank.search.hunts.request import HuntRequest

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.support.add_ons import CHECK, add_on_of
 
 LISTED = """

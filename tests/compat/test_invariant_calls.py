@@ -6,7 +6,7 @@ from importlib import import_module
 import pytest
 from attrs import evolve
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.defects.bank import put_back
 from wavetank.core.models import model_named
 from wavetank.core.traces.replay import ReplayStep, defect_of, replay_steps

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from tests.compat.fixtures import SECOND
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.model.digest import digest
 from wavetank.model.program import SuspendedProgram
 

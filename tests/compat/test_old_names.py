@@ -11,9 +11,9 @@ from importlib import import_module
 
 import pytest
 
-from tests.apart import run_in_fork
 from tests.compat.fixtures import FIRST, RELEASES, SECOND, frozen
-from tests.paths import ROOT
+from tests.support.apart import run_in_fork
+from tests.support.paths import ROOT
 from wavetank.core.support.deprecation import aliases
 
 

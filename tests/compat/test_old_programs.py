@@ -6,8 +6,8 @@ import warnings
 
 import pytest
 
-from tests.apart import run_in_fork
 from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, distinct_releases, label
+from tests.support.apart import run_in_fork
 from wavetank.cli import main
 from wavetank.invariants.renamed import present_name
 

@@ -15,7 +15,7 @@ from tests.compat.fixtures import (
     frozen,
     label,
 )
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import rebase_trace, replay
 from wavetank.core.traces.trace import TRACE_VERSION

@@ -13,7 +13,7 @@ import pytest
 
 from tests.compat.fixtures import FOURTH
 from tests.conventions.sources import TEXTS
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import frozen
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.support.deprecation import aliases

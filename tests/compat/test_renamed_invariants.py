@@ -8,9 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.apart import run_in_fork
 from tests.compat.fixtures import SECOND
-from tests.paths import ROOT
+from tests.support.apart import run_in_fork
+from tests.support.paths import ROOT
 from wavetank import KUBE, RAFT, Defect, Trace, always, evolve, invariants_for
 from wavetank.checks.finding_types import finding_name_for, finding_type
 from wavetank.cli import main

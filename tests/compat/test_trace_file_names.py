@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
 from tests.compat.fixtures import RELEASES
-from tests.shipped_traces import TRACES, shipped_traces
+from tests.support.apart import run_pytest_in_fork
+from tests.support.shipped_traces import TRACES, shipped_traces
 from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
 from wavetank.core.traces.trace_file import read_trace, save_trace, trace_name
 

@@ -3,7 +3,7 @@
 import ast
 from functools import cache
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 ROOMS = ("model", "invariants", "wavetank")
 TEXTS: dict[str, str] = {

@@ -5,8 +5,8 @@ from importlib import import_module
 
 import pytest
 
-from tests.paths import ROOT
-from tests.registries import REGISTRIES, restored_registries
+from tests.support.paths import ROOT
+from tests.support.registries import REGISTRIES, restored_registries
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.models import all_models, model_named
 from wavetank.manifests.adapters import adapter, adapter_for

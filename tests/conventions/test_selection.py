@@ -6,11 +6,11 @@ import shutil
 import pytest
 
 from tests.docs.test_code_blocks import run
-from tests.durations import DURATIONS, format_durations
-from tests.paths import ROOT
-from tests.selection import is_private_trace
-from tests.shipped_traces import TRACES, shipped_traces
-from tests.tiers import GATE_SECONDS
+from tests.support.durations import DURATIONS, format_durations
+from tests.support.paths import ROOT
+from tests.support.selection import is_private_trace
+from tests.support.shipped_traces import TRACES, shipped_traces
+from tests.support.tiers import GATE_SECONDS
 
 pytestmark = pytest.mark.slow
 
@@ -43,7 +43,7 @@ def test_costly():
 @pytest.fixture
 def project(tmp_path):
     (tmp_path / "tests").mkdir()
-    shutil.copy(ROOT / "tests" / "selection.py", tmp_path / "tests" / "conftest.py")
+    shutil.copy(ROOT / "tests/support/selection.py", tmp_path / "tests" / "conftest.py")
     for name, text in FILES.items():
         (tmp_path / name).write_text(text)
     return tmp_path
@@ -99,6 +99,7 @@ def test_only_a_trace_that_git_does_not_know_is_private():
 )
 def test_a_tier_runs_its_own_tests(project, arguments, expected):
     durations = {"tests/test_mixed.py::test_costly": GATE_SECONDS + 1}
+    (project / DURATIONS).parent.mkdir(exist_ok=True)
     (project / DURATIONS).write_text(format_durations(durations))
     _, output = run(f"pytest -v {arguments}", project)
     passed = {name for name in ("quick", "costly", "long") if f"test_{name} PASSED" in output}

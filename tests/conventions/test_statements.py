@@ -9,7 +9,7 @@ from contextlib import suppress
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from tools.check_statements import (
     BASELINE,
     check,

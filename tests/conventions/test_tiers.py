@@ -9,7 +9,7 @@ from collections import Counter
 
 import pytest
 
-from tests.durations import (
+from tests.support.durations import (
     DURATIONS,
     duration,
     format_durations,
@@ -18,14 +18,14 @@ from tests.durations import (
     read_durations,
     read_logs,
 )
-from tests.paths import ROOT
-from tests.tiers import END_TO_END, GATE, GATE_SECONDS, SHARDS, Tiers
+from tests.support.paths import ROOT
+from tests.support.tiers import END_TO_END, GATE, GATE_SECONDS, SHARDS, Tiers
 
 LIST_TIERS = """
 import json, sys
 import pytest
-from tests.durations import read_durations
-from tests.selection import TIER_CHOICES, in_tier, is_slow
+from tests.support.durations import read_durations
+from tests.support.selection import TIER_CHOICES, in_tier, is_slow
 
 class Lister:
     def pytest_collection_finish(self, session):

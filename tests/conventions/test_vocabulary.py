@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 FOLDERS = ("benchmarks", "examples", "invariants", "model", "tests", "tools", "wavetank")
 

@@ -5,7 +5,7 @@ Run ``python -m tests.docs.linters`` or ``make docs``.
 
 from collections.abc import Iterator
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.checks.finding_types import all_finding_types, finding_type
 from wavetank.checks.linters import (
     CHECKS_BY_FINDING,

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 README = ROOT / "README.md"
 MANUAL = sorted((ROOT / "docs").glob("*.md"))

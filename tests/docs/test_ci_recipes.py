@@ -7,7 +7,7 @@ import yaml
 
 from tests.docs.pages import blocks
 from tests.docs.test_code_blocks import run
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 WORKFLOWS = {path.name: path.read_text("utf-8") for path in ROOT.glob("examples/ci/*.yml")}
 

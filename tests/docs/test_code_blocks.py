@@ -29,7 +29,7 @@ import pytest
 
 from tests.docs.output import is_excerpt, matches_transcript
 from tests.docs.pages import PAGES, Block, blocks, commands, prose
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.cli import COMMANDS, _parse_arguments
 from wavetank.core.support.errors import BadInput
 

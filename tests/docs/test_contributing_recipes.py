@@ -8,7 +8,7 @@ import pytest
 
 from tests.docs.pages import blocks
 from tests.docs.test_code_blocks import run
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow
 

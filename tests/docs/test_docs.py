@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.docs.pages import prose
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import RAFT, RaftConfig, defect_named, invariants_for, model_named
 from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.defect import Anomaly

@@ -10,7 +10,7 @@ import pytest
 
 import wavetank
 from tests.docs.pages import GENERATED, MANUAL, PAGES, README, REFERENCE, blocks, prose
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import ControlPlane
 from wavetank.plugin import plugin
 from wavetank.stateful import Kubectl, KubeMachine

@@ -7,7 +7,7 @@ import pytest
 from markdown import markdown
 from markdown_it import MarkdownIt
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 
 def without_spacing(html):

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import (
     ETCD,
     FULL,

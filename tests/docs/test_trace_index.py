@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from tests import shipped_traces as shipped
-from tests.paths import ROOT
+from tests.support import shipped_traces as shipped
+from tests.support.paths import ROOT
 from wavetank.invariants.renamed import present_name
 
 

@@ -13,7 +13,7 @@ import yaml
 
 from tests.checks.small_inputs import as_text, workload
 from tests.docs.pages import PAGES, blocks
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import check
 from wavetank.checks.starter_tests import write_test_file
 from wavetank.engine.answers import NO_ZONES, Question

@@ -6,8 +6,8 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from tests.clock import HANG_SECONDS
-from tests.paths import ROOT
+from tests.support.clock import HANG_SECONDS
+from tests.support.paths import ROOT
 from wavetank import (
     FULL,
     KUBE,

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from tests.docs.test_code_blocks import run
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 
 @pytest.mark.slow

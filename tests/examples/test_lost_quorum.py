@@ -3,7 +3,7 @@
 import pytest
 
 from tests.docs.test_code_blocks import run
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 EXAMPLE = (ROOT / "examples" / "lost_quorum.py").read_text()
 

@@ -7,7 +7,7 @@ import pytest
 
 from tests.docs.output import assert_documented
 from tests.docs.test_code_blocks import run
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 OUTAGES = sorted(ROOT.glob("examples/outages/*.py"))
 INCIDENTS = sorted(ROOT.glob("examples/incidents/*.py"))

@@ -9,7 +9,7 @@ import pytest
 
 from tests.docs.output import assert_documented
 from tests.docs.test_code_blocks import run
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 FOLDER = ROOT / "examples" / "runbooks"
 RUNBOOKS = sorted(FOLDER.glob("*.py"))

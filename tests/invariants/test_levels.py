@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from attrs import evolve
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.models import all_models, model_named
 from wavetank.core.runs.run import Run

@@ -3,7 +3,7 @@
 import pytest
 from attrs import evolve
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.trace_file import read_trace

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.external_data import skip_unless_exists
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.read import read_manifests, read_manifests_text
 

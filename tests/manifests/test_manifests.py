@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests import read_manifests
 from wavetank.manifests.read import read_manifests_text

@@ -9,7 +9,7 @@ from itertools import islice
 import pytest
 
 import wavetank
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 TYPO = """\
 from wavetank.stateful import FullMachine

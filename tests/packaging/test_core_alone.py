@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.support.add_ons import ADD_ONS, add_on_of
 
 pytestmark = pytest.mark.slow

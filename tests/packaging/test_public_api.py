@@ -9,7 +9,7 @@ from importlib import import_module
 import pytest
 
 import wavetank
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.model.api.kind_table import KIND_TABLE
 
 PUBLIC_MODULES = {"wavetank", "wavetank.stateful", "wavetank.states", "wavetank.strategies"}

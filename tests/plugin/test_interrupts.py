@@ -7,9 +7,9 @@ import sys
 
 import pytest
 
-from tests.clock import HANG_SECONDS
-from tests.paths import ROOT
 from tests.stateful.traffic_apps import app, write
+from tests.support.clock import HANG_SECONDS
+from tests.support.paths import ROOT
 from wavetank.core.traces.trace_file import read_trace
 
 pytestmark = pytest.mark.slow

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
+from tests.support.apart import run_pytest_in_fork
 
 APP = """\
 apiVersion: v1

@@ -7,8 +7,8 @@ import json
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
-from tests.paths import ROOT
+from tests.support.apart import run_pytest_in_fork
+from tests.support.paths import ROOT
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, save_trace
 from wavetank.search.hunts.request import HuntRequest

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
-from tests.paths import ROOT
+from tests.support.apart import run_pytest_in_fork
+from tests.support.paths import ROOT
 from wavetank import read_trace
 
 MANIFEST = """

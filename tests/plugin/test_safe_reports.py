@@ -11,10 +11,10 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
-from tests.apart import run_in_fork, run_pytest_in_fork
-from tests.hostile_text import HOSTILE, assert_inert
 from tests.plugin.test_patch_file import APP
-from tests.real_programs import require_program
+from tests.support.apart import run_in_fork, run_pytest_in_fork
+from tests.support.hostile_text import HOSTILE, assert_inert
+from tests.support.real_programs import require_program
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow

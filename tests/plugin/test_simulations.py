@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
 from tests.stateful.test_assumptions import web
+from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from tools.real_nodes import inside, isolation
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="namespaces need Linux")

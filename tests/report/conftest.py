@@ -3,7 +3,7 @@
 import pytest
 
 from tests.report.browser import WINDOW, chromium
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.page import write_page
 

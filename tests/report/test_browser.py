@@ -5,7 +5,7 @@ from attrs import evolve
 
 from tests.checks import small_inputs as small
 from tests.report.browser import layout_problems, serious_axe_findings
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.cli import main
 from wavetank.core.traces.outage_section import OutagePart, format_outage
 from wavetank.core.traces.trace import OUTAGE_TITLE, MachineRecord, RuleCall, with_section

@@ -6,7 +6,7 @@ import pytest
 from attrs import evolve
 
 from tests.report.browser import node_package, skip_for_missing_tool
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.cli import main
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.itf import render_itf

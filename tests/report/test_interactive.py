@@ -10,10 +10,10 @@ from threading import Thread
 
 import pytest
 
-from tests.clock import HANG_SECONDS
-from tests.paths import ROOT
 from tests.report.browser import layout_problems, serious_axe_findings
-from tests.shipped_traces import shipped_traces
+from tests.support.clock import HANG_SECONDS
+from tests.support.paths import ROOT
+from tests.support.shipped_traces import shipped_traces
 from wavetank.cli import main
 from wavetank.core.models import model_named
 from wavetank.core.traces.replay import replay

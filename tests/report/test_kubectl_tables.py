@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from tests.docs.output import assert_documented
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank import Behaviour, FrozenMap, evolve, load_manifest_model
 from wavetank.cli import build_parser, main
 from wavetank.core.traces.trace_file import read_trace, save_trace

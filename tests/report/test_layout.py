@@ -9,7 +9,7 @@ import os
 import pytest
 
 from tests.report.browser import layout_problems, layout_problems_in_every_view
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.traces.trace_file import read_trace
 
 pytestmark = pytest.mark.slow

@@ -3,7 +3,7 @@
 import pytest
 from attrs import evolve
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.scene import Fact
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.meta import ObjectMeta

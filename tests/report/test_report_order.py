@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import read_trace
 from wavetank.core.traces.trace import with_section
 from wavetank.engine.coverage import SearchScope

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from tests.paths import ROOT
-from tests.shipped_traces import shipped_traces
+from tests.support.paths import ROOT
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.models import model_named
 from wavetank.core.scene import Fact, Lane
 from wavetank.core.traces.trace import Trace

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow

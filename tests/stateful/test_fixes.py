@@ -7,9 +7,9 @@ import pytest
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule
 
-from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
 from tests.stateful.apps import BUDGET, counterexample, deployment, run_test
+from tests.support.apart import run_pytest_in_fork
 from wavetank import Behaviour
 from wavetank.core.support.errors import BadInput
 from wavetank.engine.fixes import remedies

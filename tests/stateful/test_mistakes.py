@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
+from tests.support.apart import run_pytest_in_fork
 
 HEADER = """
 from hypothesis import settings

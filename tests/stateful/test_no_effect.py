@@ -5,8 +5,8 @@ import re
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.apart import run_pytest_in_fork
 from tests.stateful.apps import deployment
+from tests.support.apart import run_pytest_in_fork
 from wavetank import FullConfig, Isolate, RaftConfig, TransferLeadership
 from wavetank.model.cluster.users import Cordon
 from wavetank.model.raft.group.rules import Crash, Restart

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import rule
 
-from tests.apart import run_pytest_in_fork
 from tests.stateful.apps import BUDGET, deployment
+from tests.support.apart import run_pytest_in_fork
 from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, requests_succeed
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 

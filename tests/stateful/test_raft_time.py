@@ -4,7 +4,7 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import rule
 
-from tests.apart import run_pytest_in_fork
+from tests.support.apart import run_pytest_in_fork
 from wavetank import EtcdConfig, RaftConfig
 from wavetank.core.support.errors import BadInput
 from wavetank.model.etcd.config import ServerConfig

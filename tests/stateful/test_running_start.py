@@ -7,8 +7,8 @@ import yaml
 from hypothesis import settings
 from hypothesis.stateful import invariant
 
-from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
+from tests.support.apart import run_pytest_in_fork
 from wavetank import BadInput
 from wavetank.invariants.kube.oracle.pod_health import can_be_ready
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.conditions.recording import record_condition_coverage
 from wavetank.core.defects.bank import put_back
 from wavetank.core.extensions import lookup_invariant

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.defects.bank import all_defects, defect_named, is_user_defect, put_back
 from wavetank.core.defects.defect import Anomaly, Defect, Replacement
 from wavetank.core.support.errors import BadInput

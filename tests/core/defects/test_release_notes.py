@@ -6,7 +6,7 @@ from importlib import import_module
 import pytest
 
 from benchmarks.release_notes.score import bugs_in, load_bug
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.defects.bank import put_back
 
 SETS = ("benchmarks/release_notes", "benchmarks/release_notes/development")

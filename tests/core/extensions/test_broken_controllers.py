@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.model import program
 
 CONTROLLER = """from wavetank.own import Deployment, Reconciled, add_controller, controller
-from tests.clock import compute_forever
+from tests.support.clock import compute_forever
 def reconcile(view, key):
     deployment = view.get(Deployment, key)
     if deployment is None:

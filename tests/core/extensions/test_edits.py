@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.apart import run_in_fork
-from tests.paths import ROOT
+from tests.support.apart import run_in_fork
+from tests.support.paths import ROOT
 from wavetank.core.extensions import load_extensions
 from wavetank.manifests.edits import ResourceEdits
 from wavetank.model.api.json_mapping import thaw

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-INVARIANT = """import sys; from tests.clock import compute_forever
+INVARIANT = """import sys; from tests.support.clock import compute_forever
 from wavetank.own import always, eventually, history, sometimes, transition
 
 @{kind}

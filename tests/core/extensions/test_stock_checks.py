@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.apart import run_in_fork
-from tests.paths import ROOT
+from tests.support.apart import run_in_fork
+from tests.support.paths import ROOT
 from wavetank import own  # noqa: F401
 from wavetank.checks import runner  # noqa: F401
 from wavetank.core.extensions import invariants_for, load_extensions

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from attrs import evolve, frozen
 
-from tests.clock import compute_forever, sleep_forever
+from tests.support.clock import compute_forever, sleep_forever
 from wavetank.core.runs.run import Run, clear_initial_state_cache, state_digests
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.clock import HANG_SECONDS
-from tests.paths import ROOT
+from tests.support.clock import HANG_SECONDS
+from tests.support.paths import ROOT
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.support.temporary_files import write_temporary

@@ -8,8 +8,8 @@ import threading
 
 import pytest
 
-from tests.apart import run_in_fork
-from tests.clock import compute_forever
+from tests.support.apart import run_in_fork
+from tests.support.clock import compute_forever
 from wavetank.core.runs.step_failures import StepHangs, hang_watchdog, running_step
 from wavetank.core.support.deadlines import SystemClock, time_limit, timer
 from wavetank.model.raft.group.clocks import Tick

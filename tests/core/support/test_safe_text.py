@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.hostile_text import DIFFS, HOSTILE, assert_inert, changes_notes
+from tests.support.hostile_text import DIFFS, HOSTILE, assert_inert, changes_notes
 from wavetank.core.support.safe_text import escape_output
 
 

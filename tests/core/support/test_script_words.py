@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.paths import ROOT
 from tests.search.scenarios.test_player import play_script
+from tests.support.paths import ROOT
 from wavetank.cli import build_parser
 from wavetank.cli.operator import excluded_faults
 from wavetank.cli.serve import _random_fault_settings

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.paths import TESTS
+from tests.support.paths import TESTS
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.api.config import ConfigMap

@@ -6,10 +6,10 @@ import shutil
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
-from tests.paths import ROOT
-from tests.shipped_traces import shipped_traces
+from tests.support.apart import run_pytest_in_fork
+from tests.support.paths import ROOT
+from tests.support.shipped_traces import shipped_traces
 
 pytestmark = pytest.mark.slow
 

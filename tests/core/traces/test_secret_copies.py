@@ -10,7 +10,7 @@ from textwrap import dedent
 import pytest
 import yaml
 
-from tests.apart import run_pytest_in_fork
+from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
 from wavetank.core.runs.run import state_digests
 from wavetank.core.support.input_warnings import listen_for_warnings

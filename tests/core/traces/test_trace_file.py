@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import (

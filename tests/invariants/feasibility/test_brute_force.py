@@ -11,7 +11,6 @@ from typing import Any
 import attrs
 import pytest
 
-from tests.clock import HANG_SECONDS
 from tests.invariants.feasibility.clusters import (
     FILTERS,
     ZONE,
@@ -24,6 +23,7 @@ from tests.invariants.feasibility.clusters import (
     with_node_name,
     without_objects,
 )
+from tests.support.clock import HANG_SECONDS
 from wavetank.engine.placing.confirm import confirm_placement
 from wavetank.invariants.feasibility import (
     DisruptionBudget,

@@ -9,7 +9,7 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.cli import main
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.defects.kube.a4_bookmark_ahead_of_events import CONFIG_WITH_READER

@@ -11,8 +11,8 @@ from attrs import evolve
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.external_data import skip_unless_exists
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.core.histories.jepsen import read_history
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.histories.offline import (

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import wavetank.invariants.kube as kube_package
-from tests.apart import ProcessResult, run_in_fork
+from tests.support.apart import ProcessResult, run_in_fork
 from wavetank.cli import main
 from wavetank.core.support.discovery import invariant_modules
 

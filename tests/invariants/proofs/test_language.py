@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import BOOL, INT, BadInput, Execution, Proof, Sort, forall, prove
 from wavetank.cli import main
 from wavetank.invariants.proofs import PROVED_INVARIANTS, PROVED_PARTS

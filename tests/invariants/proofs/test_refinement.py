@@ -8,7 +8,7 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import (
     Budget,
     Defect,

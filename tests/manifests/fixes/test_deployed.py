@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from tests.manifests.fixes.test_rendered import WEB, needs_kustomize, write
-from tests.real_programs import require_program
+from tests.support.real_programs import require_program
 from wavetank.checks.finding_causes import remedy_targets
 from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import Change

@@ -8,7 +8,7 @@ from itertools import product
 import pytest
 import yaml
 
-from tests.hostile_text import HOSTILE, assert_inert
+from tests.support.hostile_text import HOSTILE, assert_inert
 from wavetank.core.support.safe_text import escape_output
 from wavetank.manifests import read_manifests
 from wavetank.manifests.fixes.diffs import NO_CONTEXT_NOTE

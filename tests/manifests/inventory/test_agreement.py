@@ -8,8 +8,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.checks.whatif.dumps import decode_items, node, run_whatif, zonal_storage_class
-from tests.clock import HANG_SECONDS
 from tests.manifests.inventory.generated import policies, workloads
+from tests.support.clock import HANG_SECONDS
 from wavetank.checks.whatif.load import load_cluster
 from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.engine.placement import decide_placement

@@ -20,7 +20,7 @@ from tests.manifests.repository.layouts import (
     unread,
     write,
 )
-from tests.real_programs import require_program
+from tests.support.real_programs import require_program
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.external_data import skip_unless_exists
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.model.api.kinds import find_kind, validate_object_create
 from wavetank.model.api.object_codec import decode_object, encode_object, prepare_for_storage
 

@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from tests.external_data import skip_unless_exists
 from tests.model.apiserver.applied import (
     CONFIG_MAP,
     MORNING,
@@ -19,7 +18,8 @@ from tests.model.apiserver.applied import (
     config_map,
     fields_by_manager,
 )
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.model.api.schema.openapi import struct_name_of
 from wavetank.model.apiserver.field_paths import FieldSet, decode_fields_v1, format_field_path
 from wavetank.model.apiserver.managed_fields import track_update

@@ -12,8 +12,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.external_data import skip_unless_exists
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.model.api.schema.openapi import struct_name_of
 from wavetank.model.apiserver.json_patch import apply_json_patch
 from wavetank.model.apiserver.patch import apply_merge_patch, apply_patch_by_type

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from tests.external_data import skip_reason
-from tests.paths import SHARED
+from tests.support.external_data import skip_reason
+from tests.support.paths import SHARED
 from wavetank.model.controllers.deletion_ranking import (
     DeletionCandidate,
     deletion_sort_key,

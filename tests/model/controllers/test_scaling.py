@@ -5,8 +5,8 @@ import json
 
 import pytest
 
-from tests.external_data import skip_reason
-from tests.paths import SHARED
+from tests.support.external_data import skip_reason
+from tests.support.paths import SHARED
 from wavetank.model.controllers.deployment_scaling import (
     ReplicaSetSize,
     ResolvedStrategy,

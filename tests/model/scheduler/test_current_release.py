@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.paths import TESTS
+from tests.support.paths import TESTS
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.scheduler.placement_log import differences
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.real_programs import require_control_plane
+from tests.support.real_programs import require_control_plane
 from wavetank.core.models import model_named
 from wavetank.search.scenarios.seed_corpus import Scenario, seeds_for_real_components
 

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
-from tests.real_programs import require_control_plane
+from tests.support.paths import ROOT
+from tests.support.real_programs import require_control_plane
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.shrinking import is_cut_short, mark_cut_short

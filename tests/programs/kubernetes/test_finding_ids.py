@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from attrs import evolve
 
-from tests.real_programs import require_control_plane
+from tests.support.real_programs import require_control_plane
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.replay import replay

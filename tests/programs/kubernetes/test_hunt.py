@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from tests.real_programs import require_control_plane, slow
+from tests.support.real_programs import require_control_plane, slow
 from wavetank.cli import main
 
 pytest.importorskip("h11", reason="pip install h11")

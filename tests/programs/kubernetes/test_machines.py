@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
-from tests.real_programs import require_control_plane
+from tests.support.paths import ROOT
+from tests.support.real_programs import require_control_plane
 
 pytest.importorskip("h11", reason="pip install h11")
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.real_programs import require_control_plane
+from tests.support.real_programs import require_control_plane
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.kubernetes import releases

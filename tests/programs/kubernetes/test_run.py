@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.real_programs import require_control_plane
+from tests.support.real_programs import require_control_plane
 from wavetank.core.models import model_named
 from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.search.generation.clusters import build_cluster

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.real_programs import require_control_plane
+from tests.support.real_programs import require_control_plane
 from wavetank.core.models import model_named
 from wavetank.manifests.scheduler_config import parse_scheduler_config
 from wavetank.model.api.json_mapping import UntypedFields, freeze, thaw

@@ -5,7 +5,7 @@ from textwrap import dedent
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")

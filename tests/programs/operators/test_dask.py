@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.programs.operators.support import story_lines
-from tests.real_programs import slow
+from tests.support.real_programs import slow
 from wavetank.checks.known_findings import KnownFindings
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram

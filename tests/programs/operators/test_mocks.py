@@ -14,7 +14,7 @@ from tests.programs.operators.support import (
     write_fault,
     write_operator_file,
 )
-from tests.real_programs import require_kubectl
+from tests.support.real_programs import require_kubectl
 from wavetank import mock_exec, mock_http
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput

@@ -16,7 +16,7 @@ from tests.programs.operators.support import (
     run_creation_scenario,
     write_operator_file,
 )
-from tests.real_programs import require_program
+from tests.support.real_programs import require_program
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.hunt import OperatorHunt

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.clock import HANG_SECONDS
+from tests.support.clock import HANG_SECONDS
 from wavetank.programs.serve import Cluster
 
 PODS = "/api/v1/namespaces/default/pods"

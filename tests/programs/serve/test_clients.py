@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.paths import ROOT
 from tests.programs.serve.clients import (
     OPERATIONS,
     Operation,
@@ -12,6 +11,7 @@ from tests.programs.serve.clients import (
     operations_table,
     python,
 )
+from tests.support.paths import ROOT
 from wavetank.programs.serve import Cluster
 
 FILES = (kubectl, python, lightkube, kopf)

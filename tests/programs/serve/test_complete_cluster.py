@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from tests.clock import HANG_SECONDS
 from tests.programs.serve.api_client import Client, path_of, pod_spec, workload_spec
-from tests.real_programs import require_program
+from tests.support.clock import HANG_SECONDS
+from tests.support.real_programs import require_program
 from wavetank.core.runs.run import state_digests
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace, load_trace

@@ -7,9 +7,9 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from tests.clock import HANG_SECONDS
 from tests.programs.serve.test_access import POD, PODS, send
-from tests.real_programs import require_program
+from tests.support.clock import HANG_SECONDS
+from tests.support.real_programs import require_program
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.invariants import applicability

@@ -4,7 +4,7 @@ import textwrap
 
 import pytest
 
-from tests.apart import run_pytest_in_fork
+from tests.support.apart import run_pytest_in_fork
 
 pytestmark = pytest.mark.slow
 

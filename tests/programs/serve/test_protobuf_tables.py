@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.real_programs import require_program
+from tests.support.real_programs import require_program
 from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.schema import openapi
 from wavetank.programs.serve import protobuf

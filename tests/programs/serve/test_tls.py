@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.programs.serve.webhook_server import send_request
-from tests.real_programs import require_node_package, require_program
+from tests.support.real_programs import require_node_package, require_program
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.serve import serving, tokens

@@ -12,7 +12,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from tests.clock import HANG_SECONDS
+from tests.support.clock import HANG_SECONDS
 from wavetank.programs.serve import Cluster, serving
 
 pytestmark = pytest.mark.slow

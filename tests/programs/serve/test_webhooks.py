@@ -8,7 +8,6 @@ from contextlib import closing
 
 import pytest
 
-from tests.clock import HANG_SECONDS
 from tests.programs.serve.test_access import POD
 from tests.programs.serve.webhook_server import (
     connect,
@@ -16,6 +15,7 @@ from tests.programs.serve.webhook_server import (
     running_webhooks,
     send_request,
 )
+from tests.support.clock import HANG_SECONDS
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace

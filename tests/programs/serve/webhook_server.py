@@ -12,7 +12,7 @@ from unittest.mock import patch
 
 import trustme
 
-from tests.clock import HANG_SECONDS
+from tests.support.clock import HANG_SECONDS
 
 
 def connect(cluster):

@@ -6,7 +6,6 @@ import pytest
 import yaml
 from hypothesis.stateful import invariant
 
-from tests.cause_oracle import unmentioned
 from tests.report.explanation.scenarios import (
     PROBE,
     budget,
@@ -21,6 +20,7 @@ from tests.report.explanation.scenarios import (
 )
 from tests.report.explanation.test_control_plane import lines
 from tests.stateful.apps import cause_of, counterexample
+from tests.support.cause_oracle import unmentioned
 from wavetank import Behaviour
 from wavetank.core.traces.trace import with_section
 from wavetank.report.explanation.causes import CauseKind

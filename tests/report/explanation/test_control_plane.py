@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
-from tests.paths import ROOT
 from tests.report.explanation.scenarios import explain, resource, service, serving, workload
+from tests.support.apart import run_pytest_in_fork
+from tests.support.paths import ROOT
 from wavetank import ControlPlaneConfig, KubeConfig, read_trace
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.extensions import lookup_invariant

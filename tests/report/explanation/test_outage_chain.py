@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
 from tests.report.explanation.scenarios import resource, service, workload
+from tests.support.apart import run_pytest_in_fork
 from wavetank import ControlPlaneConfig, read_trace
 from wavetank.core.traces.objects_read import recording_reads
 from wavetank.core.traces.outage_section import OutagePart, format_outage, parse_outage

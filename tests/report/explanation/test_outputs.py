@@ -7,8 +7,8 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
-from tests.apart import run_in_fork, run_pytest_in_fork
 from tests.report.explanation.scenarios import workload
+from tests.support.apart import run_in_fork, run_pytest_in_fork
 from wavetank.cli import main
 from wavetank.core.runs.step_failures import NO_STEP_RAISES
 from wavetank.core.support.errors import BadInput

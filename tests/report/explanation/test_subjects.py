@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.apart import run_in_fork, run_pytest_in_fork
 from tests.docs.output import assert_documented
 from tests.report.explanation.scenarios import (
     PROBE,
@@ -21,6 +20,7 @@ from tests.report.explanation.scenarios import (
     start,
     workload,
 )
+from tests.support.apart import run_in_fork, run_pytest_in_fork
 from wavetank import Behaviour
 from wavetank.cli import main
 from wavetank.core.extensions import lookup_invariant

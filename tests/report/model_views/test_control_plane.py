@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank import ControlPlaneConfig
 from wavetank.core.traces.trace import Trace
 from wavetank.report.configuration import format_configuration

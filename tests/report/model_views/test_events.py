@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.shipped_traces import shipped_traces
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.models import model_named
 from wavetank.core.scene import Arrow, Fate, MessageKind, Note
 from wavetank.core.traces.trace_file import read_trace

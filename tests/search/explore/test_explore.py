@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from tests.model.assembled.contract.reachable import PINNED, SMALL
-from tests.paths import ROOT
 from tests.search.explore.questions import invariant, problem_with_all_invariants, search_problem
+from tests.support.paths import ROOT
 from wavetank.core.defects.bank import defect_named
 from wavetank.invariants.invariant import Kind
 from wavetank.model.raft.group.group import RaftGroup

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from attrs import frozen
 
-from tests.paths import ROOT
 from tests.search.explore.questions import invariant
+from tests.support.paths import ROOT
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.interface import Action, Component, Model, Rule, Schedule, Transition

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from tests.apart import run_pytest_in_fork
-from tests.paths import ROOT
+from tests.support.apart import run_pytest_in_fork
+from tests.support.paths import ROOT
 from wavetank.cli import main
 from wavetank.core.defects.bank import put_back
 from wavetank.core.extensions import lookup_invariant

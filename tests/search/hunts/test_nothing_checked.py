@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow
 

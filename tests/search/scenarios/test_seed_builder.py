@@ -5,7 +5,7 @@ from importlib import import_module
 import pytest
 from attrs import evolve
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.conditions.recording import record_condition_coverage
 from wavetank.search.scenarios.seed_corpus import Scenario, read_scenarios
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.external_data import skip_reason
-from tests.paths import SHARED
+from tests.support.external_data import skip_reason
+from tests.support.paths import SHARED
 from wavetank.selftest.conformance.raft.runner import find_scripts, run_script
 
 BESIDE = SHARED / "conformance" / "raft"

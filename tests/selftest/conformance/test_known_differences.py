@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.real_programs import slow
 from tests.selftest.conformance import known_differences
 from tests.selftest.conformance.known_differences import (
     CAUSES,
@@ -10,6 +9,7 @@ from tests.selftest.conformance.known_differences import (
     listed_differences,
     unexpected_differences,
 )
+from tests.support.real_programs import slow
 from wavetank.selftest.conformance.kubelet.suite import KubeletSuite
 
 FILES = sorted(RECORDED.rglob("*.jsonl.gz"))

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.clock import HANG_SECONDS
+from tests.support.clock import HANG_SECONDS
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.errors import BadInput
 from wavetank.model.etcd.lease_requests import LeaseGrant

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.external_data import skip_unless_exists
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.cli import main
 from wavetank.model.apiserver.release import CURRENT_RELEASE, RELEASES, V1_20
 from wavetank.selftest.conformance.kubernetes.http_replay import serve_api_server

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
 from tests.selftest.conformance.known_differences import listed_differences
+from tests.support.paths import ROOT
 from wavetank.cli import main
 from wavetank.selftest.conformance.scenes.replay import first_difference
 from wavetank.selftest.conformance.scenes.script import bundled_scenes, read_scenes

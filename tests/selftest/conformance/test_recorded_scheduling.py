@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.external_data import skip_unless_exists
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.cli import main
 from wavetank.selftest.conformance.controllers.decision_files import read_cases, run_decision
 from wavetank.selftest.conformance.scheduler.decisions import SCHEDULER_DECISION

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.external_data import skip_unless_exists
-from tests.paths import SHARED
+from tests.support.external_data import skip_unless_exists
+from tests.support.paths import SHARED
 from wavetank.selftest.conformance.raft_trace.read import read_trace
 from wavetank.selftest.conformance.raft_trace.validate import validate_trace
 from wavetank.selftest.conformance.raft_trace.verdict import TraceStatus, describe_result

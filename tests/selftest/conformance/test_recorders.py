@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
-from tests.real_programs import require_control_plane, slow
 from tests.selftest.conformance.known_differences import RECORDED
+from tests.support.paths import ROOT
+from tests.support.real_programs import require_control_plane, slow
 from wavetank.cli import main
 from wavetank.selftest.conformance.json_lines import read_json_lines
 

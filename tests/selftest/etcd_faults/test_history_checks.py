@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.clock import HANG_SECONDS, eventually
+from tests.support.clock import HANG_SECONDS, eventually
 from wavetank.cli import main
 from wavetank.selftest.etcd_faults.checker import check_history
 from wavetank.selftest.etcd_faults.divergence import explain_divergence

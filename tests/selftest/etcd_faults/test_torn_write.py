@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.docs.output import assert_documented
-from tests.real_programs import slow
+from tests.support.real_programs import slow
 from wavetank.cli import main
 from wavetank.cli.live_torn_write import torn_write_verdict
 from wavetank.programs.etcd.server import find_binary

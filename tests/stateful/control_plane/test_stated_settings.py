@@ -3,8 +3,8 @@
 import pytest
 from attrs import evolve
 
-from tests.shipped_traces import shipped_traces
 from tests.stateful.control_plane.observe import holder, scales
+from tests.support.shipped_traces import shipped_traces
 from wavetank import (
     ControlPlaneConfig,
     FullConfig,

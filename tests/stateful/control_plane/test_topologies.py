@@ -3,8 +3,8 @@
 import pytest
 from attrs import evolve
 
-from tests.shipped_traces import shipped_traces
 from tests.stateful.control_plane.observe import holder, scales, seconds_until
+from tests.support.shipped_traces import shipped_traces
 from wavetank import BadInput, ControlPlaneConfig, FullConfig, RaftConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
 from wavetank.stateful import FullMachine

@@ -11,7 +11,7 @@ import pytest
 from attrs import evolve
 
 from tests.model.assembled.contract.models import random_states
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.recovery import RecoveryResult, run_recovery_phase
 from wavetank.invariants.checker import Checker

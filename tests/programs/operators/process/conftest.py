@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.real_programs import require_program
+from tests.support.real_programs import require_program
 from wavetank.cli import operator_process
 
 

@@ -13,8 +13,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.clock import HANG_SECONDS, eventually
-from tests.real_programs import require_program
+from tests.support.clock import HANG_SECONDS, eventually
+from tests.support.real_programs import require_program
 from wavetank.core.support.errors import BadInput
 
 pytest.importorskip("h11", reason="pip install h11")

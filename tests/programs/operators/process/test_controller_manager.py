@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from tests.paths import ROOT
-from tests.real_programs import require_program, slow
+from tests.support.paths import ROOT
+from tests.support.real_programs import require_program, slow
 from wavetank.cli import main
 
 pytest.importorskip("h11", reason="pip install h11")

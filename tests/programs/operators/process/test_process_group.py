@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.clock import eventually
-from tests.paths import ROOT
+from tests.support.clock import eventually
+from tests.support.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
 

@@ -7,7 +7,7 @@ from textwrap import dedent
 import pytest
 
 from tests.docs.output import assert_documented
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.cli import main
 from wavetank.search.hunts.budget import Budget
 

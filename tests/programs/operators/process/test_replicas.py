@@ -5,9 +5,9 @@ import sys
 
 import pytest
 
-from tests.paths import ROOT
 from tests.programs.operators.support import CASES, case_config, find_scenario
-from tests.real_programs import require_program, slow
+from tests.support.paths import ROOT
+from tests.support.real_programs import require_program, slow
 from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.programs.operators.process.hunt import ProcessHunt

@@ -6,7 +6,7 @@ import pytest
 
 pytest.importorskip("h11", reason="pip install h11")
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 from wavetank.core.traces.replay import replay
 from wavetank.programs.operators.lifecycle import wait_operation
 from wavetank.programs.operators.plan import OperatorPlan

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from tests.clock import HANG_SECONDS
-from tests.paths import ROOT
 from tests.programs.serve.clients import client_operation
 from tests.programs.serve.clients.kubectl import kubectl
+from tests.support.clock import HANG_SECONDS
+from tests.support.paths import ROOT
 from wavetank.programs.serve import Cluster
 
 OPERATOR = ROOT / "examples" / "operator"

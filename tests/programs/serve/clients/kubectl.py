@@ -3,10 +3,10 @@
 import os
 import subprocess
 
-from tests.clock import HANG_SECONDS
-from tests.paths import ROOT
 from tests.programs.serve.clients import client_operation
-from tests.real_programs import require_program
+from tests.support.clock import HANG_SECONDS
+from tests.support.paths import ROOT
+from tests.support.real_programs import require_program
 from wavetank.programs.serve import Cluster
 
 OPERATOR = ROOT / "examples" / "operator"

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
-from tests.clock import HANG_SECONDS
+from tests.support.clock import HANG_SECONDS
 from wavetank.programs.serve import Cluster, serving
 
 POD = {"containers": [{"name": "main", "image": "main:1"}]}

@@ -1,8 +1,9 @@
-"""The recorded duration of each slow test, from which ``tests/tiers.py`` derives the tiers.
+"""The recorded duration of each slow test, from which ``tests/support/tiers.py`` derives the tiers.
 
-``pytest --record-durations=LOG`` writes the seconds of each test that passes to a log.
-``python -m tests.durations LOG...`` merges logs into ``tests/durations.txt``, and removes the tests
-that no longer exist. ``make durations`` does that for the logs that the Makefile's targets write.
+``pytest --record-durations=LOG`` writes the seconds of each test that passes to a log. ``python -m
+tests.support.durations LOG...`` merges logs into ``tests/support/durations.txt``, and removes the
+tests that no longer exist. ``make durations`` does that for the logs that the Makefile's targets
+write.
 
 Below the name of a file, ``durations.txt`` has a line for each test. A line that has only
 parameters is another case of the function above it::
@@ -21,9 +22,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
-DURATIONS = Path("tests/durations.txt")
+DURATIONS = Path("tests/support/durations.txt")
 HEADER = "# Seconds of each slow test. `make durations` updates this file; see CONTRIBUTING.md."
 MIN_SECONDS = 0.01
 

@@ -2,7 +2,7 @@
 
 ``pytest`` and ``pytest tests`` leave out the tests marked ``slow``. A path, ``-k``, ``-m`` or
 ``--last-failed`` chooses tests, and every chosen test runs. ``--tier`` keeps the tests of one tier
-(``tests/tiers.py``), of the whole suite or of the chosen tests.
+(``tests/support/tiers.py``), of the whole suite or of the chosen tests.
 """
 
 import re
@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.durations import Recorder, read_durations
-from tests.shipped_traces import TRACES, shipped_traces
-from tests.tiers import GATE, SHARDS, Tiers
+from tests.support.durations import Recorder, read_durations
+from tests.support.shipped_traces import TRACES, shipped_traces
+from tests.support.tiers import GATE, SHARDS, Tiers
 
 SLOW_MODULE = re.compile(r"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 BINARIES = Path(os.environ.get("WAVETANK_PROGRAMS") or ROOT / "build/programs/bin")
 NODE_MODULES = Path(os.environ.get("WAVETANK_NODE_MODULES") or ROOT / "build/node/node_modules")

@@ -10,15 +10,15 @@ The gate has the quick tests, and as many slow tests as fit into ``GATE_SECONDS`
 A slow test without a duration is new, and likely to be about a recent change. It is in the gate,
 unless it is another case of a function that has only long cases.
 
-A test's tier depends only on its id, its ``slow`` mark and ``tests/durations.txt``. It does not
-depend on which other tests are collected, so separate runs cannot leave a test out.
+A test's tier depends only on its id, its ``slow`` mark and ``tests/support/durations.txt``. It does
+not depend on which other tests are collected, so separate runs cannot leave a test out.
 """
 
 from bisect import bisect_right
 from itertools import groupby
 from math import sqrt
 
-from tests.durations import file_of, function_of
+from tests.support.durations import file_of, function_of
 
 GATE = "gate"
 SHARDS = ("long-1", "long-2", "long-3", "long-4")

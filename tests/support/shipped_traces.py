@@ -5,7 +5,7 @@ import subprocess
 from functools import cache
 from pathlib import Path
 
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 TRACES = ROOT / "traces"
 INDEX = TRACES / "README.md"

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import SHARED
+from tests.support.paths import SHARED
 
 _SOURCES = {
     "conformance/raft_state_traces": "record traces of etcd-io/raft as docs/conformance.md says",
