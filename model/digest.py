@@ -175,13 +175,25 @@ _ENCODERS: dict[type, Callable[[Any, _EncodingCache], bytes]] = {
 }
 
 
+def _digested_fields(kind: Any) -> list[Any]:
+    """Return the fields to encode, in order. ``digest_after`` keeps the place of a moved field."""
+    fields = [f for f in attrs.fields(kind) if f.metadata.get("digest", True)]
+    places = {f.alias: place for place, f in enumerate(fields)}
+
+    def place_of(field: Any) -> tuple[int, bool]:
+        after = field.metadata.get("digest_after")
+        return places[after or field.alias], bool(after)
+
+    return sorted(fields, key=place_of)
+
+
 def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
     """Return the encoder of an attrs class.
 
     It writes the class name, the required fields in order, and then the name and value of each
     optional field that differs from its default.
     """
-    fields = [f for f in attrs.fields(kind) if f.metadata.get("digest", True)]
+    fields = _digested_fields(kind)
     required = [f for f in fields if f.default is attrs.NOTHING]
     required_names = [f.name for f in required]
     function_indexes = [

@@ -13,20 +13,17 @@ from typing import Any
 from wavetank.model.frozen_map import FrozenMap
 
 FULL_STATUS_FLAG = "full-workload-status"
-"""A flag of the model only. With 1, Deployments and ReplicaSets also get the conditions and
-annotations that only clients read, as they always do in the ``served`` model. Claims get their
-default class and the annotation ``bind-completed``, which a real scheduler needs.
+"""A legacy switch (``cluster/legacy_switches.py``): workloads get all conditions and annotations.
+
+Also, an unschedulable pod gets ``PodScheduled=False``, and a claim gets its default class and the
+annotation ``bind-completed``.
 """
 
 PDB_CONDITIONS_FLAG = "budget-conditions"
-"""A flag of the model only. With 1, PodDisruptionBudgets get the condition DisruptionAllowed."""
+"""A legacy switch: PodDisruptionBudgets get the condition DisruptionAllowed."""
 
 TERMINATING_REPLICAS_FLAG = "count-terminating-replicas"
-"""A model-only flag: with 1, Deployments and ReplicaSets report ``terminatingReplicas``.
-
-Kubernetes does that since 1.35. Only clients read the field, and it costs two writes for each
-deleted pod, so only plain tests and served clusters have it by default.
-"""
+"""A legacy switch: Deployments and ReplicaSets report ``terminatingReplicas``, as since 1.35."""
 
 CRON_JOB_LOOKUP_FLAG = "cronjob-finds-existing-job"
 """A model-only flag: with 1, the CronJob controller finds a Job that already exists.

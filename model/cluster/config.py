@@ -42,6 +42,7 @@ from wavetank.model.cluster.edits import (
     WrittenManifest,
     one_of_validator,
 )
+from wavetank.model.cluster.legacy_switches import LegacySwitches
 from wavetank.model.cluster.node_pool_config import NodePool
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import limits_by_budget_name
@@ -138,7 +139,7 @@ def _validate_lag(config: Any, attribute: Any, seconds: object) -> None:
 
 
 @frozen
-class KubeConfig:
+class KubeConfig(LegacySwitches):
     """Configuration of the ``kube`` model.
 
     - ``nodes``: the initial nodes, each with its kubelet.
@@ -184,7 +185,6 @@ class KubeConfig:
       None.
     - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
       ``roll_out``, ``drain``); None for all.
-    - ``timely_heartbeats``: a node misses only heartbeats that cannot succeed (``heartbeats.py``).
     - ``patches``, ``deletions``: patches and deletions that users may send to any matching object,
       including those that controllers create (``edits.py``).
     - ``apply_with``: how users apply a manifest: as an ``update`` of the whole object, as a
@@ -202,8 +202,6 @@ class KubeConfig:
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
       fields select them. ``kubelet`` records that the cluster has no simulated nodes.
-    - ``default_cluster``: admission, default spreading and the pod garbage collector take effect
-      whatever other objects exist. Machines, plain tests and ``check`` set this field and the next.
     - ``assumed_objects``: the StorageClasses, volumes and claims that ``objects`` leave to their
       cluster. They exist from the start, and no random user operation changes them.
     - ``complete``: the cluster behaves like a real one whatever its initial objects are. Only the
@@ -218,9 +216,6 @@ class KubeConfig:
       ``--real`` and ``--tank-real`` can run such a cluster, and they set this field.
     - ``durations``: how long containers without a behaviour take, by ``namespace/workload`` or
       ``*``. Machines set this field from their ``durations`` option.
-    - ``precise_kubelet``: the kubelet follows upstream in the seconds around a probe and a stop
-      (``kubelet/probes.py``, ``termination.py`` and ``containers.py``). A machine or plain test in
-      which anything takes time sets this field, as do the experiments of ``check`` with behaviours.
     - ``requests``: HTTP requests that users may send. The generated API sessions set this field.
     - ``endpoint_lag``: the seconds, up to 300, after which an endpoint change reaches kube-proxy,
       DNS and the Ingress controller (``endpoint_lag.py``). With a number, every node runs
@@ -244,22 +239,8 @@ class KubeConfig:
       replicated etcd. With None, elections, timeouts and reconnections take no time of their own.
     - ``host_boot_seconds``: how long a host that a user adds, reboots or powers on takes to boot.
       Machines set this field from their ``durations`` option.
-    - ``fails_interrupted_runs``: a Job's container with a behaviour or durations exits with 143 if
-      SIGTERM stops it, as one without them does. Machines, plain tests and ``check`` set this
-      field and those below.
-    - ``reads_annotations``: ``behaviours`` also gets the pod annotations of each manifest that a
-      test applies.
-    - ``overloads_at_once``: requests to an overloaded pod fail from its first moment (``load.py``).
     - ``template_hashes``: in a saved trace, the original hash of each pod template in which a
       placeholder replaces a Secret's value, so that pods and revisions keep their names.
-    - ``graceful_node_shutdown``: the kubelet of a spot node that is not drained stops its pods
-      (``node_shutdown.py``). Otherwise they are deleted through the API.
-    - ``has_scripted_quorums``: ``quorums`` also apply to containers with a behaviour or durations.
-    - ``crashes_stand_ins``: on a sole host, a crash of a controller or of the scheduler also stops
-      the replica that stands for its restarted process.
-    - ``precise_outages``: clients, kubelets and the control plane's own processes meet an outage of
-      the control plane as the recorded ones do. Traces before format 11 lack this field.
-    - ``copies_topology_labels``: a pod gets its node's zone and region as labels, as since 1.35.
     """
 
     nodes: tuple[Node, ...] = (
@@ -301,7 +282,6 @@ class KubeConfig:
     taints: tuple[Taint, ...] = (MAINTENANCE_TAINT,)
     # New fields are keyword-only, so that the fields of subclasses keep their positions.
     user_operations: tuple[str, ...] | None = field(default=None, kw_only=True)
-    timely_heartbeats: bool = field(default=False, kw_only=True)
     patches: tuple[ObjectPatch, ...] = field(default=(), kw_only=True)
     deletions: tuple[ObjectDeletion, ...] = field(default=(), kw_only=True)
     apply_with: str = field(
@@ -313,7 +293,6 @@ class KubeConfig:
     quorums: FrozenMap[str, int] = field(default=FrozenMap(), kw_only=True)
     counts_devices: bool = field(default=False, kw_only=True)
     disabled_controllers: tuple[str, ...] = field(default=(), kw_only=True)
-    default_cluster: bool = field(default=False, kw_only=True)
     assumed_objects: tuple[KubeObject, ...] = field(default=(), kw_only=True)
     complete: bool = field(default=False, kw_only=True)
     feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
@@ -326,7 +305,6 @@ class KubeConfig:
     load_balancer_lag: tuple[int, int] | None = field(default=None, kw_only=True)
     routes: tuple[CustomResource, ...] = field(default=(), kw_only=True, metadata={"digest": False})
     durations: FrozenMap[str, Durations] = field(default=FrozenMap(), kw_only=True)
-    precise_kubelet: bool = field(default=False, kw_only=True)
     bootstrap_until: int = field(default=0, kw_only=True)
     adopts_running: bool = field(default=False, kw_only=True)
     extra_operations: tuple[str, ...] = field(default=(), kw_only=True)
@@ -337,17 +315,9 @@ class KubeConfig:
     node_pools: FrozenMap[str, NodePool] = field(default=FrozenMap(), kw_only=True)
     control_plane: ControlPlaneConfig | None = field(default=None, kw_only=True)
     host_boot_seconds: int = field(default=HOST_BOOT_SECONDS, validator=ge(0), kw_only=True)
-    fails_interrupted_runs: bool = field(default=False, kw_only=True, metadata={"digest": False})
-    reads_annotations: bool = field(default=False, kw_only=True, metadata={"digest": False})
-    overloads_at_once: bool = field(default=False, kw_only=True, metadata={"digest": False})
-    graceful_node_shutdown: bool = field(default=False, kw_only=True, metadata={"digest": False})
     template_hashes: FrozenMap[str, str] = field(
         default=FrozenMap(), kw_only=True, metadata={"digest": False}
     )
-    has_scripted_quorums: bool = field(default=False, kw_only=True, metadata={"digest": False})
-    crashes_stand_ins: bool = field(default=False, kw_only=True, metadata={"digest": False})
-    precise_outages: bool = field(default=False, kw_only=True, metadata={"digest": False})
-    copies_topology_labels: bool = field(default=False, kw_only=True, metadata={"digest": False})
 
     @property
     def scripts_containers(self) -> bool:

@@ -90,7 +90,7 @@ class SchedulerConfig:
     - ``pod_initial_backoff_seconds``: a pod's backoff after its first failed attempt. It doubles
       with each further failure.
     - ``pod_max_backoff_seconds``: the maximum backoff.
-    - ``reports_failures``: it writes ``PodScheduled=False`` to pods, as in a served cluster.
+    - ``reports_failures``: a legacy switch. Every new run writes ``PodScheduled=False`` to pods.
     """
 
     profiles: tuple[ProfileConfig, ...] = field(default=(ProfileConfig(),), validator=min_len(1))

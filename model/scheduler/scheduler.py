@@ -21,6 +21,7 @@ from wavetank.model.client.effects import (
     Reconciling,
     Remember,
 )
+from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.observed import NodesEvaluated
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -121,17 +122,18 @@ def build_scheduler(
     start = SchedulerMemory(plugins=plugins, tells=tells)
 
     def configured(cluster_config: Any) -> SchedulerMemory:
+        reports = tells or FULL_STATUS_FLAG in cluster_config.flags
         if not cluster_config.schedulers[number:]:
             if number:
                 raise ValueError(
                     f"{SCHEDULER_PROCESS_NAMES[number]} requires at "
                     f"least {number + 1} configurations in `schedulers`"
                 )
-            return evolve(start, infers_owners=True) if cluster_config.default_cluster else start
+            return evolve(start, tells=reports, infers_owners=cluster_config.default_cluster)
         # fail early on an invalid configuration
         queue.profiles_by_name(cluster_config.schedulers[number], IdentityKey(plugins))
         config = cluster_config.schedulers[number]
-        return evolve(start, config=config, tells=tells or config.reports_failures)
+        return evolve(start, config=config, tells=reports or config.reports_failures)
 
     return Controller(
         name=SCHEDULER_PROCESS_NAMES[number],

@@ -1,9 +1,7 @@
 """Pod status updates after a failed scheduling attempt: nominated node and PodScheduled.
 
 Models ``updatePod`` of ``handleSchedulingFailure`` (pkg/scheduler/schedule_one.go). The update is
-one asynchronous write (``SchedulerAsyncAPICalls``), made only if it changes something. No simulated
-component reads ``PodScheduled=False``, so it is written only in served clusters, and with
-``reports_failures``.
+one asynchronous write (``SchedulerAsyncAPICalls``), made only if it changes something.
 """
 
 from __future__ import annotations

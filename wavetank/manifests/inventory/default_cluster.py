@@ -19,29 +19,19 @@ from wavetank.manifests.inventory.workloads import representative_pod, represent
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.scheduler.config import SchedulerConfig
 
-CONTAINER_RULES: dict[str, Any] = {
-    "fails_interrupted_runs": True,
-    "reads_annotations": True,
-    "overloads_at_once": True,
-    "graceful_node_shutdown": True,
-    "has_scripted_quorums": True,
-    "crashes_stand_ins": True,
-    "precise_outages": True,
-    "copies_topology_labels": True,
-}
-"""The fields that every new run sets. A trace without them replays by the rules of its time."""
-
 
 def as_default_cluster(config: KubeConfig, *, with_cascades: bool = False) -> KubeConfig:
-    """Return the configuration of a default cluster with the same objects.
+    """Return the configuration of a default cluster with the same objects and the present rules.
 
     Loads and the needs of probes apply only ``with_cascades``. They are for a whole cluster that
     starts converged: one that is cut down or starts cold would be overloaded.
     """
-    fields = default_cluster_fields(config) | CONTAINER_RULES
+    config = with_present_rules(config)
+    fields = default_cluster_fields(config)
     if not with_cascades:
         fields.pop("simulates_cascades", None)
     return evolve(config, **fields)
@@ -58,7 +48,7 @@ def default_cluster_fields(
     if config.complete or config.is_imported or config.controllers:
         return {}
     objects = (*config.objects, *config.edits, *(config.running or ()), *(coming or ()))
-    fields = {"default_cluster": True, "assumed_objects": assume_storage(config, coming)}
+    fields: dict[str, Any] = {"assumed_objects": assume_storage(config, coming)}
     if any(spread_honours_taints(pod.spec) for pod in representative_pods(objects)) or any(
         patch.mentions("nodeTaintsPolicy") for patch in config.patches
     ):
@@ -72,7 +62,6 @@ def default_cluster_fields(
         annotated = behaviours_in_annotations(objects)
         if annotated.keys() - config.behaviours.keys():
             fields["behaviours"] = config.behaviours.update(annotated)
-            fields["precise_kubelet"] = True
     return {name: value for name, value in fields.items() if value != getattr(config, name)}
 
 

@@ -23,8 +23,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.fix_limit import fix_seconds_given
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.jobs import jobs_given
-from wavetank.core.traces.trace import TRACE_VERSION, Trace
-from wavetank.core.variants.control_plane import describe_control_plane, with_control_plane
+from wavetank.core.variants.control_plane import describe_control_plane
 from wavetank.core.variants.convergence import MAX_ROUNDS, NotConverged, pending_work
 from wavetank.core.variants.restrictions import (
     USER_OPERATIONS,
@@ -48,19 +47,14 @@ from wavetank.manifests.inventory.cascades import (
     with_probe_needs,
 )
 from wavetank.manifests.inventory.configuration import ManifestModel
-from wavetank.manifests.inventory.default_cluster import CONTAINER_RULES, default_cluster_fields
-from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
+from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import resolve_quorums
-from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
 from wavetank.manifests.inventory.zone_nodes import (
     describe_zone_nodes,
-    with_second_nodes,
-    with_zone_nodes,
 )
 from wavetank.manifests.secret_values import SecretValues
-from wavetank.model.client.flags import TERMINATING_REPLICAS_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.fault_impact import may_stop
 from wavetank.model.frozen_map import FrozenMap
@@ -78,6 +72,7 @@ from wavetank.stateful.options.built_in_invariants import (
     defers_built_in_invariants,
     is_control_plane_test,
 )
+from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.cluster_start import describe_bootstrap, explain_not_converged
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.dump_guard import DumpGuard
@@ -87,7 +82,6 @@ from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.reading import load_manifests_of
-from wavetank.stateful.options.recorded_pod_names import with_pod_names_of
 from wavetank.stateful.options.relevance import Relevance
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
@@ -172,32 +166,12 @@ class MachineSetup(Setup):
         return evolve(super().under(assumptions), defers_built_ins=False)
 
 
-def load_machine_setup(
-    machine: Any,
-    *,
-    for_old_trace: bool = False,
-    is_untimed: bool = False,
-    has_old_containers: bool = False,
-    trace_format: int = TRACE_VERSION,
-    names_from: Trace | None = None,
-) -> MachineSetup:
-    """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
-
-    ``for_old_trace`` leaves out what trace format 8 added: the default cluster, the precise kubelet
-    and the default delay of load balancers. ``is_untimed`` leaves out the default control plane,
-    and ``has_old_containers`` the rules for containers and the further nodes of a zone, which
-    format 9 added. ``trace_format`` leaves out what later formats added. In format 10, ``config``
-    outranks the manifests, a sole host has no standby, the order of the hosts does not choose the
-    leaders, and a zone that a pod cannot leave gets a second node. Format 11 has precise outages,
-    and a pool for the workloads that require a zone.
-    Pods get the names that they have in the trace ``names_from``.
-    """
+def load_machine_setup(machine: Any, defaults: ClusterDefaults = PRESENT_DEFAULTS) -> MachineSetup:
+    """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(
-            machine, for_old_trace, is_untimed, has_old_containers, trace_format, names_from
-        )
+        return _build_machine_setup(machine, defaults)
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -209,15 +183,7 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(
-    machine: Any,
-    for_old_trace: bool,
-    is_untimed: bool,
-    has_old_containers: bool,
-    trace_format: int,
-    names_from: Trace | None,
-) -> MachineSetup:
-    for_format_9 = trace_format <= 9
+def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
     has_checks = bool(own.invariants) or own.has_assertions or is_plain_test(machine)
@@ -251,29 +217,22 @@ def _build_machine_setup(
             raise BadInput(f"the {model.name} model takes no manifests; use KubeMachine")
         config, notes, loaded = _with_manifests(machine, config, manifest_paths(machine, manifests))
         accepted = load_accepted_outages(machine, loaded.manifests)
-        if machine.config is not None and not for_format_9:
-            config = with_cluster_config(config, **_stated_fields(machine.config, loaded.config))
-        if names_from is not None:
-            config = with_pod_names_of(names_from, config)
+        config = defaults.with_manifest_fields(config, machine.config, loaded)
     read = loaded.manifests
     has_generated_nodes = manifests is not None and not read.of_kind("Node")
-    nodes = loaded.config.nodes
-    if has_generated_nodes and trace_format <= 10:
-        running = without_finished_and_hooks(read)
-        nodes = get_or_generate_nodes(running, for_solver=False, for_format_10=True)
-        nodes = nodes if for_format_9 else with_second_nodes(running, nodes)
-        config = with_cluster_config(config, nodes=nodes)
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
-    is_of_defect = defect is not None and config is defect.config
-    if has_cluster and not (has_old_containers or is_of_defect or generates_clusters(machine)):
-        for cause in describe_invalid_annotations(_objects_of(cluster_config(config))):
+    # A defect and a generated cluster come with the components that they are about.
+    is_prepared = (defect is not None and config is defect.config) or generates_clusters(machine)
+    config = defaults.with_rules(config)
+    cluster = cluster_config(config)
+    if cluster and cluster.reads_annotations and not is_prepared:
+        for cause in describe_invalid_annotations(_objects_of(cluster)):
             warn_if_test_passes(machine, cause)
-        config = with_cluster_config(with_declarations(config), **CONTAINER_RULES)
-        config = with_cluster_config(config, crashes_stand_ins=not for_format_9)
+        config = with_declarations(config)
     config = with_node_pools(config, read_option(machine, "node_pools", {}))
-    if has_generated_nodes and not has_old_containers and _may_lose_zone(machine, model, config):
-        few = evolve(loaded.config, nodes=nodes)
-        zoned = with_zone_nodes(few)
+    if cluster and has_generated_nodes and _may_lose_zone(machine, model, config):
+        few = evolve(loaded.config, nodes=cluster.nodes)
+        zoned = defaults.with_zone_nodes(few)
         config = with_cluster_config(config, nodes=zoned.nodes)
         notes += tuple(describe_zone_nodes(few, zoned))
     cluster, quorums = cluster_config(config), read_option(machine, "quorums")
@@ -281,29 +240,25 @@ def _build_machine_setup(
         config = with_cluster_config(config, quorums=resolve_quorums(cluster, quorums))
     if cluster is not None:
         config = _with_cascades(machine, config, has_generated_nodes)
-    # A defect and a generated cluster come with the components that they are about.
-    is_prepared = defect is not None and config is defect.config
-    if cluster and not (for_old_trace or is_prepared or generates_clusters(machine)):
+    if cluster and cluster.default_cluster and not is_prepared:
         config = with_cluster_config(config, **default_cluster_fields(cluster))
         cluster = cluster_config(config) or cluster
         notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster))
     topology = read_option(machine, "control_plane")
-    if topology is not None or not (is_untimed or is_prepared or generates_clusters(machine)):
+    if topology is not None or not is_prepared:
         with listen_for_warnings(partial(warn_if_test_passes, machine)):
-            config = with_control_plane(config, topology, trace_format=trace_format)
-    if has_cluster and trace_format <= 10:
-        config = with_cluster_config(config, precise_outages=False, copies_topology_labels=False)
-    elif has_cluster and not is_prepared:
-        config = _for_kind_of_test(config, is_plain=is_plain_test(machine))
+            config = defaults.with_control_plane(config, topology)
+    if not (is_prepared or is_plain_test(machine)):
+        config = defaults.with_late_standbys(config)
     restrictions = Restrictions(
         cluster is not None and (machine.start_converged or cluster.adopts_running),
         machine.faults,
         getattr(machine, "user_operations", None),
         getattr(machine, "max_user_operations", None),
     )
-    space = _assumption_space(machine, model, config, restrictions, for_format_9)
-    if space and for_old_trace:
-        space.use_old_timing()
+    space = _assumption_space(machine, model, config, restrictions, defaults)
+    if space:
+        defaults.adjust_timing(space)
     try:
         config = space.config_under(LUCKIEST) if space else restrictions.apply(model, config)
     except NotConverged as error:
@@ -353,18 +308,6 @@ def _build_machine_setup(
     )
 
 
-def _for_kind_of_test(config: Any, *, is_plain: bool) -> Any:
-    """Give a search the slowest takeovers, and a plain test the status that costs extra steps."""
-    cluster = cluster_config(config)
-    assert cluster is not None
-    if is_plain:
-        return with_cluster_config(config, flags=cluster.flags.set(TERMINATING_REPLICAS_FLAG, 1))
-    topology = cluster.control_plane
-    if topology is None or topology.late_standbys is not None:
-        return config
-    return with_cluster_config(config, control_plane=evolve(topology, late_standbys=True))
-
-
 def _objects_of(cluster: KubeConfig | None) -> tuple[Any, ...]:
     return (*cluster.objects, *cluster.edits, *(cluster.running or ())) if cluster else ()
 
@@ -411,7 +354,7 @@ def _assumption_space(
     model: Model[Any],
     config: Any,
     restrictions: Restrictions,
-    for_format_9: bool = False,
+    defaults: ClusterDefaults,
 ) -> AssumptionSpace | None:
     cluster, durations = cluster_config(config), read_option(machine, "durations", {})
     if cluster is None or cluster.real_components or generates_clusters(machine):
@@ -423,7 +366,7 @@ def _assumption_space(
     is_plain = is_plain_test(machine)
     leaders = None
     boots_hosts = False
-    if cluster.control_plane and for_format_9:
+    if cluster.control_plane and defaults.varies_every_leader():
         leaders = LeaderSpace(cluster.control_plane)
     elif not is_plain and (cluster.control_plane or definitions_of(machine).control_plane_claims):
         relevance = Relevance(machine, model, cluster)
@@ -582,17 +525,6 @@ def _with_manifests(
         (*loaded.made_up, *_describe_granted(loaded.config.granted), *loaded.left_out),
         loaded,
     )
-
-
-def _stated_fields(config: Any, loaded: KubeConfig) -> dict[str, Any]:
-    """Return the manifests' lists with what ``config`` adds. Its schedulers replace theirs."""
-    stated = cluster_config(config)
-    assert stated is not None
-    fields: dict[str, Any] = {"schedulers": stated.schedulers or loaded.schedulers}
-    for name in ("edits", "images", "bad_images", "granted"):
-        if getattr(stated, name) != getattr(type(stated)(), name):
-            fields[name] = tuple(dict.fromkeys((*getattr(loaded, name), *getattr(stated, name))))
-    return fields
 
 
 def _describe_granted(names: tuple[str, ...]) -> list[str]:

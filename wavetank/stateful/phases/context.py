@@ -16,21 +16,20 @@ from hypothesis.control import current_build_context, currently_in_test_context
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.trace import TRACE_VERSION, Trace
-from wavetank.core.variants.control_plane import has_failover
-from wavetank.core.variants.restrictions import cluster_config
+from wavetank.core.traces.trace import Trace
 from wavetank.engine.setups import Setups
 from wavetank.engine.slices import Reduction, Scope
-from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.placement_questions import watching_placements
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.options.setup import MachineSetup, load_machine_setup
 from wavetank.stateful.options.shadowed import read_option
+from wavetank.stateful.options.trace_defaults import defaults_of_trace
 from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.statistics import counting_totals
 from wavetank.stateful.support.hypothesis_context import has_fixed_choices
@@ -98,21 +97,10 @@ class MachineTest:
     """
 
     def __init__(
-        self,
-        machine: type[ModelMachine[Any]],
-        *,
-        for_old_trace: bool = False,
-        is_untimed: bool = False,
-        has_old_containers: bool = False,
-        trace_format: int = TRACE_VERSION,
-        names_from: Trace | None = None,
+        self, machine: type[ModelMachine[Any]], defaults: ClusterDefaults = PRESENT_DEFAULTS
     ) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
-        self._for_old_trace = for_old_trace
-        self._is_untimed = is_untimed
-        self._has_old_containers = has_old_containers
-        self._trace_format = trace_format
-        self._names_from = names_from
+        self._defaults = defaults
         self.timelines: MachineOutcome | None = None
         self.failed_timeline: MachineOutcome | None = None
         self.last_failure: CaseFailure | None = None
@@ -149,14 +137,7 @@ class MachineTest:
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(
-                    self.machine,
-                    for_old_trace=self._for_old_trace,
-                    is_untimed=self._is_untimed,
-                    has_old_containers=self._has_old_containers,
-                    trace_format=self._trace_format,
-                    names_from=self._names_from,
-                )
+                self._setup = load_machine_setup(self.machine, self._defaults)
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):
@@ -234,30 +215,10 @@ def running(test: MachineTest) -> Iterator[MachineTest]:
 
 def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> AbstractContextManager[Any]:
     """Make the block's instances share a set-up, which follows the rules of the trace's format."""
-    cluster = cluster_config(trace.config)
-    is_old = cluster is not None and not (cluster.default_cluster or cluster.precise_kubelet)
-    is_untimed = cluster is not None and not cluster.control_plane and has_failover(trace.config)
-    has_old_containers = cluster is not None and not cluster.fails_interrupted_runs
-    trace_format = _format_of_rules(cluster)
-    if not (is_old or is_untimed or has_old_containers or trace_format < TRACE_VERSION):
+    defaults = defaults_of_trace(trace)
+    if defaults is PRESENT_DEFAULTS:
         return running(current_test(machine))
-    return running(
-        MachineTest(
-            machine,
-            for_old_trace=is_old,
-            is_untimed=is_untimed,
-            has_old_containers=has_old_containers,
-            trace_format=trace_format,
-            names_from=trace if trace_format <= 9 else None,
-        )
-    )
-
-
-def _format_of_rules(cluster: KubeConfig | None) -> int:
-    """Return the format, from 9 on, whose rules a trace follows. Saving it again keeps them."""
-    if cluster is None or cluster.precise_outages:
-        return TRACE_VERSION
-    return 10 if cluster.crashes_stand_ins else 9
+    return running(MachineTest(machine, defaults))
 
 
 def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:

@@ -1,0 +1,55 @@
+"""The rules of every new run, whichever command or test starts it."""
+
+from __future__ import annotations
+
+from collections.abc import Set
+from typing import Any, TypeVar
+
+from attrs import evolve
+
+from wavetank.model.apiserver.release import CURRENT_RELEASE
+from wavetank.model.client.flags import TERMINATING_REPLICAS_FLAG
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LEGACY_FLAGS
+from wavetank.model.frozen_map import FrozenMap
+
+Config = TypeVar("Config")
+
+PRESENT_RULES = frozenset((*LEGACY_FIELDS, *LEGACY_FLAGS))
+
+_SINCE_1_35 = frozenset(("copies_topology_labels", TERMINATING_REPLICAS_FLAG))
+"""What a cluster lacks if it emulates an earlier release of Kubernetes."""
+
+
+def with_present_rules(config: Config) -> Config:
+    """Return the configuration of a new run. One without a cluster is returned as it is."""
+    cluster = getattr(config, "kube", config)
+    if not isinstance(cluster, KubeConfig):
+        return config
+    rules = PRESENT_RULES
+    if cluster.release != CURRENT_RELEASE.name:
+        rules -= _SINCE_1_35
+    return with_switches(config, rules | switches_of(cluster))
+
+
+def switches_of(config: object) -> frozenset[str]:
+    """Return the names of the legacy switches that are on in a configuration of any model."""
+    cluster = getattr(config, "kube", config)
+    if not isinstance(cluster, KubeConfig):
+        return frozenset()
+    fields = frozenset(name for name in LEGACY_FIELDS if getattr(cluster, name))
+    return fields.union(name for name in LEGACY_FLAGS if name in cluster.flags)
+
+
+def with_switches(config: Config, switches: Set[str]) -> Config:
+    """Return the configuration with exactly these legacy switches on, as a stored file has them."""
+    cluster = getattr(config, "kube", config)
+    if not isinstance(cluster, KubeConfig) or switches_of(cluster) == switches:
+        return config
+    flags = {name: value for name, value in cluster.flags.items() if name not in LEGACY_FLAGS}
+    flags |= {name: 1 for name in LEGACY_FLAGS if name in switches}
+    changes: dict[str, Any] = {name: name in switches for name in LEGACY_FIELDS}
+    changes["flags"] = FrozenMap(flags)
+    if cluster is not config:
+        changes = {"kube": evolve(cluster, **changes)}
+    return evolve(config, **changes)  # type: ignore[misc]

@@ -1,0 +1,64 @@
+"""What a machine's cluster has without any option: the present rules, nodes and a control plane."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.variants.control_plane import with_control_plane
+from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.manifests.inventory.configuration import ManifestModel
+from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
+from wavetank.search.assumptions.assumptions import AssumptionSpace
+
+
+class ClusterDefaults:
+    """The steps of a set-up that differ for the trace of an earlier release.
+
+    These are the steps of a new run. ``trace_defaults.py`` overrides them for a replay.
+    """
+
+    def with_rules(self, config: Any) -> Any:
+        """Return ``config`` with the rules of the model."""
+        return with_present_rules(config)
+
+    def with_manifest_fields(self, config: Any, given: Any, loaded: ManifestModel) -> Any:
+        """Add the ``given`` option's lists to the manifests'. Its schedulers replace theirs."""
+        stated = cluster_config(given)
+        if stated is None:
+            return config
+        fields: dict[str, Any] = {"schedulers": stated.schedulers or loaded.config.schedulers}
+        for name in ("edits", "images", "bad_images", "granted"):
+            if getattr(stated, name) != getattr(type(stated)(), name):
+                both = (*getattr(loaded.config, name), *getattr(stated, name))
+                fields[name] = tuple(dict.fromkeys(both))
+        return with_cluster_config(config, **fields)
+
+    def with_zone_nodes(self, cluster: KubeConfig) -> KubeConfig:
+        """Return the cluster with the generated nodes that the loss of a zone calls for."""
+        return with_zone_nodes(cluster)
+
+    def with_control_plane(self, config: Any, topology: object) -> Any:
+        """Return ``config`` with this control plane, or with the default if it has failover."""
+        return with_control_plane(config, topology)
+
+    def with_late_standbys(self, config: Any) -> Any:
+        """Give a search the slowest takeovers, unless its control plane says otherwise."""
+        cluster = cluster_config(config)
+        topology = cluster.control_plane if cluster else None
+        if topology is None or topology.late_standbys is not None:
+            return config
+        return with_cluster_config(config, control_plane=evolve(topology, late_standbys=True))
+
+    def varies_every_leader(self) -> bool:
+        """Return whether the leaders vary even if no claim depends on them."""
+        return False
+
+    def adjust_timing(self, space: AssumptionSpace) -> None:
+        """Change the default durations. A new run keeps them."""
+
+
+PRESENT_DEFAULTS = ClusterDefaults()

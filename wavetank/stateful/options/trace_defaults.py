@@ -1,0 +1,86 @@
+"""Sets a machine up for a stored trace, with the rules and defaults of the release that saved it.
+
+- Format 8 added the default cluster, the precise kubelet and the default delay of load balancers.
+- Format 9 added the default control plane, the rules for containers and further nodes in a zone.
+- In format 10, ``config`` outranks the manifests, a sole host has no standby, the order of the
+  hosts does not choose the leaders, and a zone that a pod cannot leave gets a second node.
+- Format 11 has precise outages, and a pool for the workloads that require a zone.
+
+The format is inferred from the trace's switches, because saving a trace again keeps only those.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.control_plane import has_failover, with_control_plane
+from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.manifests.inventory.configuration import ManifestModel
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
+from wavetank.manifests.inventory.nodes import get_or_generate_nodes
+from wavetank.manifests.inventory.zone_nodes import with_second_nodes
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import switches_of, with_present_rules, with_switches
+from wavetank.search.assumptions.assumptions import AssumptionSpace
+from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
+from wavetank.stateful.options.recorded_pod_names import with_pod_names_of
+
+
+def defaults_of_trace(trace: Trace) -> ClusterDefaults:
+    """Return the defaults with which a machine replays a trace."""
+    cluster = cluster_config(trace.config)
+    if cluster is None or with_present_rules(cluster) == cluster:
+        return PRESENT_DEFAULTS
+    return _EarlierDefaults(trace, cluster)
+
+
+def _format_of_rules(cluster: KubeConfig) -> int:
+    if cluster.precise_outages:
+        return 11
+    if cluster.crashes_stand_ins:
+        return 10
+    return 9 if cluster.fails_interrupted_runs else 8
+
+
+class _EarlierDefaults(ClusterDefaults):
+    def __init__(self, trace: Trace, cluster: KubeConfig) -> None:
+        self._trace = trace
+        self._cluster = cluster
+        self._format = _format_of_rules(cluster)
+
+    def with_rules(self, config: Any) -> Any:
+        return with_switches(config, switches_of(self._cluster))
+
+    def with_manifest_fields(self, config: Any, given: Any, loaded: ManifestModel) -> Any:
+        if self._format <= 9:
+            config = with_pod_names_of(self._trace, config)
+        else:
+            config = super().with_manifest_fields(config, given, loaded)
+        if self._format > 10 or loaded.manifests.of_kind("Node"):
+            return config
+        running = without_finished_and_hooks(loaded.manifests)
+        nodes = get_or_generate_nodes(running, for_solver=False, for_format_10=True)
+        if self._format == 10:
+            nodes = with_second_nodes(running, nodes)
+        return with_cluster_config(config, nodes=nodes)
+
+    def with_zone_nodes(self, cluster: KubeConfig) -> KubeConfig:
+        return cluster if self._format <= 8 else super().with_zone_nodes(cluster)
+
+    def with_control_plane(self, config: Any, topology: object) -> Any:
+        is_untimed = not self._cluster.control_plane and has_failover(self._trace.config)
+        if is_untimed and topology is None:
+            return config
+        timed = with_control_plane(config, topology, trace_format=max(self._format, 9))
+        return self.with_rules(timed)
+
+    def with_late_standbys(self, config: Any) -> Any:
+        return config if self._format <= 10 else super().with_late_standbys(config)
+
+    def varies_every_leader(self) -> bool:
+        return self._format <= 9
+
+    def adjust_timing(self, space: AssumptionSpace) -> None:
+        if not (self._cluster.default_cluster or self._cluster.precise_kubelet):
+            space.use_old_timing()
