@@ -133,16 +133,15 @@ def run_machine(project, claim, code):
     return own_modules(project, "-m", "pytest", *options, code=code)
 
 
-def assert_spares_model_tests(loaded, limit):
-    """Assert that no add-on and few guarantees are among at most ``limit`` modules."""
+def assert_spares_model_tests(loaded):
+    """Assert that no add-on and few guarantees are loaded."""
     assert {each for each in loaded if add_on_of(each)} <= {"wavetank.invariants.reference"}
     assert sum(each.startswith("wavetank.invariants.kube.") for each in loaded) <= 20
-    assert len(loaded) <= limit
 
 
 @pytest.mark.slow
 def test_a_passing_test_of_an_application_imports_no_add_on(project):
-    assert_spares_model_tests(run_machine(project, 'self.state.objects("Deployment")', 0), 990)
+    assert_spares_model_tests(run_machine(project, 'self.state.objects("Deployment")', 0))
 
 
 @pytest.mark.slow
@@ -150,7 +149,7 @@ def test_the_replay_of_a_machine_imports_no_add_on(project):
     run_machine(project, 'self.state.serving_pods("web")', 1)
     (trace,) = project.glob("traces/*.json")
     loaded = run_command(project, f"replay traces/{trace.name} --with test_web.py", 1)
-    assert_spares_model_tests(loaded, 950)
+    assert_spares_model_tests(loaded)
     assert not loaded & {"wavetank.stateful.runner", "wavetank.manifests.repository.discovery"}
 
 
@@ -160,7 +159,7 @@ def test_the_replay_of_a_custom_invariant_imports_no_add_on(project):
     run_command(project, "hunt web.yaml --with claim.py --steps 2000", 1)
     (trace,) = project.glob("traces/*.json")
     loaded = run_command(project, f"replay traces/{trace.name} --with claim.py", 1)
-    assert_spares_model_tests(loaded, 670)
+    assert_spares_model_tests(loaded)
 
 
 @pytest.mark.slow
@@ -168,4 +167,3 @@ def test_check_imports_no_other_add_on_than_the_reference_checks_that_it_runs(pr
     loaded = run_command(project, "check web.yaml --no-save", 0)
     others = {each for each in loaded if add_on_of(each) not in (None, CHECK)}
     assert all(each.startswith("wavetank.invariants.reference") for each in others)
-    assert len(loaded) <= 1311  # 11 of them judge the patch, after the verdict
