@@ -70,7 +70,7 @@ BAD = {
     "empty": ("", "truncated"),
     "a list": ("[]", "not a trace"),
     "foreign": ('{"apiVersion": "v1", "kind": "Pod"}', "not a trace"),
-    "newer": (_trace_json_with(version=12), "$.version: 12; this wavetank reads versions 1 to 11"),
+    "newer": (_trace_json_with(version=13), "$.version: 13; this wavetank reads versions 1 to 12"),
     "no version": (_trace_json_without("version"), "$.version"),
     "unknown field": (
         _trace_json_with(evidense=[]),

@@ -16,10 +16,11 @@ from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
-TRACE_VERSION = 11
+TRACE_VERSION = 12
 """The format of new traces.
 
-Format 10 lacks the routes of clients, the back-off of the control plane's processes, the jitter of
+Format 11 lacks the pytest test that ran a machine.
+Format 10 also lacks the routes of clients, the back-off of control-plane processes, the jitter of
 standbys, the age of etcd's peer connections, and the topology labels of pods.
 Its generated nodes are all in the zone that one workload requires.
 Format 9 also lacks the faults and interruptions inside a rule, hosts that join, boot and leave, and
