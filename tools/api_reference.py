@@ -113,6 +113,7 @@ def class_body(cls: type[Any]) -> dict[str, tuple[ast.stmt, str]]:
 
 def fields(cls: type[Any]) -> list[str]:
     """Return the fields of a value class with their defaults; ``...`` stands for a complex one."""
+    from wavetank.model.stated_fields import setting_fields
 
     def default(value: Any) -> str:
         if value is attrs.NOTHING:
@@ -121,7 +122,7 @@ def fields(cls: type[Any]) -> list[str]:
             f"={value!r}" if isinstance(value, int | float | str | None) or value == () else "=..."
         )
 
-    declared = attrs.fields(cls) if attrs.has(cls) else ()
+    declared = setting_fields(cls) if attrs.has(cls) else ()
     return [f"{each.alias}{default(each.default)}" for each in declared if each.init]
 
 

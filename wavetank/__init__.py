@@ -466,6 +466,7 @@ if not TYPE_CHECKING:  # a type checker would accept any name if it saw __getatt
         module = _public_names().get(name)
         if module is None:
             return _compat.deprecated_attribute(__name__, name, callers=2)
+        import_module("wavetank.core.support.yaml_strings").register_yaml_strings()
         value = globals()[name] = getattr(import_module(module), _PRESENT_NAMES.get(name, name))
         _compat.add_former_module_names(f"{__name__}.{name}", value)
         return value

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from wavetank.model.api.condition_status import ConditionStatus
 from wavetank.model.api.json_mapping import ApiStruct, json_field
 from wavetank.model.api.meta import ApiObject, Condition, condition
 from wavetank.model.api.pod import Pod
@@ -42,15 +43,6 @@ class ContainerImage(ApiStruct):
 
     names: tuple[str, ...] = ()
     size_bytes: int = json_field(0, absent=0)
-
-
-class ConditionStatus(str):
-    """The status of a condition as text. Only "True" is true, so that ``assert`` can test it."""
-
-    __slots__ = ()
-
-    def __bool__(self) -> bool:
-        return self == "True"
 
 
 @frozen

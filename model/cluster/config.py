@@ -48,7 +48,7 @@ from wavetank.model.faults import limits_by_budget_name
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour, Durations
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.unset_count import unless_stated
+from wavetank.model.stated_fields import records_stated
 from wavetank.model.values import frozen
 
 GIB = 1024**3
@@ -116,12 +116,6 @@ DEFAULT_FAULTS: FrozenMap[str, int] = FrozenMap(
 )
 
 
-class UnsetApplyWith(str):
-    """The default of ``apply_with``, which a machine can tell from an explicit ``update``."""
-
-    __slots__ = ()
-
-
 def _validate_timestamp(config: Any, attribute: Any, text: str) -> None:
     if text and parse_time(text) is None:
         raise ValueError(f"{attribute.name}: expected a time like 2026-11-28T13:00:00Z")
@@ -137,6 +131,7 @@ def _validate_lag(config: Any, attribute: Any, seconds: object) -> None:
         )
 
 
+@records_stated("api_servers", "controller_replicas", "apply_with")
 @frozen
 class KubeConfig:
     """Configuration of the ``kube`` model.
@@ -262,6 +257,9 @@ class KubeConfig:
     - ``copies_topology_labels``: a pod gets its node's zone and region as labels, as since 1.35.
     """
 
+    stated_defaults: tuple[str, ...] = field(
+        default=(), kw_only=True, eq=False, repr=False, metadata={"digest": False}
+    )
     nodes: tuple[Node, ...] = (
         example_node("n1", "zone-a"),
         example_node("n2", "zone-b"),
@@ -276,9 +274,9 @@ class KubeConfig:
     max_user_operations: int = 4
     faults: FrozenMap[str, int] = field(default=DEFAULT_FAULTS, converter=limits_by_budget_name)
     controllers: tuple[str, ...] = ()
-    api_servers: int = field(default=unless_stated(1), validator=[ge(1), le(MAX_HOSTS)])
+    api_servers: int = field(default=1, validator=[ge(1), le(MAX_HOSTS)])
     watch_window: int = 48
-    controller_replicas: int = field(default=unless_stated(1), validator=[ge(1), le(MAX_HOSTS)])
+    controller_replicas: int = field(default=1, validator=[ge(1), le(MAX_HOSTS)])
     stale_controller_consistency: bool = True
     warm_up: int = 0
     flags: FrozenMap[str, int] = field(default=FrozenMap(), validator=validate_flags)
@@ -305,7 +303,7 @@ class KubeConfig:
     patches: tuple[ObjectPatch, ...] = field(default=(), kw_only=True)
     deletions: tuple[ObjectDeletion, ...] = field(default=(), kw_only=True)
     apply_with: str = field(
-        default=UnsetApplyWith("update"),
+        default="update",
         validator=one_of_validator("update", "merge", "strategic", "apply"),
         kw_only=True,
     )

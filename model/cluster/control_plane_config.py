@@ -20,7 +20,7 @@ from wavetank.model.client.election_state import (
 )
 from wavetank.model.cluster.edits import one_of_validator
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.unset_count import UnsetCount, unless_stated
+from wavetank.model.stated_fields import records_stated
 from wavetank.model.values import frozen
 
 MAX_HOSTS = 7
@@ -126,7 +126,7 @@ def _validate_bool(config: Any, attribute: Any, value: object) -> None:
 
 
 def _validate_seconds(config: Any, attribute: Any, seconds: Any) -> None:
-    if type(seconds) not in (int, UnsetCount) or not 1 <= seconds <= MAX_SECONDS:
+    if type(seconds) is not int or not 1 <= seconds <= MAX_SECONDS:
         raise ValueError(
             f"{attribute.name}: expected whole seconds from 1 to {MAX_SECONDS}; "
             f"found {seconds!r:.60}"
@@ -140,6 +140,9 @@ def _validate_spares(config: Any, attribute: Any, count: object) -> None:
         )
 
 
+@records_stated(
+    "election_timeout", "request_timeout", "lease_duration", "renew_deadline", "retry_period"
+)
 @frozen(kw_only=True)
 class ControlPlaneConfig:
     """The hosts of a control plane, the place of its etcd, and its timeouts in seconds.
@@ -175,14 +178,17 @@ class ControlPlaneConfig:
       in ``{"n1": "cp2"}``, or one for all clients. By default they take the API servers in turn.
     """
 
+    stated_defaults: tuple[str, ...] = field(
+        default=(), kw_only=True, eq=False, repr=False, metadata={"digest": False}
+    )
     hosts: tuple[Host, ...] = field(default=(), converter=_to_control_plane_hosts)
     etcd: str = field(default="stacked", validator=one_of_validator("stacked", "external"))
     etcd_hosts: tuple[Host, ...] = field(default=(), converter=_to_etcd_hosts)
-    election_timeout: int = field(default=unless_stated(1), validator=_validate_seconds)
-    request_timeout: int = field(default=unless_stated(60), validator=_validate_seconds)
-    lease_duration: int = field(default=unless_stated(LEASE_DURATION), validator=_validate_seconds)
-    renew_deadline: int = field(default=unless_stated(RENEW_DEADLINE), validator=_validate_seconds)
-    retry_period: int = field(default=unless_stated(RETRY_PERIOD), validator=_validate_seconds)
+    election_timeout: int = field(default=1, validator=_validate_seconds)
+    request_timeout: int = field(default=60, validator=_validate_seconds)
+    lease_duration: int = field(default=LEASE_DURATION, validator=_validate_seconds)
+    renew_deadline: int = field(default=RENEW_DEADLINE, validator=_validate_seconds)
+    retry_period: int = field(default=RETRY_PERIOD, validator=_validate_seconds)
     late_standbys: bool | None = field(default=None, validator=one_of_validator(None, True, False))
     quota: int = field(default=0, converter=_to_bytes)
     etcd_leader: str = ""

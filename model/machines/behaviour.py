@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import field, fields
+from attrs import field
 from attrs.validators import in_
 
 from wavetank.model.api.quantity import NotAQuantity, parse_resource_quantity
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.stated_fields import records_stated, setting_fields
 from wavetank.model.values import frozen
 
 
@@ -36,12 +37,7 @@ def _to_bytes(size: int | str) -> int:
         raise ValueError(f"expected bytes or a quantity such as 100Mi, found {size!r}") from None
 
 
-class _Unset(int):
-    """The default of a duration, which is distinct from an explicit 0."""
-
-    __slots__ = ()
-
-
+@records_stated("opens_after", "stops_in")
 @frozen
 class Behaviour:
     """The scripted behaviour of a container. Times are seconds from its start.
@@ -74,13 +70,16 @@ class Behaviour:
     A size may also be given as a quantity, such as ``"100Mi"``.
     """
 
-    opens_after: int = field(default=_Unset(), validator=_validate_nonnegative_seconds)
+    stated_defaults: tuple[str, ...] = field(
+        default=(), kw_only=True, eq=False, repr=False, metadata={"digest": False}
+    )
+    opens_after: int = field(default=0, validator=_validate_nonnegative_seconds)
     ports: tuple[int, ...] = ()
     hangs_after: int | None = field(default=None, validator=_validate_nonnegative_seconds)
     answers_in: int = field(default=0, validator=_validate_nonnegative_seconds)
     ends_after: int | None = field(default=None, validator=_validate_nonnegative_seconds)
     exit_code: int = 0
-    stops_in: int | None = field(default=_Unset(), validator=_validate_nonnegative_seconds)
+    stops_in: int | None = field(default=0, validator=_validate_nonnegative_seconds)
     hook_takes: int = field(default=0, validator=_validate_nonnegative_seconds)
     memory: int = field(default=0, converter=_to_bytes)
     leaks: int = field(default=0, converter=_to_bytes)
@@ -102,14 +101,12 @@ class Behaviour:
         """Return a behaviour that changes only the fields that were given to its constructor."""
         if self.explicit is not None:
             return self
-        durations = {"opens_after": self.opens_after, "stops_in": self.stops_in}
-        zeros = (name for name, n in durations.items() if n == 0 and not isinstance(n, _Unset))
-        return evolve(self, explicit=tuple(zeros))
+        return evolve(self, explicit=self.stated_defaults)
 
     def named_fields(self) -> dict[str, Any]:
         """Return the fields that it changes, with their values."""
         named = {}
-        for each in fields(Behaviour):
+        for each in setting_fields(Behaviour):
             value = getattr(self, each.name)
             if self.explicit is None or each.name in self.explicit or value != each.default:
                 named[each.name] = value

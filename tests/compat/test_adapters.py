@@ -4,7 +4,7 @@ from importlib import import_module
 from operator import attrgetter
 
 import pytest
-from attrs import evolve, fields
+from attrs import evolve
 
 from wavetank.cli import COMMANDS
 from wavetank.core.extensions import invariants_for
@@ -17,6 +17,7 @@ from wavetank.manifests.read import read_manifests_text
 from wavetank.model.assembled.network import NetworkConfig
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.stated_fields import setting_fields
 from wavetank.search.generation.draft import build_manifest, manifest_to_object
 from wavetank.search.hunts.request import HuntRequest
 
@@ -112,7 +113,7 @@ def test_quota_excess_is_still_an_argument():
 
 
 def test_the_fields_of_a_configuration_subclass_keep_their_positions():
-    released = [each.default for each in fields(KubeConfig)[:29] if each.name != "warm_up"]
+    released = [each.default for each in setting_fields(KubeConfig)[:29] if each.name != "warm_up"]
     assert NetworkConfig(*released, 7) == NetworkConfig(warm_up=7)
 
 

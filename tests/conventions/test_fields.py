@@ -15,6 +15,7 @@ import attrs
 import pytest
 
 import wavetank.model
+from wavetank.model.stated_fields import setting_fields
 
 MODULES = tuple(m.name for m in pkgutil.walk_packages(wavetank.model.__path__, "wavetank.model."))
 
@@ -27,7 +28,7 @@ def undocumented_fields(module: str) -> Iterator[str]:
     for name, cls in vars(import_module(module)).items():
         if inspect.isclass(cls) and cls.__module__ == module and attrs.has(cls):
             reported = _documented_fields(cls)
-            for field in attrs.fields(cls):
+            for field in setting_fields(cls):
                 known = (
                     field.name in reported
                     or field.alias in reported

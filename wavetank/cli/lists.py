@@ -15,8 +15,6 @@ from shutil import get_terminal_size
 from textwrap import shorten
 from typing import Any, TypeVar
 
-import attrs
-
 from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, docstring_summary
 from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import (
@@ -56,6 +54,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.proofs import PROVED_PARTS
 from wavetank.invariants.renamed import name_list_json_keys, present_name, released_name
 from wavetank.model.grouping import group_pairs
+from wavetank.model.stated_fields import setting_fields
 from wavetank.search.explore.bounds import action_labels, default_settings
 
 T = TypeVar("T")
@@ -145,7 +144,7 @@ def _model_to_json(entry: ModelEntry) -> dict[str, Any]:
         "faults": [row.name for row in model.rules if row.fault is not None],
         "fault_limits": _default_fault_limits(entry),
         "user_operations": _user_operations(entry),
-        "configuration": [field.name for field in attrs.fields(model.config)],
+        "configuration": [field.name for field in setting_fields(model.config)],
         "settings": default_settings(model),
         "variants": [released_variant(entry.name, name) for name in variants_of(entry.name)],
         "variant_names": list(variants_of(entry.name)),

@@ -6,8 +6,6 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
-from attrs import fields_dict
-
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
@@ -19,10 +17,11 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, parse_resource_quantity
 from wavetank.model.kubelet.declarations import BEHAVIOUR_ANNOTATION_PREFIX, annotation_key
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.stated_fields import setting_fields
 
 BYTE_FIELDS = ("memory", "leaks", "disk", "writes")
 
-_SETTINGS = tuple(name for name in fields_dict(Behaviour) if name != "explicit")
+_SETTINGS = tuple(each.name for each in setting_fields(Behaviour) if each.name != "explicit")
 
 
 def behaviours_by_container(pod: Pod) -> dict[str, Behaviour]:

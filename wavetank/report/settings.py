@@ -17,6 +17,7 @@ from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.selectors import Taint
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.stated_fields import setting_fields
 from wavetank.report.model_views.objects import brief_name, object_name, short_images
 
 FIELD_LABELS = {
@@ -45,7 +46,7 @@ MAX_LISTED_OBJECTS = 40
 def describe_config(config: Any) -> Iterator[tuple[str, str]]:
     """Yield (label, value) for every setting in a configuration, non-default values first."""
     defaults: list[tuple[str, str]] = []
-    for f in attrs.fields(type(config)):
+    for f in setting_fields(type(config)):
         value = getattr(config, f.name)
         name = FIELD_LABELS.get(f.name, f.name.replace("_", " "))
         if attrs.has(type(value)):

@@ -19,6 +19,7 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.yaml_strings import register_yaml_strings
 from wavetank.core.traces.machines import register_machine
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
 from wavetank.core.traces.replay import ReplayResult
@@ -360,6 +361,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
 
 
 read_former_database_keys(ModelMachine)
+register_yaml_strings()
 
 
 def _validate_seconds(method: str, seconds: Any) -> int:

@@ -23,11 +23,12 @@ from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.manifests.repository.whole_input import require_whole_input
 from wavetank.manifests.secret_values import SecretValues, sharing_secrets
 from wavetank.manifests.written import source_documents
-from wavetank.model.cluster.config import KubeConfig, UnsetApplyWith
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import WrittenManifest
 from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl_apply import written_json
 from wavetank.model.cluster.users import Apply, configured_objects_by_name
+from wavetank.model.stated_fields import is_stated
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.options.paths import applied_path
@@ -147,7 +148,7 @@ def _is_apply_with_given(execution: Execution[Any], config: KubeConfig) -> bool:
     The run's configuration may come from a trace, which does not store a default value.
     """
     declared = cluster_config(execution.machine.config)
-    is_declared = declared is not None and not isinstance(declared.apply_with, UnsetApplyWith)
+    is_declared = declared is not None and is_stated(declared, "apply_with")
     return is_declared or config.apply_with != "update"
 
 

@@ -16,7 +16,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.node import NodeConfig, ReadOnlyOption
 from wavetank.model.semantic_types import MemberId, Ticks
-from wavetank.model.unset_count import unless_stated
+from wavetank.model.stated_fields import records_stated
 from wavetank.model.values import frozen
 
 
@@ -49,6 +49,7 @@ def _validate_link_capacity(config: object, attribute: Attribute[int], value: in
         )
 
 
+@records_stated("members")
 @frozen
 class RaftConfig:
     """Configuration of a Raft group and the bounds of a run. Times are in ticks, sizes in bytes.
@@ -84,7 +85,10 @@ class RaftConfig:
     - ``stories``: enables the compound actions that reach rare states (``compound_actions.py``).
     """
 
-    members: int = field(default=unless_stated(3), validator=[ge(1), le(7)])
+    stated_defaults: tuple[str, ...] = field(
+        default=(), kw_only=True, eq=False, repr=False, metadata={"digest": False}
+    )
+    members: int = field(default=3, validator=[ge(1), le(7)])
     learners: int = field(default=0, validator=[ge(0), le(3)])
     spares: int = field(default=1, validator=[ge(0), le(9)])
     terms: int = 4

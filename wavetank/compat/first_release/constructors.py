@@ -13,8 +13,6 @@ from operator import attrgetter
 from types import NoneType, UnionType
 from typing import Any, get_args, get_origin
 
-import attrs
-
 from wavetank.core.support.deprecation import warn_deprecated
 from wavetank.core.traces.first_release.objects import (
     LEGACY_CLASS_LAYOUTS,
@@ -24,6 +22,7 @@ from wavetank.core.traces.first_release.objects import (
 from wavetank.model import faults
 from wavetank.model.api.service import Endpoint
 from wavetank.model.interface import Rule
+from wavetank.model.stated_fields import setting_fields
 
 _ENDPOINT_FIELDS: dict[str, tuple[str, Callable[[Any], Any]]] = {
     "address": ("addresses", lambda endpoint: next(iter(endpoint.addresses), "")),
@@ -47,7 +46,7 @@ def install() -> None:
 
 def _accepting_old_fields(cls: type[Any]) -> Callable[..., None]:
     init, shape, defaults = cls.__init__, LEGACY_CLASS_LAYOUTS.get(cls), OLD_DEFAULTS.get(cls, {})
-    present = [field.name for field in attrs.fields(cls)]
+    present = [field.name for field in setting_fields(cls)]
     old_types = {} if shape is None else _old_positional_types(shape, present)
 
     @wraps(init)

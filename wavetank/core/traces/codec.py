@@ -27,9 +27,9 @@ from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.object_codec import decode_object, encode_object, kind_from_type_meta
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.stated_fields import setting_fields
 from wavetank.model.stored_names import stored_name
 from wavetank.model.type_structure import unwrap_newtype
-from wavetank.model.unset_count import UnsetCount
 
 _API_CLASSES = frozenset(row.cls for row in KIND_TABLE)
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
@@ -57,7 +57,7 @@ def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
         hints = _type_hints(value.__class__)
         data = {
             f.name: to_json_data(getattr(value, f.name), terse=terse, hint=hints[f.name])
-            for f in attrs.fields(type(value))
+            for f in setting_fields(type(value))
             if f.init and not (terse and getattr(value, f.name) == _field_default(f))
         }
         return {"kind": stored_name(type(value)), **data} if len(_union_classes(hint)) > 1 else data
@@ -71,7 +71,7 @@ def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
     if isinstance(value, tuple):
         inner = (_tuple_args(hint) or (None,))[0]
         return [to_json_data(item, terse=terse, hint=inner) for item in value]
-    return int(value) if isinstance(value, UnsetCount) else value
+    return value
 
 
 def _field_default(field: attrs.Attribute[Any]) -> Any:
@@ -259,7 +259,7 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
 
 def _build_object(kind: Any, data: Any, where: str, path: str) -> Any:
     check_type(dict, data, where, path)
-    fields = {f.name: f for f in attrs.fields(kind) if f.init}
+    fields = {f.name: f for f in setting_fields(kind) if f.init}
     required = (name for name, each in fields.items() if each.default is attrs.NOTHING)
     check_field_names(data, fields, required, where, path)
     hints = _type_hints(kind)

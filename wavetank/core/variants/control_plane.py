@@ -41,7 +41,7 @@ from wavetank.model.cluster.node_copies import zone_of
 from wavetank.model.cluster.routes import describe_endpoint
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
 from wavetank.model.interface import Model
-from wavetank.model.unset_count import UnsetCount
+from wavetank.model.stated_fields import is_stated
 
 MAX_MEMBER_CHANGES = 1000
 
@@ -88,7 +88,7 @@ def with_control_plane(
         _ = topology.first_leader, topology.first_holder  # each rejects an unknown host
         _validate_routes(topology, cluster)
     hosts = len(topology.member_hosts)
-    if has_raft and hosts and not _agrees(config.raft.members, hosts):
+    if has_raft and hosts and not _agrees(config.raft, "members", hosts):
         conflict = (
             f"control_plane: etcd has {format_count(hosts, 'host')}, but "
             f"config has RaftConfig(members={config.raft.members}); leave that out"
@@ -148,7 +148,7 @@ def with_control_plane_for(model: Model[Any], config: Any, restrictions: Restric
     topology = cluster.control_plane or ControlPlaneConfig()
     if topology.hosts:
         return config
-    return with_control_plane(config, evolve(topology, hosts=int(config.raft.members)))
+    return with_control_plane(config, evolve(topology, hosts=config.raft.members))
 
 
 def _chosen_members(config: Any) -> int | None:
@@ -157,19 +157,19 @@ def _chosen_members(config: Any) -> int | None:
     return None if members == type(config)().raft.members else members
 
 
-def _agrees(count: int, hosts: int) -> bool:
-    return count == hosts or isinstance(count, UnsetCount)
+def _agrees(config: Any, count: str, hosts: int) -> bool:
+    return getattr(config, count) == hosts or not is_stated(config, count)
 
 
 def _nodes_agree(config: Any, topology: ControlPlaneConfig) -> bool:
     """Return whether the control-plane Nodes, as hosts, agree with every count that is stated."""
-    counts = [config.kube.api_servers, config.kube.controller_replicas]
+    counts = [(config.kube, "api_servers"), (config.kube, "controller_replicas")]
     if not topology.etcd_hosts:
         if config.raft.learners or config.raft.spares > topology.spare_members:
             return False
-        counts.append(config.raft.members)
+        counts.append((config.raft, "members"))
     hosts = len(_control_plane_nodes(config.kube))
-    return all(_agrees(count, hosts) for count in counts)
+    return all(_agrees(part, count, hosts) for part, count in counts)
 
 
 def _control_plane_nodes(cluster: KubeConfig) -> list[str]:

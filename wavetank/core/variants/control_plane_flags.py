@@ -16,7 +16,7 @@ from wavetank.model.client.flags import FLAG_DEFAULTS, GRACE_PERIOD_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.unset_count import UnsetCount
+from wavetank.model.stated_fields import is_stated
 
 _ELECTION_FLAGS = {
     "leader-elect-lease-duration": "lease_duration",
@@ -46,7 +46,7 @@ def with_dumped_timeouts(topology: ControlPlaneConfig, cluster: KubeConfig) -> C
     for component, options in _OPTIONS_BY_COMPONENT.items():
         for flag, option in options.items():
             default = getattr(topology, option)
-            if not isinstance(default, UnsetCount):
+            if is_stated(topology, option):
                 continue
             for seconds in _flag_seconds(cluster, component, flag, default):
                 found[option] = max(seconds, found.get(option, 0))

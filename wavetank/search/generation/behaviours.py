@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from attrs import asdict
-
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.stated_fields import setting_fields
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft, Manifest
 
@@ -31,8 +30,8 @@ HOOK_HANDLERS: dict[str, Manifest | None] = {
 
 def declare_scripted_image(draft: ClusterDraft, behaviour: Behaviour) -> str:
     """Declare an image with this behaviour, and return its name: ``app:ends_after-5``."""
-    defaults = asdict(Behaviour())
-    changed = (f"{k}-{v}" for k, v in asdict(behaviour).items() if v != defaults[k])
+    values = ((each, getattr(behaviour, each.name)) for each in setting_fields(Behaviour))
+    changed = (f"{each.name}-{value}" for each, value in values if value != each.default)
     tag = "".join(each for each in ".".join(changed) if each not in "(), []")
     image = f"app:{tag or 'steady'}"
     draft.behaviours[image] = behaviour

@@ -1,0 +1,67 @@
+"""Which fields of a configuration were stated, although they have their default value.
+
+Manifests may replace a default, but not the same value if a test states it. The fields hold plain
+values, so the difference is recorded in ``stated_defaults``. That record is not compared, printed
+or stored.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from itertools import takewhile
+from typing import Any, TypeVar
+
+from attrs import fields, fields_dict
+
+C = TypeVar("C", bound=type[Any])
+
+STATED_DEFAULTS = "stated_defaults"
+
+
+def records_stated(*names: str) -> Callable[[C], C]:
+    """Make an attrs class and its subclasses record which of these fields a caller has stated.
+
+    The class must declare ``stated_defaults`` before them. ``evolve`` passes its changes first and
+    then the other fields in order, so the keywords after that one are only copied.
+    """
+
+    def wrap_constructor(cls: Any) -> None:
+        initialize = cls.__init__
+        positional = [each.name for each in fields(cls) if not each.kw_only]
+        defaults = {name: fields_dict(cls)[name].default for name in names}
+
+        @wraps(initialize)
+        def construct(self: Any, *arguments: Any, **keywords: Any) -> None:
+            initialize(self, *arguments, **keywords)
+            named = takewhile(lambda name: name != STATED_DEFAULTS, keywords)
+            given = {*positional[: len(arguments)], *named, *self.stated_defaults}
+            stated = (n for n in names if n in given and getattr(self, n) == defaults[n])
+            object.__setattr__(self, STATED_DEFAULTS, tuple(stated))
+
+        cls.__init__ = construct
+
+    def decorate(cls: Any) -> Any:
+        earlier_hook = getattr(cls, "__attrs_init_subclass__", None)
+
+        def prepare_subclass(subclass: Any) -> None:
+            if earlier_hook is not None:
+                earlier_hook.__func__(subclass)
+            wrap_constructor(subclass)
+
+        wrap_constructor(cls)
+        cls.__attrs_init_subclass__ = classmethod(prepare_subclass)
+        return cls
+
+    return decorate
+
+
+def is_stated(config: Any, name: str) -> bool:
+    """Return whether a field that :func:`records_stated` lists was given a value."""
+    default = fields_dict(type(config))[name].default
+    return name in config.stated_defaults or getattr(config, name) != default
+
+
+def setting_fields(cls: type[Any]) -> list[Any]:
+    """Return the fields of an attrs class, without the record of those that were stated."""
+    return [each for each in fields(cls) if each.name != STATED_DEFAULTS]
