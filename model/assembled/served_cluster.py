@@ -28,10 +28,9 @@ from wavetank.model.apiserver.admission.priority import SYSTEM_PRIORITIES
 from wavetank.model.apiserver.body_decoding import without_gated_fields
 from wavetank.model.apiserver.complete_cluster import disabled_feature_gates
 from wavetank.model.apiserver.range_allocator import offset_to_ip
-from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
-from wavetank.model.client.flags import PDB_CONDITIONS_FLAG, TERMINATING_REPLICAS_FLAG
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.controllers.endpoint_mirroring import SKIP_MIRROR_LABEL
@@ -77,7 +76,7 @@ def complete_cluster_config(
     """
     if config.complete:
         return config
-    config = with_namespaces(config)
+    config = with_namespaces(with_present_rules(config))
     disabled_gates = disabled_feature_gates(feature_gates, config.release)
     objects = [without_gated_fields(each, disabled_gates) for each in config.objects]
     objects = [mark_ephemeral_claims(each) if isinstance(each, Pod) else each for each in objects]
@@ -87,12 +86,9 @@ def complete_cluster_config(
     added_controllers = (
         () if config.controllers else (each.name for each in COMPLETE_CLUSTER_CONTROLLERS)
     )
-    is_current = config.release == CURRENT_RELEASE.name
-    flags = config.flags.set(PDB_CONDITIONS_FLAG, 1)
     return evolve(
         config,
         complete=True,
-        copies_topology_labels=is_current,
         feature_gates=FrozenMap(feature_gates),
         nodes=tuple(_as_registered_node(node, n) for n, node in enumerate(config.nodes)),
         objects=(
@@ -102,7 +98,6 @@ def complete_cluster_config(
         ),
         extra_controllers=tuple(dict.fromkeys((*config.extra_controllers, *added_controllers))),
         schedulers=config.schedulers or (SchedulerConfig(),),
-        flags=flags.set(TERMINATING_REPLICAS_FLAG, 1) if is_current else flags,
         watch_window=max(config.watch_window, WATCH_CACHE_CAPACITY),
         counts_devices=True,
     )

@@ -51,8 +51,7 @@ def manifest(tmp_path) -> str:
     return str(path)
 
 
-def test_faults_alone_make_the_same_runs_as_in_release_c07ea808(manifest) -> None:
-    """That release set only ``HuntOptions.faults``, so healthy nodes could miss heartbeats."""
+def test_faults_alone_make_the_same_runs_in_either_option(manifest) -> None:
     old, new = (
         check([manifest], budget="200", seed=3, conditions=options)
         for options in (
@@ -60,7 +59,7 @@ def test_faults_alone_make_the_same_runs_as_in_release_c07ea808(manifest) -> Non
             HuntOptions(restrictions=Restrictions(faults={"crash_node": 2})),
         )
     )
-    assert not new.config.timely_heartbeats
+    assert new.config.timely_heartbeats
     assert new.config == old.config
     assert (new.result.episodes, new.result.steps) == (old.result.episodes, old.result.steps)
 

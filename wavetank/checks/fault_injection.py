@@ -52,16 +52,11 @@ def restrict_hunt(
 ) -> tuple[KubeConfig, str]:
     """Return the hunt's configuration, and why the hunt cannot start or "" if it can."""
     why = "the time limit was reached before the cluster converged; increase --timeout"
-    timely_heartbeats = config.timely_heartbeats
     with time_limit(seconds if restrictions.start_converged else None):
         try:
             config, why = restrictions.apply(model_named(MANIFESTS_MODEL), config), ""
         except BadInput as error:
             why = error.reason if isinstance(error, NotConverged) else str(error)
-    if not restrictions.start_converged and restrictions.user_operations is None:
-        # With ``--faults`` alone, a seed must make the same runs as in release c07ea808, in which
-        # healthy nodes can miss heartbeats.
-        config = evolve(config, timely_heartbeats=timely_heartbeats)
     return config, why
 
 

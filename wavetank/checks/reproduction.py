@@ -108,7 +108,6 @@ def _build_experiment_config(experiment: Experiment, config: KubeConfig) -> Kube
         max_user_operations=MAX_EXPERIMENT_PODS,
         warm_up=WARM_UP_ROUNDS + max(stateful_replicas, default=0),
     )
-    trial_config = evolve(trial_config, precise_kubelet="behaviours" in experiment.settings)
     return evolve(trial_config, **experiment.settings)
 
 

@@ -31,6 +31,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needs_users_code, read_trace
 from wavetank.core.variants.restrictions import UNRESTRICTED, cluster_config
 from wavetank.invariants.plurals import format_count
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.report.output_file import resolve_output, write_atomically
 
 EPILOG = """\
@@ -273,7 +274,7 @@ def _starting_trace(options: argparse.Namespace) -> Trace:
     elif defect is not None and isinstance(defect.config, built_model.config):
         config = defect.config
     with put_back(defect):
-        config = restrictions_from_options(options).apply(built_model, config)
+        config = restrictions_from_options(options).apply(built_model, with_present_rules(config))
     return empty_trace(
         built_model.name, config, defect.id if defect else None, [str(f) for f in files]
     )
@@ -283,9 +284,11 @@ def _config_of_manifests(default: Any, paths: list[str], model: str) -> Any:
     from attrs import evolve
 
     from wavetank.manifests.inventory.configuration import load_manifest_model
+    from wavetank.manifests.inventory.default_cluster import as_default_cluster
 
     if cluster_config(default) is None:
         raise BadInput(f"the {model} model does not run manifests; use kube, network or full")
     found = load_manifest_model(paths)
     warn_each((*found.made_up, *found.left_out))
-    return evolve(default, kube=found.config) if hasattr(default, "kube") else found.config
+    cluster = as_default_cluster(found.config)
+    return evolve(default, kube=cluster) if hasattr(default, "kube") else cluster

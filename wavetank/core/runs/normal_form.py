@@ -22,6 +22,7 @@ from wavetank.core.runs.run import Run, describe_unknown_value, why_not_enabled
 from wavetank.core.runs.shrink_attempts import ShrinkAttempts
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.support.chunks import halvings, without_chunks
+from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model
 from wavetank.model.renaming import apply_renaming
@@ -294,7 +295,7 @@ def _reduce_config(
             takes(FrozenMap({fault: fault_counts[fault] for fault in value if fault_counts[fault]}))
         elif hasattr(value, "faults") and attrs.has(type(value)) and type(default) is type(value):
             _reduce_config(value, default, fault_counts, takes)
-        elif default is None or isinstance(value, int | Enum):
+        elif name not in LEGACY_FIELDS and (default is None or isinstance(value, int | Enum)):
             takes(default)
 
 

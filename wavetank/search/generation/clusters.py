@@ -15,6 +15,7 @@ from wavetank.core.variants.kube import VARIANTS
 from wavetank.core.variants.kube_swarm import load_subjects, random_config
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.generation.api import sessions
 from wavetank.search.generation.choices import (
     Choices,
@@ -59,13 +60,8 @@ def build_cluster(recipe: Recipe, source: ChoiceSource = first_option_source) ->
     A recipe may instead name a ``variant``, or a ``template`` of ``kube_swarm.yaml`` and a
     ``seed``. It may also hold ``manifests`` (see ``literal_clusters.py``).
     """
-    if "variant" in recipe:
-        return GeneratedCluster(VARIANTS.get(str(recipe["variant"]), KubeConfig()), recipe)
-    if "template" in recipe:
-        random = Random(recipe.get("seed"))
-        return GeneratedCluster(random_config(random, str(recipe["template"])), recipe)
-    if recipe.get("subject") == sessions.API_REQUESTS_SUBJECT:
-        return GeneratedCluster(sessions.session_config(str(recipe.get("session"))), recipe)
+    if (config := _predefined_config(recipe)) is not None:
+        return GeneratedCluster(with_present_rules(config), recipe)
     if "manifests" in recipe:
         draft, edits = parse_draft_and_edits(str(recipe["manifests"]))
         return GeneratedCluster(draft.to_config(), recipe, edits=edits)
@@ -74,6 +70,16 @@ def build_cluster(recipe: Recipe, source: ChoiceSource = first_option_source) ->
     return build_cluster_for_subject(
         choices.choose("subject", {**all_subjects(), **real_subjects}), choices
     )
+
+
+def _predefined_config(recipe: Recipe) -> KubeConfig | None:
+    if "variant" in recipe:
+        return VARIANTS.get(str(recipe["variant"]), KubeConfig())
+    if "template" in recipe:
+        return random_config(Random(recipe.get("seed")), str(recipe["template"]))
+    if recipe.get("subject") == sessions.API_REQUESTS_SUBJECT:
+        return sessions.session_config(str(recipe.get("session")))
+    return None
 
 
 def build_cluster_for_subject(subject: Subject, choices: Choices) -> GeneratedCluster:

@@ -16,6 +16,7 @@ from wavetank.core.variants.restrictions import (
     fault_limits,
     fault_named,
 )
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 from wavetank.search.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUND_NAMES, apply_settings
@@ -76,7 +77,11 @@ class ConfigConstraints:
             )
 
     def apply(self, config: Any) -> Any:
-        """Return the configuration under these constraints. Raises ``BadInput``."""
+        """Return the configuration with the present rules and these constraints.
+
+        A setting can turn a legacy switch off again. Raises ``BadInput``.
+        """
+        config = with_present_rules(config)
         if self.settings:
             config = apply_settings(self.model, self.settings, config)
         config = with_control_plane_for(self.model, config, self.restrictions)
@@ -97,15 +102,18 @@ def load_manifests(
 
     Raises ``BadInput``, also if the model has no cluster.
     """
+    from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
     from wavetank.manifests.inventory.configuration import load_manifest_model
+    from wavetank.manifests.inventory.default_cluster import as_default_cluster
 
     if model.name not in CLUSTER_MODELS:
         raise BadInput(
             f"the {model.name} model cannot run manifests; choose from: {', '.join(CLUSTER_MODELS)}"
         )
     loaded = load_manifest_model(paths)
+    cluster = as_default_cluster(loaded.config)
     if model.name == "full":
-        config = with_control_plane(evolve(model.config(), kube=loaded.config))
+        config = with_control_plane(evolve(model.config(), kube=cluster))
     else:
-        config = model.config(**attrs.asdict(loaded.config, recurse=False))
-    return config, loaded.made_up, loaded.left_out
+        config = model.config(**attrs.asdict(cluster, recurse=False))
+    return config, (*loaded.made_up, *describe_assumed_storage(cluster)), loaded.left_out

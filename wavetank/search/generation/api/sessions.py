@@ -18,7 +18,6 @@ from wavetank.invariants.kube.oracle.api_patches import (
 )
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.requests import PATCH_TYPES
-from wavetank.model.client.flags import PDB_CONDITIONS_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import ApiRequest
 from wavetank.model.frozen_map import FrozenMap
@@ -78,7 +77,6 @@ def session_config(name: str) -> KubeConfig:
         requests=requests,
         max_user_operations=2 * len(requests),
         user_operations=("send_request",),
-        flags=FrozenMap({PDB_CONDITIONS_FLAG: 1}),
         faults=FrozenMap(),
     )
 

@@ -81,7 +81,6 @@ def _scenario_config(scenario: Any, driven: bool) -> KubeConfig:
         begins=format_time(scenario["begins"]),
         behaviours=FrozenMap({} if driven else scenarios.behaviours_by_image(scenario)),
         durations=FrozenMap({} if driven else {ANY_WORKLOAD: FAKE_RUNTIME_DURATIONS}),
-        precise_kubelet=True,
         missing_images=(scenarios.MISSING_IMAGE,)
         if scenarios.MISSING_IMAGE in str(scenario["moves"])
         else (),
