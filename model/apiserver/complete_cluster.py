@@ -55,18 +55,10 @@ def complete_cluster_admission(base: Admission, cluster: Any) -> Admission:
     )
 
 
-_CLIENT_ONLY_PLUGINS = (
-    config.DEFAULT_TOLERATIONS_PLUGIN,
-    config.NODE_TAINT_PLUGIN,
-    config.STORAGE_PROTECTION_PLUGIN,
-)
-"""Plugins whose effect the controllers' objects have implicitly, or get from a controller."""
-
-
 @memoize_last_call
 def _admission_for_controllers(admission: Admission) -> Admission:
     """Return the admission configuration for the writes of the model's own processes."""
-    plugins = tuple(each for each in admission.plugins if each not in _CLIENT_ONLY_PLUGINS)
+    plugins = tuple(each for each in admission.plugins if each not in config.CLIENT_ONLY_PLUGINS)
     return evolve(admission, plugins=plugins, others=config.POLICY_ENFORCING_ADMISSION.others)
 
 

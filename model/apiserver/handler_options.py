@@ -1,8 +1,7 @@
 """Per-request handling options, such as the Kubernetes release, dry run and admission.
 
-The defaults are for the simulated controllers and users, which read fewer fields than real clients
-do. The same handlers serve both; :class:`HandlerOptions` describes what they skip for simulated
-clients.
+The defaults are for the simulated controllers, which read fewer fields than users and real clients
+do. The same handlers serve all; :class:`HandlerOptions` describes what they skip for controllers.
 """
 
 from __future__ import annotations
@@ -29,6 +28,8 @@ class HandlerOptions:
     - ``api_version``, ``now``: the API version of an HTTP request, and its time in seconds.
     - ``user``: the user of an HTTP request, or None for an administrator.
     - ``manager``: the field manager of a typed status update, or "" not to track it.
+    - ``is_simulated``: the request is from a process of the model. The Service CIDR of its cluster
+      is unknown, and the size of its workloads is not limited.
     """
 
     release: Release = CURRENT_RELEASE
@@ -41,7 +42,8 @@ class HandlerOptions:
     now: int = 0
     user: User | None = None
     manager: str = ""
+    is_simulated: bool = False
 
 
 SIMULATED_CLIENT_OPTIONS = HandlerOptions()
-"""The options for requests from simulated controllers and users."""
+"""The options for requests from simulated controllers."""

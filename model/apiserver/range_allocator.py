@@ -10,7 +10,7 @@ soon; the real allocator picks at random.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from ipaddress import ip_address, ip_network
 from itertools import chain
 from typing import Any, ClassVar
@@ -110,11 +110,15 @@ def _uses_only_ip_address_objects(holder: IpAddressParent | None) -> bool:
 
 
 def allocate_from_range(
-    range_: str, wanted: int | None, holder: IpAddressParent | None = None
+    range_: str,
+    wanted: int | None,
+    holder: IpAddressParent | None = None,
+    in_use: Callable[[str], Subroutine] | None = None,
 ) -> Subroutine:
     """Allocate the number ``wanted`` from a range, or any free number if it is None.
 
-    Return the number, or None if it is already allocated or the range is full.
+    Return the number, or None if it is already allocated or the range is full. ``in_use`` reads the
+    numbers with which a range begins that has not been stored yet.
     """
     objects_only = _uses_only_ip_address_objects(holder)
     while True:
@@ -122,10 +126,11 @@ def allocate_from_range(
             None if objects_only else (yield from etcd_get(store_key(RangeAllocation.kind, range_)))
         )
         current = RangeAllocation(ObjectMeta(range_, "")) if stored is None else stored.value
+        if stored is None and in_use is not None and not objects_only:
+            current = evolve(current, given=(yield from in_use(range_)))
+        given = set(current.given)
         for number in _allocation_candidates(current) if wanted is None else (wanted,):
-            if number not in current.given and not (
-                holder and (yield from etcd_get(holder.key(number)))
-            ):
+            if number not in given and not (holder and (yield from etcd_get(holder.key(number)))):
                 break
         else:
             return None

@@ -16,6 +16,7 @@ from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import kind_by_name, store_key
 from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
 from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.service import Service
@@ -33,6 +34,7 @@ from wavetank.model.apiserver.admission.config import (
     Admission,
 )
 from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
+from wavetank.model.apiserver.crd_lifecycle import delete_crd
 from wavetank.model.apiserver.creation import handle_create
 from wavetank.model.apiserver.custom_resources import find_custom_kind, prune_and_default_resource
 from wavetank.model.apiserver.deletion import handle_delete
@@ -66,6 +68,7 @@ from wavetank.model.apiserver.requests import (
 )
 from wavetank.model.apiserver.updates import handle_binding, handle_status_update, handle_update
 from wavetank.model.apiserver.watch_cache import WatchCache
+from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.program import FinishedProgram, SuspendedProgram, program, start_program
 from wavetank.model.semantic_types import Moment
@@ -109,7 +112,7 @@ def handle_with_field_manager(
 ) -> Handler:
     """Handle a write that is recorded under the field manager ``manager``.
 
-    It is used in a complete cluster, whose admission configuration is ``admission``.
+    It is used in a complete cluster, and without a manager in one that has admission policies.
     """
     options = HandlerOptions(admission=admission, now=now, manager=manager)
     request, options = yield from _apply_crd_schema(request, options)
@@ -125,6 +128,45 @@ def handle_subresource_webhooks(request: Bind | Evict, now: Moment) -> Handler:
         request.key, subresource, options
     )
     return rejection or (yield from _dispatch_request(request, now, options))
+
+
+@program
+def handle_in_full(
+    request: Request, now: Moment, admission: Admission, keeps_ip_addresses: bool
+) -> Handler:
+    """Handle a typed request as that of an HTTP client (``RoutedRequest.terms``)."""
+    release = evolve(CURRENT_RELEASE, keeps_ip_addresses=keeps_ip_addresses)
+    options = HandlerOptions(release, in_full=True, admission=admission, now=now, is_simulated=True)
+    request, options = yield from _apply_crd_schema(request, options)
+    kind, key = request_target(request)
+    options = evolve(
+        options,
+        whole=options.row is not None and not options.row.has_status,
+        api_version=(options.row or kind_by_name(kind)).api_version,
+    )
+    match request:
+        case Evict():
+            rejection: Response | None = yield from admit_binding_or_eviction(
+                key, "eviction", options
+            )
+            # The deletion that follows is not admitted again (``rest.ValidateAllObjectFunc``).
+            options = evolve(options, admission=LIFECYCLE_ONLY_ADMISSION)
+            return rejection or (yield from handle_eviction(request, now, options))
+        case Delete(kind=CustomResourceDefinition.kind):
+            return (yield from delete_crd(request, now, options))
+        case Update(obj=Service() | CustomResourceDefinition() | CustomResource() as obj):
+            # Only these kinds need the HTTP code, which is slow to import.
+            from wavetank.model.apiserver.http_update import DesiredObject, handle_http_update
+
+            version = request.resource_version
+
+            def desired(found: KeyValue) -> DesiredObject:
+                sent = prepare_for_storage(obj)
+                return DesiredObject(sent, version or found.mod_revision, obj.metadata.uid)
+
+            return (yield from handle_http_update(kind, key, desired, options))
+        case _:
+            return (yield from _dispatch_request(request, now, options))
 
 
 @program
@@ -188,12 +230,14 @@ def start_handler(
     *,
     admits_pods: bool = False,
     accounts: Container[str] = (),
+    needs_account: bool | None = None,
 ) -> SuspendedProgram[HandlerEffect, Any, Response] | FinishedProgram[Response]:
     """Select and start the handler for a simulated client's request, based on the watch cache.
 
     ``is_upgraded`` is true if the server runs 1.33 or later; it matters only if Service addresses
     are allocated. With ``admits_pods``, admission is skipped only for pods that it cannot affect.
     ``accounts`` has the keys of the ServiceAccounts that must exist if a pod names them.
+    ``needs_account`` replaces it, if the caller knows whether the request looks one up.
     """
     objects = cache.objects
     if RangeAllocation.kind in objects and request_target(request)[0] == Service.kind:
@@ -202,7 +246,8 @@ def start_handler(
             request,
             now,
         )
-    needs_account = _needs_service_account(request, cache, accounts)
+    if needs_account is None:
+        needs_account = _needs_service_account(request, cache, accounts)
     # True if an object of one of these kinds exists. The isdisjoint test is a fast path.
     has_admission_config = not _ADMISSION_CONFIG_KINDS.isdisjoint(objects) and any(
         map(objects.get, _ADMISSION_CONFIG_KINDS)

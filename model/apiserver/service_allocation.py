@@ -8,6 +8,7 @@ primary family. A Service gets one family unless its ``ipFamilyPolicy`` says oth
 from __future__ import annotations
 
 from wavetank.model.api.causes import INVALID, Cause
+from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.service_validation import (
@@ -15,7 +16,7 @@ from wavetank.model.api.service_validation import (
     ip_family_of,
 )
 from wavetank.model.api.untyped_fields import with_untyped_field
-from wavetank.model.apiserver.effects import Subroutine
+from wavetank.model.apiserver.effects import Subroutine, etcd_get_prefix
 from wavetank.model.apiserver.errors import internal_error, invalid
 from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.ip_families import IP_FAMILIES_FIELD, IPS, init_ip_families
@@ -123,7 +124,11 @@ def _allocate_cluster_ips(
     for index in range(len(old_ips), len(families)):
         # The requested address is "" if the spec gives none for this family.
         family, requested = families[index], "".join(addresses[index : index + 1])
+        if options.is_simulated and (yield from _is_free_outside_cidr(requested, family)):
+            continue
         offset = yield from _allocate_cluster_ip(service, family, requested, options)
+        if offset is None and options.is_simulated and not requested:
+            return service  # the real CIDR is larger, and kube-proxy can do without an address
         if offset is None:
             message = (
                 f"failed to allocate {requested}: it is taken, or not in {SERVICE_CIDRS[family]}"
@@ -149,9 +154,32 @@ def _allocate_cluster_ip(
         return None
     return (
         yield from allocate_from_range(
-            IP_RANGE_NAMES[family], offset, _ip_address_parent(service, family, options.release)
+            IP_RANGE_NAMES[family],
+            offset,
+            _ip_address_parent(service, family, options.release),
+            _numbers_in_use,
         )
     )
+
+
+def _is_free_outside_cidr(address: str, family: str) -> Subroutine:
+    """Return whether an address is not from the model's Service CIDR, and no Service has it."""
+    if not address or ip_to_offset(address, family) is not None:
+        return False
+    services = yield from etcd_get_prefix(store_prefix(Service.kind))
+    return not any(address in _allocated_cluster_ips(each.value) for each in services)
+
+
+def _numbers_in_use(range_: str) -> Subroutine:
+    """Read the numbers that the initial Services hold in a range, as its first repair does."""
+    numbers: set[int | None] = set()
+    for each in (yield from etcd_get_prefix(store_prefix(Service.kind))):
+        if range_ == NODE_PORT_RANGE_NAME:
+            numbers.update(allocated_node_ports(each.value.spec))
+        for address in _allocated_cluster_ips(each.value):
+            if IP_RANGE_NAMES.get(family := ip_family_of(address)) == range_:
+                numbers.add(ip_to_offset(address, family))
+    return tuple(sorted(filter(None, numbers)))
 
 
 def _allocate_node_ports(
@@ -192,7 +220,8 @@ def _allocate_node_ports(
         node_port_by_port.setdefault(port.port, number)
         ports[index] = evolve(port, rest=port.rest.set("nodePort", number))
     spec = evolve(spec, ports=tuple(ports))
-    if needs_health_check(spec) and not (before and needs_health_check(before.spec)):
+    old_port = before and needs_health_check(before.spec) and health_check_node_port(before.spec)
+    if needs_health_check(spec) and not old_port:
         number = yield from _allocate_node_port(health_check_node_port(spec), new_ports, options)
         if number is None:
             return internal_error(
@@ -216,7 +245,9 @@ def _allocate_node_port(
         ):
             number = requested or max(new_ports[-1] if new_ports else NODE_PORT_RANGE.stop, 0) + 1
     elif not requested or requested in NODE_PORT_RANGE:
-        number = yield from allocate_from_range(NODE_PORT_RANGE_NAME, requested or None)
+        number = yield from allocate_from_range(
+            NODE_PORT_RANGE_NAME, requested or None, in_use=_numbers_in_use
+        )
     if number is not None:
         new_ports.append(number)
     return number

@@ -68,14 +68,13 @@ def handle_patch(
     route = _route_for_patch(request, terms.row)
     if request.subresource not in ("", *route.row.subresources):
         return Response(404, "NotFound", f"{request.kind} has no {request.subresource} subresource")
-    subresource = "" if request.subresource == "scale" else request.subresource
 
     def desired_object(found: KeyValue) -> DesiredObject:
         return _patch_stored_object(request, route, found, now)
 
     try:
         response: Response = yield from handle_http_update(
-            request.kind, request.key, desired_object, terms, subresource
+            request.kind, request.key, desired_object, terms, request.subresource
         )
         if response.code != 404 or request.type != "apply" or request.subresource:
             return response

@@ -1,7 +1,7 @@
 """The user operation that sends one of the HTTP requests in ``KubeConfig.requests``.
 
-Other user operations send typed requests, which bypass HTTP handling, field management and most
-admission plugins. This one is atomic, and reads its target before and after the request.
+Other user operations send typed requests, which bypass routing, decoding and field management.
+This one is atomic, and reads its target before and after the request.
 """
 
 from __future__ import annotations

@@ -230,6 +230,7 @@ class ControlPlane(ClusterQueries):
     - ``pools_out_of_capacity``: the node pools that get no machines, sorted.
     - ``infrastructure``: the hosts and the balancer, or None without ``config.control_plane``.
     - ``etcd_snapshots``: the snapshots that users have saved of a replicated etcd, oldest first.
+    - ``known_missing``: the kind and key of each deleted Namespace and ServiceAccount, sorted.
     """
 
     config: KubeConfig
@@ -259,6 +260,7 @@ class ControlPlane(ClusterQueries):
     pools_out_of_capacity: tuple[str, ...] = ()
     infrastructure: Infrastructure | None = None
     etcd_snapshots: tuple[Store, ...] = ()
+    known_missing: tuple[tuple[str, str], ...] = ()
 
     def _short_repr(self) -> str:
         """Stand in for ``repr``, which pytest calls for every failed ``assert`` on a state."""

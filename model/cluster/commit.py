@@ -42,6 +42,11 @@ def commit_store_write(
             pods = (*pods, key_of(obj))
         elif obj.kind == "Node" and obj.metadata.name in plane.machines:
             plane = _sync_machine_capacity(plane, obj)
+        elif obj.kind in ("Namespace", "ServiceAccount"):
+            missing = set(plane.known_missing) - {(obj.kind, key_of(obj))}
+            if event.kind == "delete":
+                missing.add((obj.kind, key_of(obj)))
+            plane = evolve(plane, known_missing=tuple(sorted(missing)))
         if obj.kind == Node.kind and event.kind == "delete" and plane.config.default_cluster:
             plane = _watch_nodes_for_endpoints(plane)
     return evolve(plane, store=store, pods=pods), tuple(observations)

@@ -48,6 +48,7 @@ from wavetank.model.cluster.controller_registry import (
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.hosts import balanced_servers
 from wavetank.model.cluster.infrastructure import Infrastructure
+from wavetank.model.cluster.initial_addresses import with_service_addresses
 from wavetank.model.cluster.processes import crash_process, start_process, start_reconcile
 from wavetank.model.cluster.routes import Route, first_server, has_routes, route_of
 from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
@@ -93,8 +94,10 @@ def initial_control_plane(
     store, id_generator = _store_with_assumed_objects(config, begins), IdGenerator()
     leases = [_node_lease(node) for node in config.nodes]
     server = start_api_server(ApiServer("api-1"), store)
-    objects: tuple[KubeObject, ...] = (*config.nodes, *leases, *config.objects)
-    for obj in _with_apply_records(objects, config, begins):
+    objects = _with_apply_records(config.objects, config, begins)
+    if config.default_cluster and not config.gives_addresses:  # those allocate from an empty range
+        objects = with_service_addresses(objects)
+    for obj in (*_with_apply_records((*config.nodes, *leases), config, begins), *objects):
         assert server.cache is not None
         before = store, id_generator
         start = partial(

@@ -22,9 +22,12 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.pod import MIRROR_ANNOTATION, Pod, is_terminal
+from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
+from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.apiserver.requests import Create, Delete, Evict, Get, Request, Response, Update
+from wavetank.model.apiserver.services import patch_allocated_values
 from wavetank.model.client.controller import Controller, no_keys
 from wavetank.model.client.effects import (
     Effect,
@@ -252,8 +255,14 @@ def apply(wanted: Any) -> Reconciling:
     )
 
 
-CONTROLLER_SET_FIELDS = ("claimRef", "volumeName")
-"""Spec fields that controllers set and manifests omit. An apply preserves them."""
+CONTROLLER_SET_FIELDS = (
+    "claimRef",
+    "volumeName",
+    "storageClassName",
+    "ipFamilies",
+    "ipFamilyPolicy",
+)
+"""Spec fields that the cluster sets and manifests omit. An apply preserves them."""
 
 
 def merge_applied_manifest(there: Any, wanted: Any) -> Any:
@@ -276,9 +285,11 @@ def merge_applied_manifest(there: Any, wanted: Any) -> Any:
 def _with_cluster_set_fields(stored: Any, manifest: Any) -> Any:
     """Return the manifest with the fields that the cluster has set on the stored object.
 
-    These are a claim's volume, a volume's claim, and the selector that the API server generated for
-    a Job.
+    These are a claim's volume and class, a volume's claim, a Service's addresses, and the selector
+    that the API server generated for a Job.
     """
+    if isinstance(manifest, Service):
+        manifest = patch_allocated_values(stored, manifest, CURRENT_RELEASE)
     if isinstance(manifest, Job) and manifest.spec.selector is None:
         template = manifest.spec.template
         labels = stored.spec.template.labels.update(template.labels)

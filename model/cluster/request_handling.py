@@ -3,16 +3,15 @@
 With a replicated etcd, the handler is started and its responses arrive later
 (``replicated_etcd.py``). With the atomic store, each step runs the handler up to its next write.
 When the handler finishes, the response either reaches the program in the same step or stays in
-flight. Any other action can occur between two writes of one request. A handler is dropped if its
-server or its client crashes.
+flight. Other actions can occur between two writes of one request, except as ``_ends_step`` says.
+A handler is dropped if its server or its client crashes.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import count
 
-from wavetank.model.api.account import ServiceAccount
-from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.admission.topology_labels import with_topology_labels
 from wavetank.model.apiserver.api_server import ApiServer, InFlightRequest
 from wavetank.model.apiserver.atomic_runner import (
@@ -22,12 +21,12 @@ from wavetank.model.apiserver.atomic_runner import (
 )
 from wavetank.model.apiserver.bootstrap import handle_before_webhook_registration
 from wavetank.model.apiserver.requests import List, Response
-from wavetank.model.apiserver.server import start_handler
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import with_program_fields
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.commit import commit_store_write
 from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.handler_choice import is_handled_in_full, start_request_handler
 from wavetank.model.cluster.hosts import why_api_server_is_silent
 from wavetank.model.cluster.processes import (
     crash_process,
@@ -37,8 +36,8 @@ from wavetank.model.cluster.processes import (
 )
 from wavetank.model.cluster.request_deadlines import is_read, request_seconds
 from wavetank.model.cluster.webhook_delays import admission_seconds, with_hanging_webhooks
+from wavetank.model.etcd.mvcc import Event
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Transition
 from wavetank.model.program import FinishedProgram, start_program
 from wavetank.model.semantic_types import ProcessName
@@ -125,31 +124,22 @@ def get_or_start_handler(plane: ControlPlane, process: ProcessName, number: int)
             return start_program(
                 forwarding.handle_forwarded_request, program.key, plane.clock, admission
             )
-    if plane.admission is not None:
-        # Imported here because it is rarely needed.
-        from wavetank.model.apiserver.complete_cluster import start_complete_cluster_handler
-
-        now, cache = plane.clock, server.cache
-        if running := start_complete_cluster_handler(request, now, cache, plane.admission, process):
-            return running
-    is_upgraded = server.name in plane.config.upgraded_api_servers
-    handler = start_handler(
-        request,
-        plane.clock,
-        server.cache,
-        is_upgraded,
-        admits_pods=plane.config.default_cluster,
-        accounts=_initial_accounts(plane.config.objects) if plane.config.default_cluster else (),
-    )
+    handler = start_request_handler(plane, process, request)
     if plane.clock < plane.config.bootstrap_until:
         return start_program(handle_before_webhook_registration, handler)
     return handler
 
 
-@memoize_last_call
-def _initial_accounts(objects: tuple[KubeObject, ...]) -> frozenset[str]:
-    """Return the keys of the ServiceAccounts among the objects. Others are assumed to exist."""
-    return frozenset(key_of(each) for each in objects if isinstance(each, ServiceAccount))
+def _ends_step(plane: ControlPlane, writes: Iterable[Event]) -> bool:
+    """Return whether other actions may come after these writes of a request's unfinished handler.
+
+    They may after the charge of a quota or a budget, and after an allocation in a cluster that
+    tests the allocator. Other writes only prepare the next one, as a pod's DisruptionTarget does.
+    """
+    kinds = {each.current.value.kind for each in writes}
+    if "RangeAllocation" in kinds:
+        return plane.config.gives_addresses
+    return not kinds.isdisjoint(("ResourceQuota", "PodDisruptionBudget"))
 
 
 def why_request_waits(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
@@ -207,6 +197,12 @@ def advance_request_handler(
 
         return send_etcd_request(plane, name, number, progress)
     store, progress = run_through_next_write(plane.store, server.cache, progress)
+    while not (
+        isinstance(progress.running, FinishedProgram)
+        or _ends_step(plane, store.events_after(store.revision - 1))
+        or not is_handled_in_full(plane, name, request)
+    ):
+        store, progress = run_through_next_write(store, server.cache, progress)
     plane, observations = commit_store_write(plane, store, name, request)
     if progress.mint is not plane.mint:
         plane = evolve(plane, mint=progress.mint)

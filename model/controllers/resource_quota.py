@@ -62,7 +62,7 @@ def compute_quota_usage(view: View, quota: ResourceQuota) -> QuotaUsage:
     hard = nested_object(quota.spec.rest, "hard")
     used = parse_quota_entries(nested_object(quota.status.rest, "used"))
     totals = {name: used.get(name, 0) for name in hard}
-    for cls in QUOTA_TRACKED_KINDS:
+    for cls in (*QUOTA_TRACKED_KINDS, ResourceQuota):
         row = kind_by_name(cls.kind)
         names = [name for name in hard if entry_applies_to_kind(name, row)]
         if not names:
@@ -115,7 +115,7 @@ def _changes_pod_usage(event: WatchEvent) -> bool:
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the quotas whose usage may have dropped, or whose spec changed."""
-    if event.kind == ResourceQuota.kind:
+    if event.kind == ResourceQuota.kind and event.type != "DELETED":
         is_new = event.old is None or event.old.spec != event.obj.spec
         return (event.key,) if is_new else ()
     ended = isinstance(event.obj, Pod) and is_terminal(event.obj)

@@ -91,7 +91,7 @@ def _served_model_factory(reference: str) -> Callable[[tuple[Controller, ...]], 
 
 def _build_served_model(reference: str, controllers: tuple[Controller, ...]) -> Model[Any]:
     """Build a served model that validates writes against CEL rules, if CEL is installed."""
-    from wavetank.core.support.cel import load_cel_evaluator
+    from wavetank.model.api.structural.cel_rules import load_cel_evaluator
     from wavetank.model.apiserver.admission.config import Admission
 
     model: Model[Any] = import_object(reference)(

@@ -13,7 +13,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.gated_fields import (
@@ -45,6 +44,7 @@ from wavetank.model.api.kind_table import KINDS, Kind
 from wavetank.model.api.kinds import kinds_from_crd, validate_object
 from wavetank.model.api.object_codec import CustomKindTable, decode_object, prepare_for_storage
 from wavetank.model.api.schema import openapi
+from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.api.structural.patterns import values_with_unsupported_pattern
 from wavetank.model.api.structural.prune_and_default import prune_and_default_object
 from wavetank.model.apiserver.admission.config import Admission

@@ -13,7 +13,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.round_robin import interleave
 from wavetank.manifests.field_values import (
     FieldPath,
@@ -28,6 +27,7 @@ from wavetank.model.api.custom_resources import CustomResource, CustomResourceDe
 from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
 from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.api.structural.cel_validation import unsupported_cel_rules
 from wavetank.model.api.structural.prune_and_default import apply_schema_defaults
 from wavetank.model.api.structural.schema import (

@@ -26,6 +26,7 @@ FieldPath = tuple[str, ...]
 _SERVER_SET_PATHS: tuple[FieldPath, ...] = (
     ("metadata", "generation"),
     ("metadata", "managedFields"),
+    ("metadata", "annotations", "deprecated.daemonset.template.generation"),
 )
 
 _CONTAINER_LIST_PATHS: tuple[FieldPath, ...] = (("spec", "containers"), ("spec", "initContainers"))
@@ -180,6 +181,8 @@ def patch_changes_only_named_fields(
             ("spec", each) in named_paths for each in _SERVICE_MODE_FIELDS
         ):
             named_paths.append(("spec",))
+        if event.kind == "CustomResourceDefinition":  # these follow its spec
+            named_paths += [("status", "acceptedNames"), ("status", "storedVersions")]
         if event.kind == "Secret":  # the server merges stringData into data
             named_paths += [("data", *e[1:]) for e in named_paths if e[:1] == ("stringData",)]
         is_budget_merge = (event.kind, request.type) == ("PodDisruptionBudget", "strategic")

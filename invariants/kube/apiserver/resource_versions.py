@@ -11,7 +11,7 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.state import stored, stored_keys
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
-from wavetank.model.apiserver.requests import Create, Patch, Update, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Patch, RemovedResponse, Update, UpdateStatus
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Corrupted
@@ -67,7 +67,11 @@ def write_response_matches_stored_object(
         if not response.ok or not isinstance(request, (Create, Update, UpdateStatus, Patch)):
             continue
         version, obj = response.resource_version, response.obj
-        if obj is None or version <= store.compact_revision:
+        if (
+            obj is None
+            or isinstance(response, RemovedResponse)
+            or version <= store.compact_revision
+        ):
             continue
         key = store_key(obj.kind, key_of(obj))
         events = store.events_after(version - 1, version)

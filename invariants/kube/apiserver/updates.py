@@ -116,12 +116,16 @@ def spec_and_status_updates_are_isolated(
 ) -> Iterator[str]:
     """A status update does not change the spec, and a regular update does not change the status.
 
-    A new pod is Pending, whatever status the request contains.
+    A new pod is Pending, whatever status the request contains. A definition's status follows its
+    spec, and a custom kind may have no status subresource.
     """
     for event in observed:
         if event.verb == "created" and event.kind == "Pod" and event.obj.status.phase != "Pending":
             yield f"{event.sentence()} in phase {event.obj.status.phase}; a new pod must be Pending"
     for event, was, now in updated_objects(observed):
         written, kept = _written_and_preserved_parts(event)
+        is_whole = isinstance(now, CustomResource) and any(_lacks_status_subresource(before, now))
+        if kept == "status" and (is_whole or isinstance(now, CustomResourceDefinition)):
+            continue
         if kept and getattr(was, kept, None) != getattr(now, kept, None):
             yield f"{event.sentence()}: a {written} update also changed the {kept}"

@@ -12,12 +12,13 @@ from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.invariants.kube.oracle.limit_ranges import apply_limit_ranges
 from wavetank.invariants.kube.oracle.pod_security import violates_pod_security
 from wavetank.invariants.kube.oracle.pods import all_containers
+from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.evolve import evolve
 
 OBJECT_COUNT_QUOTAS = (
@@ -94,7 +95,7 @@ def has_quota_on(plane: ControlPlane, namespace: str, *names: str) -> bool:
 
 def _may_be_denied_by_policy(plane: ControlPlane) -> bool:
     """Return whether an enforced ValidatingAdmissionPolicy has a rule for pods."""
-    policies = plane.stored_objects("ValidatingAdmissionPolicy") if plane.config.complete else ()
+    policies = plane.stored_objects("ValidatingAdmissionPolicy")
     return any(
         resource.partition("/")[0] in ("pods", "replicasets", "*")
         for each in policies
@@ -161,18 +162,16 @@ def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:
 def _has_service_account(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether the pod's ServiceAccount exists.
 
-    Admission does not require it in a namespace that has no ``default`` account, unless it is an
-    initial object of a default cluster.
+    A default cluster without external clients assumes any account that has not been deleted.
+    Others do not require it in a namespace that has no ``default`` account.
     """
-    name, config = spec.rest.get("serviceAccountName"), plane.config
-    if not name or plane.object("ServiceAccount", f"{namespace}/{name}") is not None:
+    name = spec.rest.get("serviceAccountName")
+    account = "ServiceAccount", f"{namespace}/{name}"
+    if not name or plane.object(*account) is not None:
         return True
-    was_given = config.default_cluster and any(
-        (each.kind, each.metadata.namespace, each.metadata.name)
-        == ("ServiceAccount", namespace, name)
-        for each in config.objects
-    )
-    return not was_given and plane.object("ServiceAccount", f"{namespace}/default") is None
+    if plane.config.default_cluster and not has_process(plane, CLIENTS_PROCESS):
+        return name == "default" or account not in plane.known_missing
+    return plane.object("ServiceAccount", f"{namespace}/default") is None
 
 
 def _fits_quota(quota: ResourceQuota, spec: PodSpec) -> bool:

@@ -173,7 +173,7 @@ def run_validating_admission(about: AdmissionAttributes, terms: HandlerOptions) 
     plugins = terms.admission.plugins
     rejection = (
         check_workload_size(about.obj, about.old)
-        if terms.api_version and not terms.dry_run
+        if terms.api_version and not (terms.dry_run or terms.is_simulated)
         else None
     )
     if rejection is None and terms.user is not None and about.obj and about.row.group == RBAC_GROUP:

@@ -8,6 +8,7 @@ server. The order of the plugins is fixed.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import cache
 
 from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
@@ -42,7 +43,7 @@ SERVICE_ACCOUNT_TOKEN_PLUGIN = "ServiceAccountToken"
 EPHEMERAL_CLAIMS_PLUGIN = "EphemeralClaims"
 TOPOLOGY_LABELS_PLUGIN = "PodTopologyLabels"
 CEL_COMPILATION_PLUGIN = "RuleCompilation"
-"""These four steps and ``VALIDATING_POLICY_PLUGIN`` run only in a complete cluster.
+"""These four steps have no flag. The first three run only in a complete cluster.
 
 See ``apiserver/complete_cluster.py``.
 """
@@ -132,3 +133,19 @@ POLICY_ENFORCING_ADMISSION = Admission(
 Their pods tolerate a lost node implicitly, without the default tolerations. Webhooks with no
 configured behaviour allow everything.
 """
+
+CLIENT_ONLY_PLUGINS = (
+    DEFAULT_TOLERATIONS_PLUGIN,
+    NODE_TAINT_PLUGIN,
+    STORAGE_PROTECTION_PLUGIN,
+)
+"""Plugins whose effect the controllers' objects have implicitly, or get from a controller."""
+
+
+@cache
+def default_cluster_admission() -> Admission:
+    """Return the admission configuration of a cluster that has none of its own."""
+    from wavetank.model.api.structural.cel_rules import load_cel_evaluator  # slow to import
+
+    enabled = (*ALL_ORDERED_PLUGINS, VALIDATING_POLICY_PLUGIN, CEL_COMPILATION_PLUGIN)
+    return Admission(enabled, rules=load_cel_evaluator())

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.model.apiserver.conftest import Client
-from wavetank.core.support.cel import load_cel_evaluator
+from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.apiserver.admission.config import Admission
 
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"

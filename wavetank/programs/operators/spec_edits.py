@@ -14,13 +14,13 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.manifests.data_paths import format_path
 from wavetank.manifests.field_values import FieldPath, walk_fields
 from wavetank.model import json_data
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
 from wavetank.model.api.kinds import kinds_from_crd
+from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.api.structural.prune_and_default import apply_schema_defaults
 from wavetank.model.api.structural.schema import (
     EMPTY_SCHEMA,

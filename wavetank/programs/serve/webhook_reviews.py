@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from typing import Any
 from uuid import uuid4
 
-from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import parse_json, parse_json_object, to_canonical_json
+from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.api.structural.cel_validation import CelErrorMessage
 from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
 from wavetank.model.apiserver.admission.recorded_replies import (

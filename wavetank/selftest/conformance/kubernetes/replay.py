@@ -18,9 +18,9 @@ from urllib.parse import urlencode
 
 from attrs import frozen
 
-from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse, is_watch
 from wavetank.model.apiserver.release import V1_20, Release

@@ -1,6 +1,6 @@
 """Evaluates CEL validation rules of custom resources with common-expression-language.
 
-The model has no CEL implementation; this evaluator is passed to it. Without the package (the
+``datetime`` supplies only the types of values, and no clock. Without the package (the
 ``cel`` extra), rules are not evaluated, and a client that writes such an object is notified. Only
 the simple Kubernetes extensions to CEL are implemented. A rule that uses others (``url``, ``ip``,
 ``format``, optional fields) counts as unsupported.

@@ -1,0 +1,144 @@
+"""Chooses the handler of a process's request, and the admission plugins that apply to it.
+
+A user's request is handled with the options of an HTTP client. A controller's request skips the
+steps that cannot affect it (``apiserver/server.py``), because most steps of a run are such requests.
+
+A Namespace or ServiceAccount that a cluster has never had may exist in the real one, and is assumed
+to exist. One that has been deleted is missing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Service
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from wavetank.model.apiserver.admission import config
+from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.admission.tolerations import missing_tolerations
+from wavetank.model.apiserver.atomic_runner import HandlerState
+from wavetank.model.apiserver.requests import (
+    Bind,
+    Create,
+    Evict,
+    Get,
+    List,
+    Request,
+    Response,
+    request_target,
+)
+from wavetank.model.apiserver.server import (
+    handle_in_full,
+    handle_with_field_manager,
+    start_handler,
+)
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
+from wavetank.model.controllers.volume_protection import (
+    PV_PROTECTION_CONTROLLER,
+    PVC_PROTECTION_CONTROLLER,
+)
+from wavetank.model.evolve import evolve
+from wavetank.model.program import FinishedProgram, start_program
+from wavetank.model.semantic_types import ProcessName
+
+_ACCOUNT_PLUGINS = (config.SERVICE_ACCOUNT_PLUGIN, config.SERVICE_ACCOUNT_TOKEN_PLUGIN)
+
+_PROTECTION_CONTROLLERS = {
+    PersistentVolume.kind: PV_PROTECTION_CONTROLLER.name,
+    PersistentVolumeClaim.kind: PVC_PROTECTION_CONTROLLER.name,
+}
+
+
+def is_handled_in_full(plane: ControlPlane, process: ProcessName, request: Request) -> bool:
+    """Return whether a request gets the options of an HTTP client.
+
+    Those of controllers need them to evict a pod, to write a Service, and to remove the last custom
+    resource of a deleted definition.
+    """
+    if isinstance(request, Get | List):
+        return False
+    if process == KUBECTL or isinstance(request, Evict):
+        return True
+    kind = request_target(request)[0]
+    if "." in kind:
+        return any(map(is_deleting, plane.stored_objects(CustomResourceDefinition.kind)))
+    return kind == Service.kind
+
+
+def start_request_handler(
+    plane: ControlPlane, process: ProcessName, request: Request
+) -> HandlerState:
+    """Start the handler of a process's request, on an API server that is up."""
+    server = plane.server_of(process)
+    cache = server.cache
+    assert cache is not None
+    if process == KUBECTL and isinstance(request, Create):
+        namespace = request.obj.metadata.namespace
+        if (Namespace.kind, namespace) in plane.known_missing:
+            return FinishedProgram(Response(404, "NotFound", f'namespaces "{namespace}" not found'))
+    if is_handled_in_full(plane, process, request):
+        is_upgraded = server.name in plane.config.upgraded_api_servers
+        keeps_ip_addresses = is_upgraded or not plane.config.gives_addresses
+        admission = _admission_for(plane, process, request)
+        return start_program(handle_in_full, request, plane.clock, admission, keeps_ip_addresses)
+    needs_account = _needs_account(plane, request)
+    if (complete := plane.admission) is not None:
+        # Imported here because it is rarely needed.
+        from wavetank.model.apiserver.complete_cluster import start_complete_cluster_handler
+
+        if isinstance(request, Create):
+            complete = _admission_for(plane, process, request)
+        if running := start_complete_cluster_handler(
+            request, plane.clock, cache, complete, process
+        ):
+            return running
+    if cache.objects.get(config.POLICY_BINDING_KIND) and not isinstance(request, Get | List | Bind):
+        admission = _admission_for(plane, process, request)
+        return start_program(handle_with_field_manager, request, plane.clock, admission, "")
+    return start_handler(
+        request,
+        plane.clock,
+        cache,
+        admits_pods=plane.config.default_cluster,
+        needs_account=needs_account,
+    )
+
+
+def _admission_for(plane: ControlPlane, process: ProcessName, request: Request) -> Admission:
+    """Return the admission configuration. A webhook without a behaviour allows the request."""
+    admission = plane.admission or config.default_cluster_admission()
+    skipped = set(_skipped_plugins(plane, process, request))
+    plugins = tuple(each for each in admission.plugins if each not in skipped)
+    return evolve(admission, plugins=plugins, others=config.POLICY_ENFORCING_ADMISSION.others)
+
+
+def _skipped_plugins(plane: ControlPlane, process: ProcessName, request: Request) -> Iterator[str]:
+    kind, key = request_target(request)
+    if process != KUBECTL:
+        yield from config.CLIENT_ONLY_PLUGINS
+    if not _needs_account(plane, request):
+        yield from _ACCOUNT_PLUGINS
+    if _PROTECTION_CONTROLLERS.get(kind) not in plane.processes:
+        yield config.STORAGE_PROTECTION_PLUGIN  # nothing would remove its finalizer
+    stored = plane.stored_object(kind, key)
+    if isinstance(stored, Pod) and missing_tolerations(stored):
+        yield config.DEFAULT_TOLERATIONS_PLUGIN  # the pod has had them implicitly
+
+
+def _needs_account(plane: ControlPlane, request: Request) -> bool:
+    """Return whether the request creates a pod whose ServiceAccount is looked up, not assumed."""
+    if not isinstance(request, Create) or not isinstance(request.obj, Pod):
+        return False
+    namespace = request.obj.metadata.namespace
+    name = request.obj.spec.rest.get("serviceAccountName") or "default"
+    account = ServiceAccount.kind, f"{namespace}/{name}"
+    if plane.stored_object(*account) is not None:
+        return True
+    if plane.config.default_cluster and CLIENTS_PROCESS not in plane.processes:
+        return name != "default" and account in plane.known_missing
+    return plane.stored_object(ServiceAccount.kind, f"{namespace}/default") is not None
