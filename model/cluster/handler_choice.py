@@ -1,7 +1,7 @@
 """Chooses the handler of a process's request, and the admission plugins that apply to it.
 
 A user's request is handled with the options of an HTTP client. A controller's request skips the
-steps that cannot affect it (``apiserver/server.py``), because most steps of a run are such requests.
+steps that cannot affect it (``apiserver/server.py``), because such requests are most of a run.
 
 A Namespace or ServiceAccount that a cluster has never had may exist in the real one, and is assumed
 to exist. One that has been deleted is missing.

@@ -40,7 +40,8 @@ from typing import TYPE_CHECKING
 from wavetank.manifests.repository import ReadOptions
 from wavetank.stateful.api_client import ApiCall, ApiClient
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.kubectl import Kubectl, RejectedRequestWarning
+from wavetank.stateful.kubectl import Kubectl
+from wavetank.stateful.kubectl_requests import RejectedRequestWarning
 from wavetank.stateful.machines import (
     ClusterMachine,
     EtcdMachine,

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import os
-import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
-from itertools import chain
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, require_known
-from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
+from wavetank.core.traces.objects_read import BLOCKED_DRAIN, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.behaviours import describe_invalid_annotations
 from wavetank.manifests.inventory.cascades import check_annotations, declared_needs
@@ -23,19 +21,17 @@ from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.api.node import Node
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema.openapi import validate_against_openapi
 from wavetank.model.api.validation import subdomain_name, validate_object_meta
 from wavetank.model.apiserver.custom_resources import struct_name_of_kind
-from wavetank.model.apiserver.requests import Evict, Get, Response
-from wavetank.model.client.observed import Answered
+from wavetank.model.apiserver.errors import not_found
+from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.behaviour_change import SetBehaviour
-from wavetank.model.cluster.cluster import KUBECTL
-from wavetank.model.cluster.control_plane_health import is_outage_response
-from wavetank.model.cluster.edit_operations import PatchObject
-from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.model.cluster.hosts import topology_of
+from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl import (
     DELETE_EMPTYDIR_DATA,
@@ -68,7 +64,7 @@ from wavetank.model.cluster.users import (
 )
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.evolve import evolve
-from wavetank.model.interface import Action, Observation, Transition
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
@@ -76,7 +72,21 @@ from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.faults import note_disturbed_node
-from wavetank.stateful.kubectl_apply import AppliedManifest, grant_apply, load_applied_manifests
+from wavetank.stateful.kubectl_apply import (
+    AppliedManifest,
+    grant_apply,
+    load_applied_manifests,
+    with_webhook_backends,
+)
+from wavetank.stateful.kubectl_assumptions import warn_of_assumptions
+from wavetank.stateful.kubectl_requests import TIMED_OUT, fail_call, perform_operation
+from wavetank.stateful.kubectl_requests import RejectedRequestWarning as RejectedRequestWarning
+from wavetank.stateful.kubectl_rollouts import (
+    is_observed,
+    paused_error,
+    undo_patch,
+    wait_for_rollout,
+)
 from wavetank.stateful.node_operations import (
     NodeOperationResult,
     allocatable_changes,
@@ -88,7 +98,6 @@ from wavetank.stateful.node_operations import (
     wait_for_operations,
 )
 from wavetank.stateful.options.operation_claims import may_fail_to_evict
-from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
 from wavetank.stateful.support.rule_calls import rule_calls
 from wavetank.stateful.support.user_source import is_result_used, users_frame
@@ -99,15 +108,13 @@ if TYPE_CHECKING:
 
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 
-MAX_REQUESTS_PER_OPERATION = 4
-"""The number of request timeouts after which a call stops waiting for its operation."""
+_PATCHED_SUBRESOURCES = ("status", "scale", "resize", "ephemeralcontainers", "approval")
+
+_CASCADES = ("background", "foreground", "orphan")
 
 
-class RejectedRequestWarning(UserWarning):
-    """The API server rejected a ``kubectl`` call. The text has its message."""
-
-
-def _lost_reply(_: Kubectl, result: object) -> object:
+def _lost_reply(kubectl: Kubectl, result: object) -> object:
+    kubectl._execution.kubectl_error = TIMED_OUT
     if isinstance(result, NodeOperationResult):
         return NodeOperationResult("the request timed out")
     return "" if isinstance(result, str) else False
@@ -117,14 +124,14 @@ def _lost_reply(_: Kubectl, result: object) -> object:
 class Kubectl:
     """Performs user operations in a machine's cluster.
 
-    Each method sends its request and returns; controllers react in later steps, or in
-    ``converge()``. It returns False if there was nothing to change, or if the API server rejected
-    the request, which also shows a warning with the server's message. These operations do not count
-    against ``user_operations`` or ``max_user_operations``. A workload is an object, or a name as in
-    kubectl: ``web`` or ``statefulset/db``. Other objects need their kind: ``configmap/settings``.
+    Each method returns when it has its response; controllers react in later steps, or in
+    ``converge()``. It returns False if there was nothing to change, or if the request was refused,
+    and :attr:`last_error` then says why. These operations do not count against ``user_operations``
+    or ``max_user_operations``. A workload is an object, or a name as in kubectl: ``web`` or
+    ``statefulset/db``. Other objects need their kind: ``configmap/settings``.
 
-    Only ``replace_node``, ``upgrade_nodes`` and ``delete_node`` always let time pass. The others do
-    so while their request waits, as for an etcd without a quorum or for a slow webhook.
+    ``rollout_status``, ``replace_node``, ``upgrade_nodes`` and ``delete_node`` let time pass. The
+    others do so only while their request waits, as for an etcd without a quorum or a slow webhook.
     """
 
     def __init__(self, machine: ModelMachine[Any]) -> None:
@@ -133,6 +140,16 @@ class Kubectl:
     @property
     def _plane(self) -> ControlPlane:
         return control_plane_of(self._execution.run.state)
+
+    @property
+    def last_error(self) -> Response | None:
+        """The ``code``, ``reason`` and ``message`` with which the last call has failed, or None.
+
+        The code is the HTTP status, or 0 for an error of kubectl itself. A call that had nothing to
+        change has no error.
+        """
+        self._execution.kubectl_calls.has_read_error = True
+        return self._execution.kubectl_error
 
     def apply(self, manifest: str | os.PathLike[str] | Mapping[str, Any] | KubeObject) -> bool:
         """Create or update objects, given as YAML text, a path, a dict or a model object.
@@ -150,7 +167,13 @@ class Kubectl:
             check_annotations(evolve(config, edits=(*config.edits, *objects)), objects)
         for cause in describe_invalid_annotations(objects):
             warn_if_test_passes(self._execution.machine, cause)
-        results = [self._apply(each, manifests) for each in manifests]
+        results = []
+        first_error = None
+        for each in manifests:
+            results.append(self._apply(each, manifests))
+            first_error = first_error or self._execution.kubectl_error
+        self._execution.kubectl_error = first_error
+        warn_of_assumptions(self._execution, objects)
         self._note_unmodelled(
             m.obj for m, r in zip(manifests, results, strict=True) if r is not None
         )
@@ -164,20 +187,63 @@ class Kubectl:
         name = self._workload(workload, namespace, _WORKLOAD_KINDS[:2])
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_scale(workload, namespace, replicas)
-        return self._perform(Scale(name, replicas))
+        return self._perform(Scale(name, replicas), *parse_workload_name(name))
 
     def set_image(
         self, workload: str | KubeObject, image: str, namespace: str | None = None
     ) -> bool:
         """Change the image of a workload's first container, which starts a rollout."""
-        return self._perform(RollOut(self._workload(workload, namespace, _WORKLOAD_KINDS), image))
+        name = self._workload(workload, namespace, _WORKLOAD_KINDS)
+        return self._perform(RollOut(name, image), *parse_workload_name(name))
 
     def rollout_restart(self, workload: str | KubeObject, namespace: str | None = None) -> bool:
         """Replace a workload's pods by its update strategy.
 
         As in kubectl, this has no effect on a paused Deployment, or twice in the same second.
         """
-        return self._perform(RolloutRestart(self._workload(workload, namespace, _WORKLOAD_KINDS)))
+        name = self._workload(workload, namespace, _WORKLOAD_KINDS)
+        target = parse_workload_name(name)
+        if error := paused_error(self._plane.stored_object(*target)):
+            return fail_call(self._execution, error)
+        return self._perform(RolloutRestart(name), *target)
+
+    def rollout_status(
+        self,
+        workload: str | KubeObject,
+        namespace: str | None = None,
+        *,
+        timeout: int | None = None,
+    ) -> bool:
+        """Let time pass until a workload's rollout has finished, and return whether it has.
+
+        It fails when a Deployment exceeds its progress deadline, or after ``timeout`` seconds.
+        Without a timeout, it gives up on a rollout that has stalled for half an hour.
+        """
+        if timeout is not None:
+            checked_count("rollout_status", "timeout", timeout)
+        kind, key = parse_workload_name(self._workload(workload, namespace, _WORKLOAD_KINDS))
+        execution = self._execution
+        error = wait_for_rollout(execution, kind, key, timeout)
+        execution.note_read()
+        execution.kubectl_error = error
+        if error is None:
+            note_call(execution.gaps, "")
+            return True
+        execution.failed_waits["rollout_status"] += 1
+        if (stored := self._plane.stored_object(kind, key)) is not None:
+            self._plane.pods_of(stored)  # the report explains what a test has read
+        return fail_call(execution, error)
+
+    def rollout_undo(
+        self, workload: str | KubeObject, namespace: str | None = None, *, to_revision: int = 0
+    ) -> bool:
+        """Restore the pod template of a workload's previous revision, or of ``to_revision``."""
+        checked_count("rollout_undo", "to_revision", to_revision)
+        kind, key = parse_workload_name(self._workload(workload, namespace, _WORKLOAD_KINDS))
+        # The controller records the latest revision sooner than kubectl can start again.
+        self._execution.run_until(lambda: is_observed(self._plane, kind, key), self._plane.clock)
+        edit = undo_patch(self._plane, kind, key, to_revision)
+        return fail_call(self._execution, edit) if isinstance(edit, Response) else self._patch(edit)
 
     def set_load(
         self, workload: str | KubeObject, namespace: str | None = None, **metrics: str | int
@@ -237,45 +303,73 @@ class Kubectl:
         namespace: str | None = None,
         *,
         type: str = "strategic",
+        subresource: str = "",
     ) -> bool:
         """Patch an object, as in ``patch("node/n1", {"metadata": {"labels": {"pool": None}}})``.
 
         ``type`` is ``strategic``, ``merge`` or ``json``. Custom resources get a merge patch in
         place of a strategic one, which they do not support. A Secret's values become placeholders.
+        ``subresource`` is ``status``, ``scale``, or a pod's ``resize`` or ``ephemeralcontainers``.
         """
         self._execution.needs_whole_cluster("calls kubectl.patch")
         kind, key = self._object("patch", obj, namespace)
+        if subresource:
+            require_known("subresource", subresource, _PATCHED_SUBRESOURCES)
         if type == "strategic" and not struct_name_of_kind(kind_by_name(kind)):
             type = "merge"
         with errors_at("patch", ValueError):
-            edit = ObjectPatch(kind, key, patch, type)
+            edit = ObjectPatch(kind, key, patch, type, subresource or "")
         for problem in _dropped_fields(edit):
             warn_if_test_passes(self._execution.machine, f"patch of {kind} {key}: {problem}")
         if kind == "Secret":  # the patch becomes a step of the trace
             edit = ObjectPatch(
-                kind, key, self._execution.secret_redactor.write(thaw(edit.body)), type
+                kind,
+                key,
+                self._execution.secret_redactor.write(thaw(edit.body)),
+                type,
+                edit.subresource,
             )
         has_changed = self._patch(edit)
-        self._note_unmodelled(filter(None, [self._plane.stored_object(kind, key)]))
+        if (patched := self._plane.stored_object(kind, key)) is not None:
+            self._note_unmodelled([patched])
+            warn_of_assumptions(self._execution, [patched])
         return has_changed
 
     def delete(
-        self, obj: str | KubeObject, *, force: bool = False, namespace: str | None = None
+        self,
+        obj: str | KubeObject,
+        *,
+        force: bool = False,
+        namespace: str | None = None,
+        cascade: str = "background",
     ) -> bool:
         """Delete an object and its dependents. ``force`` deletes a pod without a grace period.
 
+        With the ``cascade`` ``foreground``, it stays until they are gone; ``orphan`` keeps them.
         The kubelet of a deleted Node registers it again; :meth:`delete_node` removes the host.
         A PersistentVolumeClaim stays until no scheduled pod uses it.
         """
+        require_known("cascade", str(cascade), _CASCADES)
         self._note_names(obj, namespace)
         kind, key = self._object("delete", obj, namespace)
         if kind not in OPTIONAL_KINDS:
             self._execution.needs_whole_cluster(f"deletes a {kind}")
-        if kind == "Pod":
-            return self._perform(DeletePod(key, force))
         if kind == "PersistentVolumeClaim":
             protect_claim_in_use(self._execution, key)
-        return self._perform(DeleteObject(f"{kind} {key}"))
+        if cascade != "background":
+            return self._delete(ObjectDeletion(kind, key, cascade.title(), 0 if force else None))
+        action = DeletePod(key, force) if kind == "Pod" else DeleteObject(f"{kind} {key}")
+        return self._perform(action, kind, key)
+
+    def evict(self, pod: str | KubeObject, namespace: str | None = None) -> bool:
+        """Try once to evict a pod. If its PodDisruptionBudget refuses, the error's code is 429."""
+        if isinstance(pod, str) and "/" not in pod:
+            pod = f"pod/{pod}"
+        self._note_names(pod, namespace)
+        kind, key = self._object("evict", pod, namespace)
+        if kind != "Pod":
+            raise BadInput(f"evict: expected a pod, found {kind} {key}")
+        return self._delete(ObjectDeletion(kind, key, evict=True))
 
     def drain(
         self, node: str | KubeObject, *, force: bool = True, delete_emptydir_data: bool = True
@@ -294,7 +388,11 @@ class Kubectl:
         pods = [each for each in self._plane.objects("Pod") if each.spec.node_name == name]
         if flags == DRAIN_FLAGS and not may_fail_to_evict(self._plane, pods):
             return self._perform(Drain(name))
-        return self._perform(DrainOnce(name, flags)) and not pods_refused_by_drain(pods, flags)
+        if not self._perform(DrainOnce(name, flags)):
+            return False
+        if refused := ", ".join(pods_refused_by_drain(pods, flags)):
+            return fail_call(self._execution, Response(0, "Blocked", f"cannot delete {refused}"))
+        return True
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""
@@ -390,11 +488,13 @@ class Kubectl:
     def get_pods(self, namespace: str | None = None) -> str:
         """Return the table of ``kubectl get pods -o wide``, by default for all namespaces."""
         self._execution.needs_whole_cluster("calls kubectl.get_pods")
+        self._check_namespace("get_pods", namespace)
         return format_pods(self._plane, namespace)
 
     def get_events(self, namespace: str | None = None) -> str:
         """Return the table of ``kubectl get events``, oldest first. This replays the run so far."""
         self._execution.needs_whole_cluster("calls kubectl.get_events")
+        self._check_namespace("get_events", namespace)
         return format_events(events_of_run(self._execution.run), self._plane.clock, namespace)
 
     @contextmanager
@@ -410,6 +510,19 @@ class Kubectl:
             found = "; ".join(rejections) or "the API server rejected nothing"
             raise AssertionError(f"expected a rejection{message and f' with {message!r}'}: {found}")
 
+    def _check_namespace(self, call: str, namespace: str | None) -> None:
+        """Reject a workload's name in place of a namespace, and warn of any other unknown one."""
+        plane = self._plane
+        objects = (*plane.config.objects, *plane.config.edits, *plane.stored_objects("Pod"))
+        known = {key_of(e) if e.kind == "Namespace" else e.metadata.namespace for e in objects}
+        if namespace in (None, "", *SYSTEM_NAMESPACES, *known):
+            note_call(self._execution.gaps, "", is_returned=False)
+            return
+        problem = f"{call}: there is no namespace {namespace!r:.60}"
+        if any(each.metadata.name == namespace for each in objects):
+            raise BadInput(f"{problem}; for a workload's pods, use state.pods_of({namespace!r})")
+        note_call(self._execution.gaps, f"{problem}, so its table is empty", is_returned=False)
+
     def _note_names(self, obj: str | KubeObject, namespace: str | None) -> None:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_names([obj], namespace)
@@ -422,74 +535,37 @@ class Kubectl:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_nodes()
 
-    def _perform(self, action: Action) -> bool:
+    def _perform(self, action: Action, *target: str) -> bool:
         grant = partial(allow_extra_operation, self._execution.run, type(action).kind())
-        return bool(self._take(self._execution.with_raised_limit(type(action), grant), action))
+        granted = self._execution.with_raised_limit(type(action), grant)
+        return bool(self._take(granted, action, *target))
 
-    def _take(self, granted: Run[Any], action: Action) -> bool | None:
-        """Take the action. Return whether it changes anything, or None if it is rejected."""
-        execution, requests = self._execution, self._execution.kubectl_calls
-        if why_not_enabled(granted.model, granted.state, action) is not None:
-            requests.unchanged += 1
-            note_call(execution.gaps, f"there was nothing to change when {action.sentence()}")
-            return False
-        note_call(execution.gaps, "")
-        execution.run, earlier = granted, _pending_error_responses(granted)
-        earlier_programs = set(self._plane.processes[KUBECTL].running)
-        execution.advance(action)
-        errors = _terminal_error_responses(execution.run.observed)
-        if self._plane.infrastructure is not None:
-            errors += self._wait_for_responses(earlier_programs)
-        warn_of_untimed_webhooks(execution.machine, self._plane)
-        errors += _pending_error_responses(execution.run)
-        response = next((each for each in errors if each not in earlier), None)
-        is_outage = response is not None and self._is_outage(response)
-        if response is None or is_outage or execution.expected_rejections is not None:
-            requests.accepted += 1
-        if response is None:
-            return True
-        message = f"{action.sentence()}: {response.code} {response.reason}: {response.message}"
-        if execution.expected_rejections is not None:
-            execution.expected_rejections.append(message)
-        elif is_outage:
-            report_failed_call(REJECTED_CALL, execution.run.state, action, response)
-            note_call(execution.gaps, f"a request failed: {message}")
-        else:
-            requests.rejected[message] += 1
-            report_failed_call(REJECTED_CALL, execution.run.state, action, response)
-            warnings.warn(RejectedRequestWarning(f"rejected: {message}"), stacklevel=5)
-        return None
+    def _take(self, granted: Run[Any], action: Action, *target: str) -> bool | None:
+        """Return whether the action changes anything, or None if it is rejected.
 
-    def _is_outage(self, response: Response) -> bool:
-        """Return whether an error is that of an impaired control plane, and not of the request."""
-        return self._plane.infrastructure is not None and is_outage_response(response)
+        ``target`` is the kind and key of the object that it needs, if any.
+        """
+        result = perform_operation(self._execution, granted, action)
+        if result is False and target and self._plane.stored_object(*target) is None:
+            fail_call(self._execution, not_found(*target))
+        return result
 
-    def _wait_for_responses(self, earlier_programs: set[int]) -> list[Response]:
-        """Take steps until the control plane has answered a new operation. Return its errors."""
-        execution, errors = self._execution, list[Response]()
-        model, turn = execution.run.model, execution.schedule.turn_of(KUBECTL)
-        programs = self._plane.processes[KUBECTL].running.keys() - earlier_programs
-
-        def is_waiting(state: Any) -> bool:
-            return not programs.isdisjoint(control_plane_of(state).processes[KUBECTL].running)
-
-        if not is_waiting(execution.run.state):
-            return errors
-        seconds = MAX_REQUESTS_PER_OPERATION * topology_of(self._plane).request_timeout
-        for step in chain(_steps_without_time(execution.run), execution.schedule.run_for(seconds)):
-            if model.why_not(execution.run.state, step) is not None:
-                continue
-            if step == turn:
-                errors += _terminal_error_responses(model.step(execution.run.state, step).observed)
-            execution.advance(step, as_is=True)
-            if not is_waiting(execution.run.state):
-                break
-        return errors
+    def _delete(self, edit: ObjectDeletion) -> bool:
+        execution = self._execution
+        deletions = self._plane.config.deletions
+        if edit not in deletions:
+            deletions += (edit,)
+        action = DeleteMatching(deletions.index(edit), edit.name, edit.summary())
+        grant = partial(allow_extra_operation, execution.run, action.kind(), deletions=deletions)
+        granted = execution.with_raised_limit(edit, grant)
+        return bool(self._take(granted, action, edit.kind, edit.name))
 
     def _apply(self, manifest: AppliedManifest, batch: tuple[AppliedManifest, ...]) -> bool | None:
         obj, plane = manifest.obj, self._plane
         if is_placeholder(plane.stored_object(obj.kind, key_of(obj))) and not is_placeholder(obj):
             self._perform(DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
+        if obj.kind.endswith("WebhookConfiguration"):
+            manifest = with_webhook_backends(self._execution, manifest)
         if not isinstance(obj, Node):
             return self._take(*grant_apply(self._execution, manifest, batch))
         if (machine := plane.machines.get(obj.metadata.name)) is None:
@@ -524,7 +600,9 @@ class Kubectl:
             return with_parts_for_edits(granted, is_new=not is_watched)
 
         action = PatchObject(patches.index(edit), edit.name, edit.summary())
-        return bool(self._take(execution.with_raised_limit(edit, grant), action))
+        return bool(
+            self._take(execution.with_raised_limit(edit, grant), action, edit.kind, edit.name)
+        )
 
     def _run_node_operation(self, request: Action, wait: bool) -> NodeOperationResult:
         self._execution.needs_whole_cluster("waits for all pods to leave a node")
@@ -536,6 +614,8 @@ class Kubectl:
         started = self._plane.node_operations[earlier:]
         result = wait_for_operations(self._execution, type(request).kind(), started)
         self._execution.note_read()
+        if not result:
+            self._execution.kubectl_error = Response(0, "Blocked", result.reason)
         if pods := tuple(self._plane.stored_object("Pod", key) for key in result.blocked_pods):
             report_failed_call(BLOCKED_DRAIN, self._execution.run.state, objects=pods)
             self._execution.has_seen_blocked_drain |= is_result_used(users_frame())
@@ -621,7 +701,10 @@ def _dropped_fields(edit: ObjectPatch) -> Iterator[str]:
         writes = (e for e in bodies[0] if isinstance(e, dict) and e.get("op") in ("add", "replace"))
         bodies = [_nested(str(e.get("path")).split("/")[1:], e.get("value")) for e in writes]
     for body in (each for each in bodies if isinstance(each, dict)):
-        if row.has_status and "status" in body:
+        if edit.subresource == "status":
+            if "spec" in body:
+                yield "spec has no effect in a patch of the status subresource"
+        elif row.has_status and "status" in body:
             yield "status has no effect, because only the status subresource changes it"
         struct = struct_name_of_kind(row)
         for cause in validate_against_openapi(body, struct, strict=False) if struct else ():
@@ -634,40 +717,3 @@ def _nested(path: Sequence[str], value: Any) -> Any:
     for part in reversed(path):
         value = [value] if part == "-" or part.isdecimal() else {part: value}
     return value
-
-
-def _terminal_error_responses(observed: Iterable[Observation]) -> list[Response]:
-    """Return the responses that end an operation. kubectl retries conflicts and evictions."""
-    return [
-        seen.response
-        for seen in observed
-        if isinstance(seen, Answered)
-        and seen.process == KUBECTL
-        and not (seen.response.ok or seen.response.code == 409 or isinstance(seen.request, Evict))
-        and not (isinstance(seen.request, Get) and seen.response.code == 404)
-    ]
-
-
-def _pending_error_responses(run: Run[Any]) -> list[Response]:
-    """Return the errors that kubectl's requests will get once a replicated etcd has answered."""
-    return _terminal_error_responses(_try_without_time(run).observed)
-
-
-def _steps_without_time(run: Run[Any]) -> tuple[Action, ...]:
-    """Return the steps in which a replicated etcd answers kubectl, if it does at once."""
-    plane = control_plane_of(run.state)
-    if plane is run.state or not plane.processes[KUBECTL].running:
-        return ()
-    from wavetank.model.assembled.full import WorkOff
-    from wavetank.model.etcd.quiescence import Replicate  # slow to import
-
-    return Replicate(), WorkOff(KUBECTL)
-
-
-def _try_without_time(run: Run[Any]) -> Transition[Any]:
-    """Return how far kubectl's requests get in a replicated etcd before any time passes."""
-    done = Transition(run.state)
-    for action in _steps_without_time(run):
-        if run.model.why_not(done.state, action) is None:
-            done = run.model.step(done.state, action).preceded_by(*done.observed)
-    return done

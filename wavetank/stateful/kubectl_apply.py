@@ -17,12 +17,18 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.documents import split_documents
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.initial_objects import as_initial_object
+from wavetank.manifests.inventory.machine_cluster import webhook_services
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import origin_of, record_origins
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.manifests.repository.whole_input import require_whole_input
 from wavetank.manifests.secret_values import SecretValues, sharing_secrets
 from wavetank.manifests.written import source_documents
+from wavetank.model.api.meta import with_annotation
+from wavetank.model.apiserver.admission.simulated_webhooks import (
+    BEHAVIOUR_ANNOTATION_PREFIX,
+    IN_CLUSTER,
+)
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import WrittenManifest
 from wavetank.model.cluster.initial_state import needs_more_informers
@@ -31,6 +37,7 @@ from wavetank.model.cluster.users import Apply, configured_objects_by_name
 from wavetank.model.stated_fields import is_stated
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.kubectl_assumptions import warn_of_assumption
 from wavetank.stateful.options.paths import applied_path
 
 
@@ -102,6 +109,31 @@ def _read_objects(
     if is_file:
         record_origins((each.obj for each in applied), manifests)
     return applied
+
+
+def with_webhook_backends(execution: Execution[Any], manifest: AppliedManifest) -> AppliedManifest:
+    """Make each applied webhook without a declared behaviour depend on its Service's pods.
+
+    A Service that the initial webhooks assume to work still does.
+    """
+    assumed = {
+        service
+        for each in control_plane_of(execution.run.state).config.objects
+        for name, service in webhook_services(each)
+        if BEHAVIOUR_ANNOTATION_PREFIX + name not in each.metadata.annotations
+    }
+    obj = manifest.obj
+    for name, service in webhook_services(obj):
+        annotation = BEHAVIOUR_ANNOTATION_PREFIX + name
+        if annotation in obj.metadata.annotations or service in assumed:
+            continue
+        if service == "/":
+            warn_of_assumption(execution, f"webhook {name} has a URL, and allows every request")
+        else:
+            obj = with_annotation(obj, annotation, IN_CLUSTER)
+    source = json.loads(manifest.json)
+    source["metadata"]["annotations"] = dict(obj.metadata.annotations)
+    return manifest if obj is manifest.obj else AppliedManifest(obj, written_json(obj, source))
 
 
 def grant_apply(

@@ -120,6 +120,11 @@ def as_registered(node: Node, like: Node) -> Node:
     return Node(evolve(meta, labels=labels), node.spec, evolve(status, allocatable=allocatable))
 
 
+def stall_seconds(plane: ControlPlane) -> int:
+    """Return the time without progress after which an operation counts as blocked."""
+    return MAX_STALL_SECONDS + rounds_for_slow_containers(plane) * SECONDS_PER_ROUND
+
+
 def wait_for_operations(
     execution: Execution[Any], call: str, started: tuple[NodeOperation, ...]
 ) -> NodeOperationResult:
@@ -134,8 +139,7 @@ def wait_for_operations(
     while (pending := remaining()) and pending != before:
         before, plane = pending, control_plane_of(execution.run.state)
         waits = (each.due - plane.clock for each in pending if each.due is not None)
-        stall = MAX_STALL_SECONDS + rounds_for_slow_containers(plane) * SECONDS_PER_ROUND
-        for action in execution.schedule.run_for(max((0, *waits)) + stall):
+        for action in execution.schedule.run_for(max((0, *waits)) + stall_seconds(plane)):
             execution.advance(action, as_is=True)
             if remaining() != before:
                 break

@@ -144,7 +144,7 @@ def with_in_cluster_webhooks(config: KubeConfig) -> tuple[KubeConfig, list[str]]
     objects, notes = [], []
     obj: Any
     for obj in config.objects:
-        for name, service in _webhook_services(obj):
+        for name, service in webhook_services(obj):
             key, annotations = BEHAVIOUR_ANNOTATION_PREFIX + name, obj.metadata.annotations
             if key in annotations:
                 continue
@@ -156,7 +156,7 @@ def with_in_cluster_webhooks(config: KubeConfig) -> tuple[KubeConfig, list[str]]
     return evolve(config, objects=tuple(objects)), notes
 
 
-def _webhook_services(obj: Any) -> Iterator[tuple[str, str]]:
+def webhook_services(obj: Any) -> Iterator[tuple[str, str]]:
     """Yield the name of each webhook that the object configures, and the key of its Service."""
     if obj.kind.endswith("WebhookConfiguration"):
         for _, hook in enumerate_list_field(obj.rest, "webhooks"):

@@ -12,6 +12,7 @@ from wavetank.manifests.inventory.workloads import (
     with_annotation,
 )
 from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import RuntimeClass
@@ -112,6 +113,16 @@ def find_external_dependencies(objects: Sequence[Any]) -> tuple[str, ...]:
     needed = {each.name for pod in pods for each in config_references(pod)}
     needed |= {f"ReadinessGate {each}" for pod in pods for each in readiness_gate_types(pod)}
     return tuple(sorted(needed - set(map(kind_and_key_of, objects))))
+
+
+def namespaces_and_accounts_of(objects: Sequence[Any]) -> set[tuple[str, str]]:
+    """Return the kinds and keys of those that the objects need, except any cluster's own."""
+    namespaces = {each.metadata.namespace for each in objects} - {"", *SYSTEM_NAMESPACES}
+    named = {("Namespace", each) for each in namespaces}
+    for pod in representative_pods(objects):
+        if (account := pod.spec.rest.get("serviceAccountName") or "default") != "default":
+            named.add(("ServiceAccount", f"{pod.metadata.namespace}/{account}"))
+    return named
 
 
 RequiredEntries = dict[tuple[str, str], set[str]]

@@ -28,6 +28,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
 from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.model.api.field_hints import add_field_hint
+from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter, ControlPlaneMeter
@@ -120,17 +121,19 @@ class KubectlCallStats:
       number that had nothing to change.
     - ``rejected``: how often each other one was rejected, by its message.
     - ``unmodelled``: the ignored fields and unread hooks of the objects that they wrote.
+    - ``has_read_error``: whether the test has read ``last_error``, and so expects rejections.
     """
 
     accepted: int = 0
     unchanged: int = 0
     rejected: Counter[str] = field(factory=Counter)
     unmodelled: frozenset[Unmodelled] = frozenset()
+    has_read_error: bool = False
 
     @property
     def are_all_rejected(self) -> bool:
         """Whether the API server rejected requests, and accepted none."""
-        return bool(self.rejected) and not self.accepted
+        return bool(self.rejected) and not (self.accepted or self.has_read_error)
 
     def add(self, other: KubectlCallStats) -> None:
         """Add another run's calls."""
@@ -138,6 +141,7 @@ class KubectlCallStats:
         self.unchanged += other.unchanged
         self.rejected += other.rejected
         self.unmodelled |= other.unmodelled
+        self.has_read_error |= other.has_read_error
 
     def describe_rejections(self) -> str:
         """Return the reason for failing a test all of whose requests were rejected."""
@@ -176,6 +180,7 @@ class Execution(Generic[W]):
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``raft_schedule``: that of a machine of ``raft`` or ``etcd``.
     - ``refusal``: the last call of ``take`` or ``inject`` that returned False.
+    - ``kubectl_error``: why the last call of ``kubectl`` has failed, or None.
     - ``rule_run``: the user's rule that is running, unless it is atomic.
     - ``called_rules``: the names of the user's rules that have been called.
     - ``lists_places``: whether the log of each call lists the places inside it.
@@ -224,6 +229,7 @@ class Execution(Generic[W]):
         self.on_last_injection: Callable[[], None] = lambda: None
         self.built_in_attributes: set[str] = set()
         self.expected_rejections: list[str] | None = None
+        self.kubectl_error: Response | None = None
         self.secret_redactor = SecretRedactor()
         # For the summary, and for the limit on waits.
         self.kubectl_calls, self.failed_waits = KubectlCallStats(), Counter[str]()
@@ -481,13 +487,13 @@ class Execution(Generic[W]):
             if schedule is not None:
                 schedule.before_time_passes = None
 
-    def take_injected_fault(self, fault: Action) -> None:
-        """Take a fault between two calls of a rule, whose records may not be up to date yet."""
+    def advance_within_call(self, action: Action) -> None:
+        """Take a fault or a further step of a call. The rule's records may not be up to date."""
         status = self._checks
         if status is CheckStatus.DUE:
             self._checks = CheckStatus.STALE
-        self.advance(fault, as_is=True)
-        # The fault adds no check: the rule may have recorded what its next call is about to do.
+        self.advance(action, as_is=True)
+        # The step adds no check: the rule may have recorded what its next call is about to do.
         self._checks = status
         self._mark_stale()
 

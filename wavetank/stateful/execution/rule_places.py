@@ -59,7 +59,7 @@ class PlaceList:
 
     def note_end_of_call(self, seconds: int) -> None:
         """Add the last second of a call that has waited that long."""
-        if self._last_wait is not None:
+        if self._last_wait is not None and seconds:
             place, state = self._last_wait
             self.found.setdefault(evolve(place, second=seconds - 1), [*self._faults_in(state)])
         self._last_wait = None

@@ -177,7 +177,7 @@ class RuleRun:
             with self._in_call(name, site) as call:
                 place = call.place(When.BEFORE)
                 while (fault := self._visit(place)) is not None:
-                    self._execution.take_injected_fault(fault)
+                    self._execution.advance_within_call(fault)
                 yield
         except Exception as error:
             if self._options.is_procedure and self._is_violation(error):

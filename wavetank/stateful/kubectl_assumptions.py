@@ -1,0 +1,49 @@
+"""Warns of what admission assumes about the objects that a test writes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.manifests.inventory.placeholders import namespaces_and_accounts_of
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.apiserver.admission.config import POLICY_KIND, default_cluster_admission
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.support.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
+
+
+def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> None:
+    """Warn of each undefined Namespace or ServiceAccount that only these objects name.
+
+    Also warn of each admission policy that could not judge them.
+    """
+    plane = control_plane_of(execution.run.state)
+    named = namespaces_and_accounts_of(written) - set(plane.known_missing)
+    if assumed := {each for each in named if plane.stored_object(*each) is None}:
+        assumed -= namespaces_and_accounts_of(
+            (*plane.config.objects, *(plane.config.running or ()))
+        )
+    for kind, key in sorted(assumed):
+        warn_of_assumption(
+            execution,
+            f"a kubectl call names {kind} {key}, which is not in the manifests and is assumed to "
+            "exist; correct the name, or define it",
+        )
+    rules = default_cluster_admission().rules
+    for policy in plane.stored_objects(POLICY_KIND):
+        title = f"{POLICY_KIND} {key_of(policy)}"
+        for _, validation in enumerate_list_field(policy.spec.rest, "validations"):
+            if rules is None:
+                warn_of_assumption(execution, f"{title} is not enforced; install wavetank[cel]")
+            elif not rules.understands(expression := validation.get("expression", "")):
+                warn_of_assumption(execution, f"{title}: {expression!r:.80} is not evaluated")
+
+
+def warn_of_assumption(execution: Execution[Any], cause: str) -> None:
+    """Warn a plain test at once, because the assumption may be why it fails."""
+    if is_plain_test(execution.machine):
+        warn_at_test(type(execution.machine), cause)
+    else:
+        warn_if_test_passes(execution.machine, cause)

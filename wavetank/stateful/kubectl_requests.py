@@ -1,0 +1,180 @@
+"""Takes a ``kubectl`` call to its response, and records why it has failed."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.traces.objects_read import REJECTED_CALL, report_failed_call
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.apiserver.requests import Response
+from wavetank.model.client.observed import Answered
+from wavetank.model.client.process import RunningProgram
+from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.control_plane_health import is_outage_response
+from wavetank.model.cluster.hosts import topology_of
+from wavetank.model.cluster.process_actions import Send
+from wavetank.model.cluster.servers import etcd_catch_up_actions
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
+from wavetank.model.interface import Action, Observation
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
+from wavetank.stateful.support.pass_warnings import note_call
+from wavetank.stateful.support.user_source import users_frame
+
+MAX_REQUESTS_PER_OPERATION = 4
+"""The number of request timeouts after which a call stops waiting for its operation."""
+
+TIMED_OUT = Response(504, "Timeout", "the request timed out")
+
+_RETRYABLE_CODES = (409, 429)
+"""A conflict and a refused eviction depend on the moment, and are no mistakes in the request."""
+
+_ADMISSION_KINDS = frozenset(
+    {
+        *("Namespace", "ServiceAccount", "LimitRange", "ResourceQuota", "CustomResourceDefinition"),
+        *("PriorityClass", "RuntimeClass", "StorageClass", "IngressClass"),
+        *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+        *("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"),
+    }
+)
+"""The kinds that admission reads from the watch cache. A policy's parameters can be of any kind."""
+
+
+class RejectedRequestWarning(UserWarning):
+    """The API server rejected a ``kubectl`` call. The text has its message."""
+
+
+def perform_operation(execution: Execution[Any], granted: Run[Any], action: Action) -> bool | None:
+    """Take a user operation. Return whether it changes anything, or None if it is rejected."""
+    execution.kubectl_error = None
+    if why_not_enabled(granted.model, granted.state, action) is not None:
+        execution.kubectl_calls.unchanged += 1
+        note_call(execution.gaps, f"there was nothing to change when {action.sentence()}")
+        return False
+    execution.run = granted
+    earlier = _programs_in(granted.state)
+    execution.advance(action)
+    response = _last_response(execution.run.observed)
+    for name in _programs_in(execution.run.state).keys() - earlier:
+        response = _wait_for_response(execution, name)
+    warn_of_untimed_webhooks(execution.machine, control_plane_of(execution.run.state))
+    if not response.ok:
+        _note_rejection(execution, action, response)
+        return None
+    note_call(execution.gaps, "")
+    execution.kubectl_calls.accepted += 1
+    if response.obj is not None:
+        _inform_admission(execution, response.obj.kind)
+    return True
+
+
+def fail_call(execution: Execution[Any], error: Response) -> bool:
+    """Record an error that kubectl finds itself, and return the call's result."""
+    execution.kubectl_error = error
+    if execution.expected_rejections is not None:
+        execution.expected_rejections.append(error.message)
+    else:
+        note_call(execution.gaps, error.message)
+    return False
+
+
+def _note_rejection(execution: Execution[Any], action: Action, response: Response) -> None:
+    execution.kubectl_error = response
+    calls = execution.kubectl_calls
+    message = f"{action.sentence()}: {response.code} {response.reason}: {response.message}"
+    if execution.expected_rejections is not None:
+        calls.accepted += 1
+        execution.expected_rejections.append(message)
+        return
+    report_failed_call(REJECTED_CALL, execution.run.state, action, response)
+    is_timed = control_plane_of(execution.run.state).infrastructure is not None
+    if is_timed and is_outage_response(response):
+        calls.accepted += 1
+        note_call(execution.gaps, "")
+    elif response.code in _RETRYABLE_CODES:
+        calls.accepted += 1
+        note_call(execution.gaps, f"a request failed: {message}")
+    else:
+        calls.rejected[message] += 1
+        note_call(execution.gaps, "")
+        frame = users_frame()
+        warnings.warn_explicit(
+            f"rejected: {message}",
+            RejectedRequestWarning,
+            frame.f_code.co_filename,
+            frame.f_lineno,
+            frame.f_globals.get("__name__", ""),
+            frame.f_globals.setdefault("__warningregistry__", {}),
+        )
+
+
+def _programs_in(state: Any) -> dict[str, RunningProgram]:
+    """Return kubectl's commands by name. The evictions of a drain go on after its call."""
+    programs = control_plane_of(state).processes[KUBECTL].running.values()
+    return {each.name: each for each in programs if each.beside}
+
+
+def _last_response(observed: Iterable[Observation], request: object = None) -> Response:
+    """Return kubectl's last response, to this request if given. It has retried earlier errors."""
+    responses = [
+        each.response
+        for each in observed
+        if isinstance(each, Answered)
+        and each.process == KUBECTL
+        and request in (None, each.request)
+    ]
+    return responses[-1] if responses else Response()
+
+
+def _wait_for_response(execution: Execution[Any], name: str) -> Response:
+    """Take steps until kubectl's command of this name has ended, and return its last response."""
+    model = execution.run.model
+    for step in _steps_of_request(execution, name):
+        before = execution.run.state
+        if model.why_not(before, step) is not None:
+            continue
+        if control_plane_of(before).etcd is None and isinstance(step, Send):
+            execution.advance_within_call(step)
+        else:
+            execution.advance(step, as_is=True)
+        if name in _programs_in(execution.run.state):
+            continue
+        for _, transition in model.transitions(before, step):
+            if name not in _programs_in(transition.state):
+                return _last_response(transition.observed, _programs_in(before)[name].request)
+            before = transition.state
+    return TIMED_OUT
+
+
+def _steps_of_request(execution: Execution[Any], name: str) -> Iterator[Action]:
+    """Yield the steps that answer a command at once if they can, and then let time pass."""
+    plane = control_plane_of(execution.run.state)
+    if plane.etcd is None:
+        send = Send(KUBECTL, name)
+        while execution.run.model.why_not(execution.run.state, send) is None:
+            fault = execution.rule_run and execution.rule_run.before_time_passes(0)
+            yield fault if isinstance(fault, Action) else send
+    else:
+        from wavetank.model.assembled.full import WorkOff
+        from wavetank.model.etcd.quiescence import Replicate  # slow to import
+
+        yield from (Replicate(), WorkOff(KUBECTL))
+    timeout = 0 if plane.infrastructure is None else topology_of(plane).request_timeout
+    yield from execution.schedule.run_for(MAX_REQUESTS_PER_OPERATION * timeout)
+
+
+def _inform_admission(execution: Execution[Any], kind: str) -> None:
+    """Let admission see a write that configures it, as it does before kubectl can start again."""
+    plane = control_plane_of(execution.run.state)
+    if kind not in _ADMISSION_KINDS and not plane.stored_objects("ValidatingAdmissionPolicy"):
+        return
+    server = plane.connections[KUBECTL]
+    while step := next(etcd_catch_up_actions(control_plane_of(execution.run.state), server), None):
+        execution.advance_within_call(step)
+    if kind == "ResourceQuota":  # admission reads the status that this controller writes
+        turn = execution.schedule.turn_of(RESOURCE_QUOTA_CONTROLLER.name)
+        if why_not_enabled(execution.run.model, execution.run.state, turn) is None:
+            execution.advance_within_call(turn)

@@ -1,0 +1,147 @@
+"""``kubectl rollout status`` and ``undo``.
+
+Follows rollout_status.go and rollback.go in kubectl/pkg/polymorphichelpers. An error of kubectl
+itself has the code 0.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.api.kinds import kind_by_name
+from wavetank.model.api.meta import condition, key_of, objects_controlled_by, with_annotation
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.apiserver.custom_resources import struct_name_of_kind
+from wavetank.model.apiserver.errors import not_found
+from wavetank.model.apiserver.requests import Response
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.cluster.kubectl_apply import three_way_patch
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
+from wavetank.model.controllers.new_replica_set import (
+    ROLLBACK_TO_ANNOTATION,
+    apply_rollback_annotation,
+    revision_of,
+)
+from wavetank.model.controllers.revisions import template_from_patch
+from wavetank.model.evolve import evolve
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.node_operations import stall_seconds
+
+STILL_WAITING = "Timeout"
+"""The reason of a rollout that has neither finished nor failed."""
+
+
+def wait_for_rollout(
+    execution: Execution[Any], kind: str, key: str, timeout: int | None
+) -> Response | None:
+    """Run fairly until a rollout has ended or stalled, and return its error or None."""
+
+    def present_error() -> Response | None:
+        return _rollout_error(control_plane_of(execution.run.state), kind, key)
+
+    def has_ended() -> bool:
+        return (error := present_error()) is None or error.reason != STILL_WAITING
+
+    if timeout is not None:
+        execution.run_until(has_ended, execution.clock + timeout)
+        return present_error()
+    seen = set()
+    while not has_ended() and present_error() not in seen:
+        seen.add(present_error())
+        plane = control_plane_of(execution.run.state)
+        execution.run_until(lambda: present_error() not in seen, plane.clock + stall_seconds(plane))
+    return present_error()
+
+
+def _rollout_error(plane: ControlPlane, kind: str, key: str) -> Response | None:
+    """Return the error with which ``rollout status`` would end now, or None if it succeeds."""
+    workload = plane.stored_object(kind, key)
+    if workload is None:
+        return not_found(kind, key)
+    if kind != "Deployment" and workload.spec.update_strategy.type != "RollingUpdate":
+        return Response(0, "Unsupported", f"{kind} {key} has no RollingUpdate strategy")
+    if not is_observed(plane, kind, key):
+        return Response(0, STILL_WAITING, f"the controller has not seen the change of {kind} {key}")
+    if kind == "Deployment":
+        progress = condition(workload.status.conditions, "Progressing")
+        if progress is not None and progress.reason == "ProgressDeadlineExceeded":
+            return Response(0, progress.reason, f"{kind} {key} exceeded its progress deadline")
+    for state, count, wanted in _pod_counts(workload):
+        if count < wanted:
+            message = f"{count} of {wanted} pods of {kind} {key} are {state}"
+            return Response(0, STILL_WAITING, f"the rollout has not finished: {message}")
+    return None
+
+
+def is_observed(plane: ControlPlane, kind: str, key: str) -> bool:
+    """Return whether a workload's status is that of its present spec, if it exists."""
+    workload = plane.stored_object(kind, key)
+    return workload is None or workload.status.observed_generation >= workload.metadata.generation
+
+
+def _pod_counts(workload: Any) -> list[tuple[str, int, int]]:
+    """Return each state that kubectl waits for, the pods that are in it, and how many must be."""
+    spec = workload.spec
+    status = workload.status
+    if workload.kind == "DaemonSet":
+        return [
+            ("updated", status.updated_number_scheduled, status.desired_number_scheduled),
+            ("available", status.number_available, status.desired_number_scheduled),
+        ]
+    if workload.kind == "StatefulSet":
+        partition = getattr(spec.update_strategy.rolling_update, "partition", 0) or 0
+        return [
+            ("ready", status.ready_replicas, spec.replicas),
+            ("updated", status.updated_replicas, spec.replicas - partition),
+        ]
+    return [
+        ("updated", status.updated_replicas, max(spec.replicas, status.replicas)),
+        ("available", status.available_replicas, status.updated_replicas),
+    ]
+
+
+def paused_error(workload: Any) -> Response | None:
+    """Return kubectl's refusal to restart or roll back a paused Deployment, or None."""
+    if workload is None or not getattr(workload.spec, "paused", False):
+        return None
+    return Response(0, "Paused", f"Deployment {key_of(workload)} is paused; resume it first")
+
+
+def undo_patch(plane: ControlPlane, kind: str, key: str, revision: int) -> ObjectPatch | Response:
+    """Return the patch that restores a revision, or for 0 the previous one; or else the error."""
+    workload = plane.stored_object(kind, key)
+    if workload is None:
+        return not_found(kind, key)
+    is_deployment = kind == "Deployment"
+    records = plane.stored_objects("ReplicaSet" if is_deployment else "ControllerRevision")
+    owned: list[Any] = list(objects_controlled_by(records, workload.metadata.uid))
+    history = {revision_of(each) if is_deployment else each.revision: each for each in owned}
+    if not revision and len(history) > 1:
+        revision = sorted(history)[-2]
+    if revision not in history:
+        wanted = f"revision {revision}" if revision else "previous revision"
+        message = f"{kind} {key} has no {wanted}; its revisions are {sorted(history)}"
+        return Response(0, "RevisionNotFound", message)
+    if is_deployment:
+        marked = with_annotation(workload, ROLLBACK_TO_ANNOTATION, str(revision))
+        restored = apply_rollback_annotation(marked, owned)
+    else:
+        template = template_from_patch(history[revision].data)
+        restored = evolve(workload, spec=evolve(workload.spec, template=template))
+    live = _without_load(workload)
+    struct = struct_name_of_kind(kind_by_name(kind))
+    body = three_way_patch(live, _without_load(restored), live, struct)
+    return paused_error(workload) or ObjectPatch(kind, key, body, "strategic")
+
+
+def _without_load(workload: Any) -> dict[str, Any]:
+    """Return a workload's JSON without the annotations of ``set_load``, which no undo changes."""
+    data = encode_object(workload)
+    data["metadata"]["annotations"] = {
+        name: value
+        for name, value in workload.metadata.annotations.items()
+        if not name.startswith(LOAD_ANNOTATION_PREFIX)
+    }
+    return data
