@@ -211,6 +211,8 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.rare_user_operations import TaintNode as TaintNode
     from wavetank.model.cluster.rare_user_operations import UntaintNode as UntaintNode
     from wavetank.model.cluster.rare_user_operations import LabelNode as LabelNode
+    from wavetank.model.cluster.traffic import AskFromOutside as AskFromOutside
+    from wavetank.model.cluster.service_calls import CallService as CallService
     from wavetank.model.cluster.failures import CrashNode as CrashNode
     from wavetank.model.cluster.failures import CutNode as CutNode
     from wavetank.model.cluster.failures import HealNode as HealNode

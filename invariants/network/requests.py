@@ -40,15 +40,20 @@ PodUidsByService = FrozenMap[str, frozenset[str]]
 def _add_selected_pods(
     members: PodUidsByService, services: Iterable[Service], pods: Sequence[Pod]
 ) -> PodUidsByService:
-    """Return ``members`` extended with the ``pods`` that these Services select."""
+    """Return ``members`` extended with the ``pods`` that these Services select.
+
+    The endpoints of a Service without a selector are the user's, and may name any pod.
+    """
     for service in services:
         selector = dict(service.spec.selector).items()
         uids = {
             pod.metadata.uid
             for pod in pods
-            if selector
-            and pod.metadata.namespace == service.metadata.namespace
-            and selector <= dict(pod.metadata.labels).items()
+            if not selector
+            or (
+                pod.metadata.namespace == service.metadata.namespace
+                and selector <= dict(pod.metadata.labels).items()
+            )
         }
         known = members.get(key_of(service), frozenset())
         if not uids <= known:

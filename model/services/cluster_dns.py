@@ -60,9 +60,11 @@ def resolve_dns_name(view: View, name: str, namespace: Namespace = "default") ->
 
     ``web`` resolves in the pod's namespace, and ``web.other`` in the namespace ``other``.
     """
-    short = name.rstrip(".").removesuffix(SERVICE_DNS_SUFFIX)
-    for each in (short, f"{short}.{namespace}"):
-        labels = each.removesuffix(".svc").split(".")
+    name = name.rstrip(".")
+    short = name.removesuffix(SERVICE_DNS_SUFFIX)
+    is_qualified = short != name
+    for each in (short,) if is_qualified else (name.removesuffix(".svc"), f"{name}.{namespace}"):
+        labels = each.split(".")
         if len(labels) > 1 and (found := _service_records(view, labels)) is not None:
             return found
     return None

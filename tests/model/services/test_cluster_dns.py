@@ -52,6 +52,8 @@ def test_service_resolves_to_its_cluster_ip_regardless_of_endpoints() -> None:
         assert resolve_dns_name(known, name) == DnsRecords(("10.96.0.7",))
     assert resolve_dns_name(known, "db", namespace="other") is None
     assert resolve_dns_name(known, "db-0.db") is None
+    assert resolve_dns_name(known, "db.svc.cluster.local") is None
+    assert resolve_dns_name(known, "db.default.svc.svc.cluster.local") is None
     assert resolve_dns_name(known, "_sql._tcp.db") == DnsRecords(
         places=(SrvRecord(5432, "db.default.svc.cluster.local"),)
     )
