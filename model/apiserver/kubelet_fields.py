@@ -103,6 +103,7 @@ def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> 
     app_statuses = status["containerStatuses"]
     for each in (*init_statuses, *app_statuses):
         each.setdefault("started", "running" in each.get("state", {}))
+    status.setdefault("observedGeneration", 1)
     start_time, phase = status["startTime"], status.get("phase")
     reported = {each.get("type"): each for each in value_at_path(status, "conditions", ())}
     ready = _build_condition("Ready", False, start_time) | reported.get("Ready", {})

@@ -34,11 +34,15 @@ from wavetank.model.kubelet.containers import KubeletMemory
 from wavetank.model.kubelet.resize import restore_allocation, with_container_statuses
 from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
 from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.host_ports import has_port_conflict, host_ports
 from wavetank.model.machines.machine import Machine, Sandbox, insufficient_resource, with_containers
 from wavetank.model.program import Program
 
 NODE_AFFINITY_REASON = "NodeAffinity"
 """Rejection reason for a pod whose node selector or affinity does not match the node."""
+
+NODE_PORTS_REASON = "NodePorts"
+"""Rejection reason for a pod that needs a host port which another pod has."""
 
 
 def admission_rejection_reason(machine: Machine, pod: Pod, node: Node) -> str | None:
@@ -73,12 +77,25 @@ def admit_new_pod(view: View, pod: Pod) -> Program[Effect, Any, str | None]:
     pod = restore_allocation(machine, pod)
     reason = admission_rejection_reason(machine, pod, cached_or_initial_node(view, machine))
     if not needs_live_recheck(reason):
-        return reason
+        return reason or _port_rejection_reason(view, machine, pod)
     live: Response = yield Get(Node.kind, machine.name)
     if not live.ok:
         return reason
     machine = _reserve_for_static_pods((yield InspectMachine()), pod)
-    return admission_rejection_reason(machine, pod, live.obj)
+    reason = admission_rejection_reason(machine, pod, live.obj)
+    return reason or _port_rejection_reason(view, machine, pod)
+
+
+def _port_rejection_reason(view: View, machine: Machine, pod: Pod) -> str | None:
+    """Return ``NodePorts`` if an admitted pod that has not ended holds one of its host ports."""
+    if not (wanted := host_ports(pod)):
+        return None
+    for other in (*machine.static, *view.list(Pod)):
+        sandbox = machine.pods.get(other.metadata.uid)
+        is_running = sandbox is not None and sandbox.state != "stopped" and not is_terminal(other)
+        if is_running and has_port_conflict(wanted, host_ports(other)):
+            return NODE_PORTS_REASON
+    return None
 
 
 def _reserve_for_static_pods(machine: Machine, pod: Pod) -> Machine:

@@ -12,6 +12,11 @@ from functools import lru_cache
 
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.machines.environment import (
+    ConfigMapData,
+    container_environment,
+    expand_references,
+)
 
 INVALID_IMAGE, CONFIG_ERROR = "InvalidImageName", "CreateContainerConfigError"
 
@@ -53,3 +58,13 @@ def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:
         nested_object(container.rest, "securityContext")
     )
     return context.get("runAsNonRoot") is True and context.get("runAsUser") == 0
+
+
+def has_invalid_sub_path(container: Container, config_maps: ConfigMapData) -> bool:
+    """Return whether a ``subPathExpr`` leaves its volume (``makeMounts``, kubelet_pods.go)."""
+    paths = (
+        expand_references(mount["subPathExpr"], container_environment(container, config_maps))
+        for mount in container.rest.get("volumeMounts") or ()
+        if mount.get("subPathExpr")
+    )
+    return any(path.startswith("/") or ".." in path.split("/") for path in paths)

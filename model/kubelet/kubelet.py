@@ -176,6 +176,7 @@ def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
         yield Create(machine.node)
         return Reconciled(HEARTBEAT_SECONDS)
     updated = node if pressures is None else with_pressure_conditions(node, pressures, view.now)
+    updated = _with_extended_resources(updated, machine.node)
     if machine.attaches:
         machine = yield InspectMachine()
         updated = with_volumes_in_use(
@@ -187,6 +188,22 @@ def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
     if updated != node:
         yield view.update_status(updated)
     return Reconciled(HEARTBEAT_SECONDS)
+
+
+def _with_extended_resources(node: Node, registered: Node) -> Node:
+    """Make the extended resources that a client has written to ``capacity`` allocatable.
+
+    Models ``MachineInfo`` (pkg/kubelet/nodestatus/setters.go).
+    """
+    advertised = {
+        name: amount
+        for name, amount in node.status.capacity.items()
+        if "/" in name and amount != registered.status.capacity.get(name)
+    }
+    if not advertised:
+        return node
+    allocatable = node.status.allocatable.update(advertised)
+    return evolve(node, status=evolve(node.status, allocatable=allocatable))
 
 
 def sync_pod(view: View, key: str) -> Program[Effect, Any, Reconciled | None]:

@@ -22,6 +22,7 @@ from wavetank.model.kubelet.container_scripts import ignores_sigterm
 from wavetank.model.kubelet.container_validation import (
     CONFIG_ERROR,
     INVALID_IMAGE,
+    has_invalid_sub_path,
     is_valid_image_name,
     violates_run_as_non_root,
 )
@@ -208,6 +209,8 @@ def resolve_start_prerequisites(
             blocked_by[run.name] = f"CreateContainerConfigError: {resolved.missing}"
         elif violates_run_as_non_root(pod.spec, container):
             blocked_by[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
+        elif has_invalid_sub_path(container, resolved.config_maps):
+            blocked_by[run.name] = f"{CONFIG_ERROR}: subPathExpr must not be absolute or contain .."
     return StartPrerequisites(
         mounted, FrozenMap(env_versions), FrozenMap(blocked_by), FrozenMap(config_maps)
     )

@@ -112,6 +112,8 @@ def generate_api_pod_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
         container_statuses=_container_statuses(pod.spec.containers, runs, default_reason),
         init_container_statuses=_container_statuses(pod.spec.init_containers, runs, default_reason),
     )
+    if pod.metadata.generation > 1:  # the first is derived when the pod is rendered
+        status = evolve(status, rest=status.rest.set("observedGeneration", pod.metadata.generation))
     return with_resize_status(status, pod, sandbox) if sandbox.resize else status
 
 

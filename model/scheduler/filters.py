@@ -14,12 +14,12 @@ from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.node import matches_required_node_affinity
 from wavetank.model.api.pod import ContainerPort, Pod
 from wavetank.model.api.selectors import Taint, find_untolerated_taint, node_affinity_matches
+from wavetank.model.machines.host_ports import has_port_conflict, host_ports
 from wavetank.model.scheduler.rejection import Refusal, unresolvable_rejection
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, host_ports, pod_requests
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, pod_requests
 
 UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
 NODE_AFFINITY_MISMATCH = unresolvable_rejection("node(s) didn't match Pod's node affinity/selector")
-WILDCARD_HOST_IPS = frozenset({"", "0.0.0.0"})
 
 
 def filter_node_unschedulable(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
@@ -73,12 +73,8 @@ def pre_filter_node_ports(pod: Pod) -> list[ContainerPort] | None:
 
 def filter_node_ports(pod: Pod, info: NodeInfo, wanted: Sequence[ContainerPort]) -> Refusal | None:
     """Filter: reject a node on which a requested host port is in use on an overlapping host IP."""
-    for other in info.ports:
-        for port in wanted:
-            if (port.host_port, port.protocol) == (other.host_port, other.protocol) and (
-                port.host_ip == other.host_ip or {port.host_ip, other.host_ip} & WILDCARD_HOST_IPS
-            ):
-                return Refusal(("node(s) didn't have free ports for the requested pod ports",))
+    if has_port_conflict(wanted, info.ports):
+        return Refusal(("node(s) didn't have free ports for the requested pod ports",))
     return None
 
 

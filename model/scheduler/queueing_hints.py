@@ -16,9 +16,10 @@ from wavetank.model.api.node import Node, matches_required_node_affinity
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import matches
 from wavetank.model.client.controller import WatchEvent
+from wavetank.model.machines.host_ports import host_ports
 from wavetank.model.scheduler.affinity_terms import pod_affinity_terms
 from wavetank.model.scheduler.filters import filter_node_ports, filter_node_resources_fit
-from wavetank.model.scheduler.snapshot import NodeInfo, host_ports, pod_requests
+from wavetank.model.scheduler.snapshot import NodeInfo, pod_requests
 
 STORAGE_KINDS = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
 

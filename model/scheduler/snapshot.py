@@ -35,7 +35,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.identity_cache import IdentityKey
-from wavetank.model.machines.container import containers_and_sidecars
+from wavetank.model.machines.host_ports import host_ports
 from wavetank.model.scheduler.affinity_terms import (
     NamespaceLabels,
     ResolvedAffinityTerm,
@@ -130,12 +130,6 @@ def incoming_pod_scoring_requests(pod: Pod) -> FrozenMap[str, int]:
         if spec.resources is None
         else _non_zero_requests(IdentityKey(spec), True)
     )
-
-
-def host_ports(pod: Pod) -> list[ContainerPort]:
-    """Return the host ports of the pod's containers and sidecars."""
-    running = containers_and_sidecars(pod.spec)
-    return [port for each in running for port in each.ports if port.host_port]
 
 
 @frozen

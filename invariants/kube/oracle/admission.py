@@ -68,7 +68,7 @@ def _is_rejected_by_kubelet(plane: ControlPlane, spec: PodSpec, namespace: str) 
     """
     return bool(spec.node_name) and any(
         (pod.spec.node_name, pod.metadata.namespace) == (spec.node_name, namespace)
-        and pod.status.reason.startswith(("OutOf", "NodeAffinity"))
+        and pod.status.reason.startswith(("OutOf", "NodeAffinity", "NodePorts"))
         and [each.image for each in pod.spec.containers] == [each.image for each in spec.containers]
         for pod in plane.objects("Pod")
     )

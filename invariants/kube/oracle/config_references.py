@@ -12,6 +12,8 @@ from typing import Any
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.environment import container_environment, expand_references
 
 ROOT_CA_CONFIG_MAP = "kube-root-ca.crt"
 """The ConfigMap that every namespace of a real cluster has."""
@@ -81,11 +83,28 @@ def has_volume_sources(plane: ControlPlane, namespace: str, spec: PodSpec) -> bo
 
 
 def has_env_sources(plane: ControlPlane, namespace: str, *containers: Container) -> bool:
-    """Return whether every object and key that the containers' environment requires exists."""
+    """Return whether every object and key that the containers' environment requires exists.
+
+    Its values must also be valid in each ``subPathExpr``.
+    """
+    if any(_has_escaping_mount(plane, namespace, each) for each in containers):
+        return False
     return all(
         _reference_resolves(plane, namespace, each, binary=False)
         for each in env_references(*containers)
     )
+
+
+def _has_escaping_mount(plane: ControlPlane, namespace: str, container: Container) -> bool:
+    """Return whether a ``subPathExpr`` becomes absolute, or goes up a folder."""
+    mounts = container.rest.get("volumeMounts") or ()
+    for expression in filter(None, (each.get("subPathExpr") for each in mounts)):
+        data = {each.metadata.name: each.data for each in plane.objects("ConfigMap", namespace)}
+        variables = container_environment(container, FrozenMap(data))
+        path = expand_references(expression, variables)
+        if path.startswith("/") or "/../" in f"/{path}/":
+            return True
+    return False
 
 
 def _reference_resolves(

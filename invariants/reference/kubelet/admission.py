@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from wavetank.invariants.feasibility.problem import matches_node_selection
+from wavetank.invariants.feasibility.problem import host_ports_of, matches_node_selection
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import is_static_pod
@@ -206,6 +206,13 @@ def _fits_on_machine(machine: Machine, pod: Pod) -> bool:
     return True
 
 
+def _is_host_port_taken(view: View, machine: Machine, pod: Pod) -> bool:
+    holders = {each.uid for each in _pods_holding_capacity(machine)} - {pod.metadata.uid}
+    others = (each for each in (*machine.static, *view.list(Pod)) if each.metadata.uid in holders)
+    taken = (port for each in others for port in host_ports_of(each.spec))
+    return any(port.clashes(wanted) for port in taken for wanted in host_ports_of(pod.spec))
+
+
 @transition(
     "kube",
     source="pkg/kubelet/lifecycle/predicate.go: generalFilter",
@@ -228,7 +235,8 @@ def kubelet_rejects_only_pods_that_do_not_fit(
     for event in observed:
         if not isinstance(event, PodRejected):
             continue
-        pod = view_for_pod_sync(before, event.node, event.pod).get(Pod, event.pod)
+        view = view_for_pod_sync(before, event.node, event.pod)
+        pod = view.get(Pod, event.pod)
         if pod is None or pod.metadata.uid != event.uid:
             continue
         if event.reason == "NodeAffinity":
@@ -238,6 +246,9 @@ def kubelet_rejects_only_pods_that_do_not_fit(
                     f"{event.sentence()}, although the node's labels match the pod's nodeSelector "
                     "and node affinity"
                 )
+        elif event.reason == "NodePorts":
+            if not _is_host_port_taken(view, before.machines[event.node], pod):
+                yield f"{event.sentence()}, although its host ports are free"
         elif event.reason == "NodeShutdown":
             if before.machines[event.node].shutdown_since is None:
                 yield f"{event.sentence()}, although the node is not shutting down"

@@ -31,7 +31,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Sandbox
 
-_KUBELET_STATUS_FIELDS = ("message", "resources", "allocatedResources")
+_KUBELET_STATUS_FIELDS = ("observedGeneration", "message", "resources", "allocatedResources")
 _KUBELET_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
 
 

@@ -33,6 +33,7 @@ FAILURE_REASONS = (
     "Evicted",
     "DeadlineExceeded",
     "NodeAffinity",
+    "NodePorts",
     "OutOf",
     "Terminated",
     "NodeShutdown",

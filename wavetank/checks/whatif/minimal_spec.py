@@ -20,7 +20,7 @@ from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.apiserver.admission.limit_ranger import effective_limits
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.snapshot import host_ports
+from wavetank.model.machines.host_ports import host_ports
 from wavetank.model.scheduler.storage import CSI_MIGRATED_VOLUME_TYPES
 from wavetank.model.scheduler.volumes import INLINE_DISK_SOURCES
 

@@ -29,6 +29,7 @@ from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Action
+from wavetank.model.machines.host_ports import host_ports
 from wavetank.model.scheduler.affinity import (
     ANTI_AFFINITY_MISMATCH,
     EXISTING_ANTI_AFFINITY_MISMATCH,
@@ -36,7 +37,7 @@ from wavetank.model.scheduler.affinity import (
     pre_filter_pod_affinity,
 )
 from wavetank.model.scheduler.filters import filter_node_ports
-from wavetank.model.scheduler.snapshot import host_ports, snapshot_of_objects
+from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.report.explanation.autoscalers import autoscaler_of
 from wavetank.report.explanation.budgets import explain_refused_eviction
 from wavetank.report.explanation.cascades import with_cascade

@@ -5,7 +5,7 @@ from __future__ import annotations
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.kubelet.admission import NODE_AFFINITY_REASON
+from wavetank.model.kubelet.admission import NODE_AFFINITY_REASON, NODE_PORTS_REASON
 from wavetank.model.kubelet.node_shutdown import NODE_SHUTDOWN_REASON
 from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause
 from wavetank.report.explanation.containers import explain_containers, sandbox_of
@@ -29,7 +29,8 @@ def is_pod_serving(plane: ControlPlane, pod: Pod) -> bool:
 
 def is_rejected_by_kubelet(pod: Pod) -> bool:
     """Return whether the pod has failed the admission of its kubelet."""
-    return is_terminal(pod) and pod.status.reason.startswith(("OutOf", NODE_AFFINITY_REASON))
+    reasons = ("OutOf", NODE_AFFINITY_REASON, NODE_PORTS_REASON)
+    return is_terminal(pod) and pod.status.reason.startswith(reasons)
 
 
 def explain_pod(history: History, pod: Pod) -> tuple[Cause, ...]:
@@ -79,6 +80,9 @@ def _explain_kubelet_rejection(plane: ControlPlane, pod: Pod) -> Cause:
     text = f"was rejected by the kubelet of {pod.spec.node_name}: {reason}"
     if reason == NODE_AFFINITY_REASON:
         field = "spec.nodeSelector" if pod.spec.node_selector else "spec.affinity.nodeAffinity"
+    elif reason == NODE_PORTS_REASON:
+        text += "; another pod has its host port"
+        field = "spec.nodeName"
     elif (resource := reason.removeprefix("OutOf")) == "pods":
         field = ""
     else:

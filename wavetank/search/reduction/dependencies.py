@@ -33,7 +33,7 @@ from wavetank.model.apiserver.admission.limit_ranger import (
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.probe_needs import needable_objects
 from wavetank.model.grouping import group_pairs
-from wavetank.model.scheduler.snapshot import host_ports
+from wavetank.model.machines.host_ports import host_ports
 
 WORKLOAD_KINDS = (*WORKLOAD_DEPENDENTS, Pod.kind)
 
