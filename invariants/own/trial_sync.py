@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, build_controller_registry
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
@@ -45,8 +47,12 @@ def keys_enqueued_on_add(
     controller: Controller, view: View, kind: str, keys: Iterable[str]
 ) -> list[Hashable]:
     """Return the work queue keys that the controller enqueues when it first sees these objects."""
+    if ALL_KINDS_STREAM in view.kinds and kind != ALL_KINDS_STREAM:
+        keys = [f"{kind} {key}" for key in keys]
+        kind = ALL_KINDS_STREAM
     cached = view.cache(kind).objects
-    events = (WatchEvent("ADDED", kind, key, cached[key].obj) for key in keys if key in cached)
+    objects = (cached[key].obj for key in keys if key in cached)
+    events = (WatchEvent("ADDED", obj.kind, key_of(obj), obj) for obj in objects)
     return [key for event in events for key in controller.keys(view, event)]
 
 

@@ -426,6 +426,7 @@ _CODECS_BY_FORMAT: Mapping[str, tuple[Decoder, Encoder]] = {
         _map_decoder(_decode_time),
         lambda value, terse: {k: format_time(at) for k, at in value.items()},
     ),
+    "text": (_scalar_decoder(str), lambda value, terse: str(value)),
     "quantities": (_decode_quantities, _encode_quantities),
 }
 

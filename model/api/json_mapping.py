@@ -92,7 +92,7 @@ def thaw(value: FrozenJson) -> Any:
         return [thaw(item) for item in value]
     if isinstance(value, JsonFloat):
         return float(value.text)
-    return value
+    return str(value) if isinstance(value, str) else value
 
 
 @frozen
@@ -104,7 +104,7 @@ class JsonMapping:
     - ``written``: whether the field is encoded even when it equals ``absent``; if None, it is
       unless that value is empty.
     - ``filled``: whether the API server adds the field to an object that omits it.
-    - ``format``: "" or one of time, micro_time, times, quantities.
+    - ``format``: "" or one of time, micro_time, times, quantities, text (a subclass of ``str``).
     """
 
     key: str = ""

@@ -12,8 +12,9 @@ the value that a client sent.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
+from wavetank.model.api.condition_status import ConditionStatus
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, ApiStruct, UntypedFields, json_field
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -91,16 +92,28 @@ class Condition(ApiStruct):
     """A status condition: ``metav1.Condition`` and the similar per-kind types.
 
     - ``type``: the condition type, unique within a list of conditions.
-    - ``status``: "True", "False" or "Unknown".
+    - ``status``: "True", "False" or "Unknown". It and the condition are true only if "True".
     - ``last_transition_time``: the last status change, in seconds on the writer's clock, or None.
     - ``reason``, ``message``: a machine-readable word and a human-readable sentence.
     """
 
     type: str = json_field(absent="")
-    status: str = json_field("True", absent="")
+    status: str = json_field("True", absent="", format="text")
     last_transition_time: Since | None = json_field(None, format="time")
     reason: str = ""
     message: str = ""
+
+    def __bool__(self) -> bool:
+        return str.__eq__(self.status, "True")
+
+
+def _convert_status_when_set(cls: Any) -> None:
+    """Do what a converter would, which rules out the fast constructor of ``values.py``."""
+    slot = cls.status
+    cls.status = property(slot.__get__, lambda obj, text: slot.__set__(obj, ConditionStatus(text)))
+
+
+_convert_status_when_set(Condition)
 
 
 def condition(conditions: Iterable[Condition], type: str) -> Condition | None:

@@ -243,8 +243,7 @@ class PodStatus(ApiStruct):
     @property
     def ready(self) -> bool:
         """Whether the status of the Ready condition is True."""
-        found = condition(self.conditions, READY)
-        return found is not None and found.status == "True"
+        return bool(condition(self.conditions, READY))
 
     @property
     def ready_since(self) -> int | None:

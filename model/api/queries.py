@@ -97,6 +97,7 @@ class Queries:
         *,
         labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
+        system: bool = False,
     ) -> tuple[Obj, ...]: ...
     @overload
     def objects(
@@ -106,6 +107,7 @@ class Queries:
         *,
         labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
+        system: bool = False,
     ) -> tuple[CustomResource, ...]: ...
     @overload
     def objects(
@@ -115,6 +117,7 @@ class Queries:
         *,
         labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
+        system: bool = False,
     ) -> tuple[Any, ...]: ...
     def objects(
         self,
@@ -123,6 +126,7 @@ class Queries:
         *,
         labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
+        system: bool = False,
     ) -> tuple[Any, ...]:
         """Return the objects of a kind, including those that are being deleted.
 
@@ -130,6 +134,8 @@ class Queries:
         - ``labels``: only those with these labels (``{"app": "web"}``) or a ``LabelSelector``.
         - ``owner``: only those with an owner reference to this object. A Deployment owns
           ReplicaSets; use :meth:`pods_of` for its pods.
+        - ``system``: in a test, also those that any cluster has, such as the Service
+          ``kubernetes``. ``labels`` and :meth:`get` always find them.
         """
         found = self._list(kind)
         if namespace:

@@ -31,18 +31,32 @@ _NODE_INFO = {
 }
 
 
-def add_derived_fields(data: dict[str, Any]) -> None:
-    """Add the derived fields, in place, to the JSON of a kubelet-managed pod, node or Lease."""
+def node_address(index: int) -> str:
+    """Return the InternalIP of a node that states none. The first gets 172.18.0.2."""
+    return f"172.18.{(index + 2) // 256}.{(index + 2) % 256}"
+
+
+def add_derived_fields(data: dict[str, Any], address: str = "") -> None:
+    """Add the derived fields, in place, to the JSON of a kubelet-managed pod, node or Lease.
+
+    ``address`` is that of the node, if it is known.
+    """
     status = data.get("status") or {}
     if data["kind"] == "Pod" and status.get("startTime") and status.get("containerStatuses"):
         _add_derived_pod_status(data["spec"], status)
+        if "podIP" in status:
+            status.setdefault("podIPs", [{"ip": status["podIP"]}])
+        if address:
+            status.setdefault("hostIP", address)
+            status.setdefault("hostIPs", [{"ip": address}])
     elif data["kind"] == "Node" and any(
         c.get("type") == "Ready" for c in value_at_path(status, "conditions", ())
     ):
         status.setdefault("capacity", status.get("allocatable", {}))
         status.setdefault("nodeInfo", _NODE_INFO)
         hostname = {"type": "Hostname", "address": data["metadata"]["name"]}
-        status.setdefault("addresses", [hostname])
+        internal = [{"type": "InternalIP", "address": address}] if address else []
+        status.setdefault("addresses", [*internal, hostname])
     elif data["kind"] == "Lease":
         _add_lease_times(data["metadata"], data.get("spec") or {})
 

@@ -58,7 +58,7 @@ from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE_CONTROLLER
 from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
 from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.read_only_client import READ_ONLY_CLIENT
-from wavetank.model.controllers.replica_set import REPLICA_SET_CONTROLLER
+from wavetank.model.controllers.replica_set import REPLICA_SET_CONTROLLER, REPLICATION_MANAGER
 from wavetank.model.controllers.resource_claims import (
     CLAIM_GARBAGE_COLLECTOR,
     RESOURCE_CLAIM_CONTROLLER,
@@ -165,7 +165,7 @@ def build_controller_registry(
         RESOURCE_CLAIM_CONTROLLER,
         CLAIM_GARBAGE_COLLECTOR,
     )
-    optional += HTTP_CLIENT_CONTROLLERS
+    optional += (*HTTP_CLIENT_CONTROLLERS, REPLICATION_MANAGER)
     if_configured = [each for each in optional if each.name not in names]
     in_pods = tuple(each.name for each in extra)
     return ControllerRegistry(always, if_configured, kinds_created_by(extra), on_nodes, in_pods)

@@ -27,6 +27,7 @@ from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.apiserver.admission.priority import SYSTEM_PRIORITIES
 from wavetank.model.apiserver.body_decoding import without_gated_fields
 from wavetank.model.apiserver.complete_cluster import disabled_feature_gates
+from wavetank.model.apiserver.kubelet_fields import node_address
 from wavetank.model.apiserver.range_allocator import offset_to_ip
 from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
@@ -55,6 +56,9 @@ COMPLETE_CLUSTER_CONTROLLERS = (
 
 WATCH_CACHE_CAPACITY = 500
 """Changes per kind that the API server keeps. A rollout may write hundreds between deliveries."""
+
+API_SERVICE = "kubernetes"
+"""The name of the API server's Service."""
 
 _PLATFORM_LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 _API_SERVER_ADDRESS = "192.0.2.1"
@@ -119,8 +123,7 @@ def _as_registered_node(node: Node, index: int) -> Node:
         node.metadata.labels, {**_PLATFORM_LABELS, "kubernetes.io/hostname": name}
     )
     labels = with_missing_defaults(labels, {f"beta.{key}": labels[key] for key in _PLATFORM_LABELS})
-    # The first node gets 172.18.0.2.
-    address = f"172.18.{(index + 2) // 256}.{(index + 2) % 256}"
+    address = node_address(index)
     addresses = [{"type": "InternalIP", "address": address}, {"type": "Hostname", "address": name}]
     status = evolve(
         status, rest=with_missing_defaults(status.rest, {"addresses": freeze(addresses)})
@@ -134,7 +137,7 @@ def _built_in_objects(
     for namespace in namespaces:
         yield ServiceAccount(ObjectMeta("default", namespace.metadata.name))
         yield root_ca_config_map(namespace.metadata.name, config.root_ca)
-    yield from (prepare_for_storage(decode_object(each)) for each in _kubernetes_service())
+    yield from api_service_objects()
     classes = (each for each in config.objects if isinstance(each, StorageClass))
     has_default = any(
         each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
@@ -143,11 +146,14 @@ def _built_in_objects(
         yield DEFAULT_STORAGE_CLASS
 
 
-def _kubernetes_service() -> Iterator[dict[str, Any]]:
+def api_service_objects() -> Iterator[KubeObject]:
     """Yield the Service of the API server, with its Endpoints and its EndpointSlice."""
+    return (prepare_for_storage(decode_object(each)) for each in _kubernetes_service())
 
+
+def _kubernetes_service() -> Iterator[dict[str, Any]]:
     def skeleton(api_version: str, kind: str, labels: dict[str, str]) -> dict[str, Any]:
-        metadata = {"name": "kubernetes", "namespace": "default", "labels": labels}
+        metadata = {"name": API_SERVICE, "namespace": "default", "labels": labels}
         return {"apiVersion": api_version, "kind": kind, "metadata": metadata}
 
     address, port = offset_to_ip(1, "IPv4"), {"name": "https", "port": 6443, "protocol": "TCP"}

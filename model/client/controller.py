@@ -29,6 +29,7 @@ from attrs import Factory, field
 from wavetank.model.api.custom_resources import CustomKind
 from wavetank.model.api.kinds import owner_reference_kind
 from wavetank.model.api.meta import KubeObject, controller_of
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
@@ -116,7 +117,8 @@ class Controller:
     - ``tracks_its_writes``: it waits in that way in every configuration, and for all its writes.
     - ``for_kinds``: it runs only if an object of one of these kinds can exist; if empty, always.
     - ``reconciles``: the kind that its keys refer to, or "" if unspecified.
-    - ``may_watch``: further kinds that it watches only if objects of them can exist.
+    - ``may_watch``: further kinds that it watches only if objects of them can exist. The stream
+      of all kinds replaces the others.
     - ``wakes(memory, view, event)``: further keys to enqueue, based on its memory.
     - ``pop(memory, view, keys)``: chooses the next key; None for FIFO order.
     - ``configured(config)``: the initial memory, if that depends on the configuration.
@@ -147,6 +149,11 @@ class Controller:
     kinds: tuple[str, ...] = field(
         init=False, repr=False, eq=False, default=Factory(_watched_kinds, takes_self=True)
     )
+
+    @property
+    def possible_streams(self) -> tuple[str, ...]:
+        """The streams in ``watches``, and the optional ones that it can watch beside them."""
+        return (*self.watches, *(each for each in self.may_watch if each != ALL_KINDS_STREAM))
 
 
 def owner_keys_for_event(kind: str, event: WatchEvent) -> tuple[str, ...]:

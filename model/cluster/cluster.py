@@ -37,7 +37,7 @@ from wavetank.model.apiserver.api_server import ApiServer
 from wavetank.model.apiserver.range_allocator import RangeAllocation
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.apiserver.transaction import IdGenerator
-from wavetank.model.apiserver.watch_cache import WatchCache, WatchCacheEvent
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM, WatchCache, WatchCacheEvent
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.election_state import LEADER_LEASE_NAMESPACE
 from wavetank.model.client.index import InformerCache
@@ -500,7 +500,7 @@ class ControlPlane(ClusterQueries):
         streams = controller.watches
         for stream in controller.may_watch:
             if stream in informers and name in informers[stream]:
-                streams += (stream,)
+                streams = (stream,) if stream == ALL_KINDS_STREAM else (*streams, stream)
         return streams
 
     def next_change(self, process: ProcessName, stream: str) -> WatchCacheEvent | None:
@@ -546,7 +546,7 @@ class ControlPlane(ClusterQueries):
         streams = controller.watches
         if controller.may_watch:
             streams = self.watched_by(controller)
-            kinds += streams[len(kinds) :]
+            kinds = streams if ALL_KINDS_STREAM in streams else kinds + streams[len(kinds) :]
         caches = []
         for stream in streams:
             caches.append(informers[stream][name].objects)

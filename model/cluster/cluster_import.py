@@ -96,7 +96,7 @@ def import_running_cluster(
         name = kubelet_process_name(node)
         processes[name] = Process(name, KubeletMemory(has_begun=True), up=not machine.gone)
     # One (process, stream) pair per informer. Those of some unused kinds are dropped below.
-    streams = [(n, each) for n in processes for each in (*cast[n].watches, *cast[n].may_watch)]
+    streams = [(n, each) for n in processes for each in cast[n].possible_streams]
     if not any(map(informer_cache, DRA_KINDS)):
         streams = [each for each in streams if each[1] not in DRA_KINDS]
     streams = [e for e in streams if e[1] not in NAMESPACED_STORED_KINDS or informer_cache(e[1])]

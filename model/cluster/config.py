@@ -186,6 +186,8 @@ class KubeConfig(LegacySwitches):
       client-side ``merge`` or ``strategic`` patch, or as a server-side ``apply``. Unless it is
       given, a machine's ``kubectl.apply`` sends a ``strategic`` patch.
     - ``extra_controllers``: optional controllers to run in addition to ``controllers``.
+    - ``extra_informers``: kinds that the controllers which can do without them watch nevertheless.
+      With ``*``, the garbage collectors watch all kinds. Tests set this field as they need it.
     - ``quorums``: how many pods must run and find each other before one becomes ready, by image or
       by workload, written as ``StatefulSet default/db``.
     - ``bootstrap_until``: before this time on the clock, in-cluster webhooks are not yet registered
@@ -197,7 +199,7 @@ class KubeConfig(LegacySwitches):
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
       fields select them. ``kubelet`` records that the cluster has no simulated nodes.
-    - ``assumed_objects``: the StorageClasses, volumes and claims that ``objects`` leave to their
+    - ``assumed_objects``: the storage and the system objects that ``objects`` leave to their
       cluster. They exist from the start, and no random user operation changes them.
     - ``complete``: the cluster behaves like a real one whatever its initial objects are. Only the
       served models support this, and ``serve`` sets it. The next three fields
@@ -288,6 +290,7 @@ class KubeConfig(LegacySwitches):
         kw_only=True,
     )
     extra_controllers: tuple[str, ...] = field(default=(), kw_only=True)
+    extra_informers: tuple[str, ...] = field(default=(), kw_only=True)
     quorums: FrozenMap[str, int] = field(default=FrozenMap(), kw_only=True)
     counts_devices: bool = field(default=False, kw_only=True)
     disabled_controllers: tuple[str, ...] = field(default=(), kw_only=True)

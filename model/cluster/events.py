@@ -14,6 +14,7 @@ from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import Condition, condition, controller_of, is_deleting
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.api.times import format_time
 from wavetank.model.api.volume_binding import storage_class_name_of, storage_class_of
 from wavetank.model.apiserver.requests import Bind, Create, Delete
 from wavetank.model.client.observed import Answered, MakesRoom, NodesEvaluated, ReconcileRan
@@ -104,6 +105,23 @@ def events_for_observation(seen: Observation, plane: ControlPlane) -> EventRecor
         yield EventRecord(subject, "kubelet", WARNING, seen.reason, "Pod was rejected")
 
 
+def event_json(report: EventRecord, name: str, first: int) -> dict[str, Any]:
+    """Return the fields of an Event object that stay the same when it recurs."""
+    involved = dict(
+        zip(("apiVersion", "kind", "namespace", "name", "uid"), report.subject, strict=True)
+    )
+    return {
+        "metadata": {"name": name, "namespace": report.subject.namespace or "default"},
+        "involvedObject": {key: value for key, value in involved.items() if value},
+        "type": report.type,
+        "reason": report.reason,
+        "message": report.message,
+        "source": {"component": report.component},
+        "reportingComponent": report.component,
+        "firstTimestamp": format_time(first),
+    }
+
+
 def can_kubelet_report(plane: ControlPlane, node: NodeName) -> bool:
     """Return whether a node's kubelet runs and reaches the API server."""
     kubelet = plane.processes.get(kubelet_process_name(node))
@@ -139,7 +157,7 @@ def _changed_condition(event: ApiEvent, type: str) -> Condition | None:
     """Return the condition of this type if the write added it or changed what it says."""
     new = condition(event.obj.status.conditions, type)
     old = event.before and condition(event.before.status.conditions, type)
-    if new is None or (old and (old.status, old.message) == (new.status, new.message)):
+    if new is None or (old is not None and (old.status, old.message) == (new.status, new.message)):
         return None
     return new
 
@@ -197,7 +215,7 @@ def _job_events(event: ApiEvent) -> EventRecords:
         yield EventRecord(job, component, NORMAL, "Completed", "Job completed")
     if failed := _changed_condition(event, "Failed"):
         yield EventRecord(job, component, WARNING, failed.reason, failed.message)
-    if suspended := _changed_condition(event, "Suspended"):
+    if (suspended := _changed_condition(event, "Suspended")) is not None:
         reason = "Suspended" if suspended.status == "True" else "Resumed"
         yield EventRecord(job, component, NORMAL, reason, f"Job {reason.lower()}")
 

@@ -20,6 +20,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.admission import config
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.apiserver.admission.tolerations import missing_tolerations
 from wavetank.model.apiserver.atomic_runner import HandlerState
 from wavetank.model.apiserver.requests import (
@@ -38,6 +39,7 @@ from wavetank.model.apiserver.server import (
     start_handler,
 )
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
+from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUME_CONTROLLER
 from wavetank.model.controllers.volume_protection import (
     PV_PROTECTION_CONTROLLER,
     PVC_PROTECTION_CONTROLLER,
@@ -81,6 +83,9 @@ def start_request_handler(
         namespace = request.obj.metadata.namespace
         if (Namespace.kind, namespace) in plane.known_missing:
             return FinishedProgram(Response(404, "NotFound", f'namespaces "{namespace}" not found'))
+    has_ephemeral_volumes = EPHEMERAL_VOLUME_CONTROLLER.name in plane.processes
+    if has_ephemeral_volumes and isinstance(request, Create) and isinstance(request.obj, Pod):
+        request = evolve(request, obj=mark_ephemeral_claims(request.obj))
     if is_handled_in_full(plane, process, request):
         is_upgraded = server.name in plane.config.upgraded_api_servers
         keeps_ip_addresses = is_upgraded or not plane.config.gives_addresses

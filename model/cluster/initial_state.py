@@ -22,6 +22,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.api.times import parse_time
+from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.apiserver.api_server import ApiServer, advance_watch_cache, start_api_server
 from wavetank.model.apiserver.atomic_runner import (
     HandlerProgress,
@@ -33,6 +34,7 @@ from wavetank.model.apiserver.range_allocator import IP_RANGE_NAMES, RangeAlloca
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.server import handle_basic_request, start_handler
 from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.election_state import ElectionState
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.api_client import API_CLIENT_PREFIX, api_client_name, is_api_client
@@ -51,6 +53,7 @@ from wavetank.model.cluster.infrastructure import Infrastructure
 from wavetank.model.cluster.initial_addresses import with_service_addresses
 from wavetank.model.cluster.processes import crash_process, start_process, start_reconcile
 from wavetank.model.cluster.routes import Route, first_server, has_routes, route_of
+from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUME_CONTROLLER
 from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
 from wavetank.model.controllers.topology_hints import TOPOLOGY_MODE_ANNOTATIONS, has_automatic_hints
 from wavetank.model.etcd.mvcc import Store
@@ -99,6 +102,8 @@ def initial_control_plane(
         objects = with_service_addresses(objects)
     for obj in (*_with_apply_records((*config.nodes, *leases), config, begins), *objects):
         assert server.cache is not None
+        if isinstance(obj, Pod) and EPHEMERAL_VOLUME_CONTROLLER.name in config.extra_controllers:
+            obj = mark_ephemeral_claims(obj)
         before = store, id_generator
         start = partial(
             start_handler, Create(obj), begins, server.cache, admits_pods=config.default_cluster
@@ -301,6 +306,10 @@ def _needs_informer(
     config: KubeConfig, registry: ControllerRegistry, kinds: Iterable[str], stream: str
 ) -> bool:
     """Return whether an optional stream matters in this configuration, and so needs informers."""
+    if stream in config.extra_informers:
+        return True
+    if stream == ALL_KINDS_STREAM:
+        return False
     if stream in VOLUME_KINDS:
         return is_pvc_binding_enabled(config)
     if stream in DRA_KINDS:
@@ -413,6 +422,8 @@ def _add_process(
         e for e in controller.may_watch if _needs_informer(plane.config, registry, kinds, e)
     )
     streams = streams or (*controller.watches, *optional_streams)
+    if ALL_KINDS_STREAM in streams and controller.may_watch:
+        streams = (ALL_KINDS_STREAM,)
     for stream in streams:
         by_process = informers.get(stream, FrozenMap())
         informers = informers.set(stream, by_process.set(name, Informer(connected=False)))

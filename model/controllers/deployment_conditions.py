@@ -59,7 +59,7 @@ def with_progressing_condition(
 def with_replica_failure(status: DeploymentStatus, sets: Sequence[ReplicaSet]) -> DeploymentStatus:
     """Return the status with ReplicaFailure copied from the first ReplicaSet that has it."""
     for rs in sets:
-        if existing := condition(rs.status.conditions, REPLICA_FAILURE):
+        if (existing := condition(rs.status.conditions, REPLICA_FAILURE)) is not None:
             update = existing.status, existing.reason, existing.message
             return _set_condition(
                 status, REPLICA_FAILURE, update, existing.last_transition_time or 0

@@ -31,13 +31,14 @@ def reconcile(view: View, key: str) -> Reconciling:
         return None
     for claim_key, template in ephemeral_claim_templates(pod):
         if view.get(PersistentVolumeClaim, claim_key) is None:
-            created: Response = yield Create(_build_ephemeral_pvc(pod, claim_key, template))
+            created: Response = yield Create(build_ephemeral_pvc(pod, claim_key, template))
             if not created.ok:
                 return requeue_after_error(created)
     return None
 
 
-def _build_ephemeral_pvc(pod: Pod, key: str, template: UntypedFields) -> PersistentVolumeClaim:
+def build_ephemeral_pvc(pod: Pod, key: str, template: UntypedFields) -> PersistentVolumeClaim:
+    """Return the claim with this key, which the pod owns."""
     namespace, name = split_namespace_key(key)
     metadata = thaw(nested_object(template, "metadata")) | {"name": name, "namespace": namespace}
     without_spec = {"apiVersion": "v1", "kind": PersistentVolumeClaim.kind, "metadata": metadata}

@@ -377,12 +377,14 @@ def new_garbage_collector(
     name: str, watches: Iterable[str], for_kinds: tuple[str, ...] = ()
 ) -> Controller:
     """Build a garbage collector for the watched kinds; ``for_kinds`` is as in ``Controller``."""
+    watches = tuple(dict.fromkeys(watches))
     return Controller(
         ProcessName(name),
-        tuple(dict.fromkeys(watches)),
+        watches,
         reconcile,
         _keys_for_event,
         for_kinds=for_kinds,
+        may_watch=() if ALL_KINDS_STREAM in watches else (ALL_KINDS_STREAM,),
     )
 
 

@@ -154,7 +154,7 @@ def _replica_failure_conditions(
     """Return the conditions; ReplicaFailure keeps the first failure until a sync succeeds."""
     if failed is None:
         return tuple(each for each in status.conditions if each.type != REPLICA_FAILURE)
-    if condition(status.conditions, REPLICA_FAILURE):
+    if condition(status.conditions, REPLICA_FAILURE) is not None:
         return status.conditions
     return (*status.conditions, Condition(REPLICA_FAILURE, "True", now, reason, failed.message))
 

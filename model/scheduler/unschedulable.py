@@ -35,7 +35,7 @@ def report_scheduling_failure(
     not_scheduled = (
         Condition("PodScheduled", "False", view.now, reason, message) if memory.tells else None
     )
-    if not_scheduled or node != pod.status.nominated_node_name:
+    if not_scheduled is not None or node != pod.status.nominated_node_name:
         yield Spawn(write_scheduling_status, (view, key, pod.metadata.uid, node, not_scheduled))
 
 
@@ -52,7 +52,7 @@ def write_scheduling_status(
         status = pod.status if why is None else with_pod_condition(pod.status, why)
         if (pod.metadata.uid, pod.spec.node_name) == (uid, ""):
             return evolve(status, nominated_node_name=node)
-        return status if why and why.reason == ERROR else pod.status
+        return status if why is not None and why.reason == ERROR else pod.status
 
     response: Response = yield from patch_pod_status(key, unschedulable_status)
     return Reconciled(note=f"pod status update: {response.reason or 'OK'}")

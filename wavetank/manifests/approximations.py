@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from wavetank.manifests.located_yaml import LocatedValue
+from wavetank.model.api.workloads import ReplicationController, ReplicationControllerSpec
 
 REPLICATION_CONTROLLER = "ReplicationController"
 
@@ -33,6 +35,17 @@ def as_replica_set(item: LocatedValue) -> LocatedValue:
         "spec": LocatedValue({**spec.value, "selector": selector}, spec.line),
     }
     return LocatedValue({**item.value, **overrides}, item.line)
+
+
+def as_replication_controller(replica_set: Any) -> ReplicationController:
+    """Return the ReplicationController that :func:`as_replica_set` has converted."""
+    spec = replica_set.spec
+    return ReplicationController(
+        replica_set.metadata,
+        ReplicationControllerSpec(
+            spec.replicas, spec.selector.match_labels, spec.template, spec.min_ready_seconds
+        ),
+    )
 
 
 def generated_secret_names(item: LocatedValue) -> Iterator[str]:

@@ -58,6 +58,7 @@ class Manifests:
       excluded.
     - ``promised``: names of the Secrets that custom resources ask an operator to create.
     - ``stood_in``: the number of ReplicaSets that were converted from ReplicationControllers.
+    - ``converted``: those ReplicaSets, by kind and key.
     - ``warnings``: likely mistakes that kubectl accepts, such as duplicate keys. ``check`` reports
       them as findings; other commands print them to standard error.
     - ``resources``: every object whose kind is not built in, as it is written.
@@ -82,6 +83,7 @@ class Manifests:
     sized: frozenset[str] = frozenset()
     promised: frozenset[str] = frozenset()
     stood_in: int = 0
+    converted: frozenset[str] = field(default=frozenset(), kw_only=True)
     warnings: tuple[ReaderWarning, ...] = field(default=(), kw_only=True)
     resources: tuple[Resource, ...] = field(default=(), kw_only=True)
     stand_ins: tuple[AdaptedObject, ...] = field(default=(), kw_only=True)

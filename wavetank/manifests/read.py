@@ -158,7 +158,7 @@ def read_documents(
     with_replicas: list[str] = []
     defined = find_custom_kinds(items)
     min_replicas = dict(each for item, _ in items for each in keda_min_replicas(item))
-    converted_count = 0
+    converted: list[str] = []
     resources: list[Resource] = []
     first_by_key: dict[tuple[str, str], Any] = {}
     locations_by_name: dict[tuple[str, str, str], SourceLocation] = {}
@@ -191,7 +191,8 @@ def read_documents(
                 raise secrets.hide_in_error(error) from None
             invalid.append(UnreadInput.of_invalid(document, secrets.hide_in_error(error)))
             continue
-        converted_count += item is not document.item
+        if item is not document.item:
+            converted.append(f"{obj.kind} {key_of(obj)}")
         objects.append(
             _with_min_replicas(obj, min_replicas.get(f"{obj.kind} {key_of(obj)}", 0))
             if min_replicas
@@ -216,7 +217,8 @@ def read_documents(
         ignored,
         sized=frozenset(with_replicas),
         promised=frozenset(name for item, _ in items for name in generated_secret_names(item)),
-        stood_in=converted_count,
+        stood_in=len(converted),
+        converted=frozenset(converted),
         warnings=tuple(warnings),
         resources=tuple(resources),
         unread=tuple(invalid),

@@ -38,6 +38,7 @@ from wavetank.stateful.execution.script_replay import (
     script_replay_context,
 )
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
+from wavetank.stateful.execution.shown_state import hand_out_state
 from wavetank.stateful.hypothesis_hooks import (
     begin_execution,
     check_invariants,
@@ -199,6 +200,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     def state(self) -> W:
         """The present state of the model. It is immutable."""
         self._wavetank.note_read()
+        hand_out_state(self._wavetank)
         state, watcher = self._wavetank.run.state, self._wavetank.setup.watcher
         state, guard = state if watcher is None else watcher.view(state), self._wavetank.setup.guard
         # wavetank's own claims tell the guard what they depend on.

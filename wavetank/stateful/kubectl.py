@@ -50,6 +50,7 @@ from wavetank.model.cluster.node_pool import (
     reserved_node_names,
 )
 from wavetank.model.cluster.rollout_restart import RolloutRestart
+from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.cluster.users import (
     AddNode,
     Cordon,
@@ -646,6 +647,8 @@ class Kubectl:
             if each.metadata.name == name
             and each.metadata.namespace in (namespace or each.metadata.namespace, "")
         }
+        own = without_system_objects(plane.config, tuple(known))
+        keys = keys & set(map(key_of, own)) or keys & {f"default/{name}"} or keys
         if kind == "Pod" and not keys:  # a rule may name a pod that is gone at the moment
             keys = {key for key in plane.pods if key == f"{namespace or 'default'}/{name}"}
         if len(keys) != 1:

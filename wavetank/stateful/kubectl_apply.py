@@ -14,6 +14,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.approximations import as_replication_controller
 from wavetank.manifests.documents import split_documents
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.initial_objects import as_initial_object
@@ -42,10 +43,14 @@ from wavetank.stateful.options.paths import applied_path
 
 
 class AppliedManifest(NamedTuple):
-    """An object to apply, and the ``json`` of the fields that its author wrote."""
+    """An object to apply, and the ``json`` of the fields that its author wrote.
+
+    ``is_converted`` says that it is a ReplicaSet which was written as a ReplicationController.
+    """
 
     obj: Any
     json: str
+    is_converted: bool = False
 
 
 def load_applied_manifests(
@@ -101,7 +106,11 @@ def _read_objects(
         )
     sources = source_documents(manifests)
     applied = tuple(
-        AppliedManifest(obj, written_json(obj, source and source.plain()))
+        AppliedManifest(
+            obj,
+            written_json(obj, source and source.plain()),
+            kind_and_key_of(obj) in manifests.converted,
+        )
         for obj in map(as_initial_object, manifests.objects)
         if kind_and_key_of(obj) not in borrowed
         for source in (sources.get(kind_and_key_of(obj)),)
@@ -144,6 +153,10 @@ def grant_apply(
     ``batch`` has all manifests of the same call.
     """
     config, coming = control_plane_of(execution.run.state).config, [each.obj for each in batch]
+    stand_ins = map(kind_and_key_of, config.objects)
+    if manifest.is_converted and kind_and_key_of(manifest.obj) not in stand_ins:
+        original = as_replication_controller(manifest.obj)
+        manifest = AppliedManifest(original, written_json(original))
     obj, title = manifest.obj, kind_and_key_of(manifest.obj)
     if config.default_cluster and obj.kind in ("StorageClass", "PersistentVolume"):
         obj = mark_if_unattached(Manifests((*config.objects, *config.edits, *coming)), obj)

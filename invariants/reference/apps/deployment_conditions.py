@@ -117,7 +117,9 @@ def deployment_progressing_condition_is_accurate(
             yield f"{prefix}, but the new ReplicaSet already existed"
     if updated.spec.paused:
         if condition.reason != (
-            DEADLINE_EXCEEDED if previous and previous.reason == DEADLINE_EXCEEDED else PAUSED
+            DEADLINE_EXCEEDED
+            if previous is not None and previous.reason == DEADLINE_EXCEEDED
+            else PAUSED
         ):
             yield f"{prefix}, which is the wrong reason for a paused Deployment"
         return

@@ -91,7 +91,7 @@ def deployment_sync_updates_status(sync: DeploymentSync, seen: ReconcileRan) -> 
     if has_full_status and not is_deleting(owner) and not owner.spec.paused:
         sets = (sync.new, *sync.old) if sync.new else sync.old
         failures = (condition(rs.status.conditions, "ReplicaFailure") for rs in sets)
-        expected = _describe_condition(next(filter(None, failures), None))
+        expected = _describe_condition(next((e for e in failures if e is not None), None))
         if (
             reported := _describe_condition(condition(status.conditions, "ReplicaFailure"))
         ) != expected:

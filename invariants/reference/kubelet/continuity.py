@@ -134,7 +134,7 @@ def _find_lost_node_status(old: Node, new: Node) -> Iterator[str]:
     for previous in old.status.conditions:
         current = condition(new.status.conditions, previous.type)
         is_transition = (
-            current
+            current is not None
             and current.status != previous.status
             and previous.type in _KUBELET_NODE_CONDITIONS
         )
@@ -167,7 +167,9 @@ def _container_history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     if pod.status.start_time != sandbox.start_time:
         yield f"its startTime is not {sandbox.start_time}"
     ready = condition(pod.status.conditions, "Ready")
-    if not is_terminal(pod) and (not ready or ready.last_transition_time != sandbox.ready_since):
+    if not is_terminal(pod) and (
+        ready is None or ready.last_transition_time != sandbox.ready_since
+    ):
         yield f"its Ready condition lacks the lastTransitionTime {sandbox.ready_since}"
     for status, run in zip(statuses, sandbox.containers, strict=True):
         if status.state.running and not pod.status.pod_ip:

@@ -87,6 +87,7 @@ QueryListener = Callable[[Query, FrameType], None]
 """Is given each query, and the frame that made it."""
 
 _listeners: list[QueryListener] = []
+_presenters: dict[str, Callable[[Query, FrameType], Any]] = {}
 _originals: dict[str, Any] = {}
 _listener_counts: Counter[str] = Counter()
 
@@ -99,11 +100,7 @@ def listening_to_queries(
 
     Queries that are in no listener's ``names`` are left out, and cost nothing.
     """
-    for name in names:
-        _listener_counts[name] += 1
-        if name not in _originals:
-            _originals[name] = vars(ClusterQueries).get(name)
-            setattr(ClusterQueries, name, _watched(name))
+    _watch(names)
     _listeners.append(listener)
     try:
         yield
@@ -115,6 +112,21 @@ def listening_to_queries(
                 delattr(ClusterQueries, name)
             else:
                 setattr(ClusterQueries, name, original)
+
+
+def _watch(names: Sequence[str]) -> None:
+    for name in names:
+        _listener_counts[name] += 1
+        if name not in _originals:
+            _originals[name] = vars(ClusterQueries).get(name)
+            setattr(ClusterQueries, name, _watched(name))
+
+
+def present_queries_with(presenter: Callable[[Query, FrameType], Any]) -> None:
+    """From now on, let ``presenter`` give the result of each query for objects in a user's code."""
+    if not _presenters:
+        _presenters.update(dict.fromkeys((*WORKLOAD_QUERIES, *_MODEL_SHARED_QUERIES), presenter))
+        _watch(tuple(_presenters))
 
 
 @contextmanager
@@ -146,11 +158,18 @@ def _watched(name: str) -> Callable[..., Any]:
     def notify(state: Any, /, *args: Any, **options: Any) -> Any:
         result = query(state, *args, **options)
         frame = sys._getframe(1)
-        if "FORWARDS_QUERIES" in frame.f_globals and frame.f_back is not None:
+        while "FORWARDS_QUERIES" in frame.f_globals and frame.f_back is not None:
             frame = frame.f_back
-        if not frame.f_globals.get("__name__", "").startswith(ignored):
-            for listener in _listeners:
-                listener(Query(name, state, args, options, result), frame)
+        module = frame.f_globals.get("__name__", "")
+        if module.startswith(ignored):
+            return result
+        call = Query(name, state, args, options, result)
+        if name in _presenters and not module.startswith("wavetank."):
+            result = _presenters[name](call, frame)
+            if _size(shown := Query(name, state, args, options, result)) != _size(call):
+                call = shown  # otherwise the listeners get the same objects as they are stored
+        for listener in _listeners:
+            listener(call, frame)
         return result
 
     return notify

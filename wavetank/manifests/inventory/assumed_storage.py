@@ -43,7 +43,11 @@ from wavetank.model.api.storage import (
     PersistentVolumeSpec,
     StorageClass,
 )
-from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, pod_claim_keys
+from wavetank.model.api.volume_attachment import (
+    NO_ATTACH_ANNOTATION,
+    ephemeral_claim_templates,
+    pod_claim_keys,
+)
 from wavetank.model.api.volume_binding import (
     access_modes_of,
     find_matching_volumes,
@@ -52,7 +56,12 @@ from wavetank.model.api.volume_binding import (
     storage_class_name_of,
     with_claim_ref,
 )
+from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.ephemeral_volumes import (
+    EPHEMERAL_VOLUME_CONTROLLER,
+    build_ephemeral_pvc,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 
@@ -85,11 +94,20 @@ def assume_storage(config: KubeConfig, coming: Sequence[Any] | None = None) -> t
         for each in given.of_kind(_CLAIM)
         if storage_class_name_of(each) or not find_matching_volumes(each, None, volumes, None)
     ]
+    if EPHEMERAL_VOLUME_CONTROLLER.name in config.extra_controllers:
+        claims += ephemeral_claims(given.objects)
     assumed += (mark_if_unattached(given, each) for each in missing_storage_classes(given, claims))
-    has_binder = assumed or volumes or given.of_kind(StorageClass.kind)
+    has_binder = any(map(is_placeholder, assumed)) or volumes or given.of_kind(StorageClass.kind)
     if not has_binder and _uses_claims(given, config):
         assumed.append(as_placeholder(DEFAULT_STORAGE_CLASS))
     return tuple(assumed)
+
+
+def ephemeral_claims(objects: Sequence[Any]) -> Iterator[PersistentVolumeClaim]:
+    """Yield a claim for each generic ephemeral volume in these pods and pod templates."""
+    for pod in map(mark_ephemeral_claims, representative_pods(objects)):
+        for key, template in ephemeral_claim_templates(pod):
+            yield build_ephemeral_pvc(pod, key, template)
 
 
 def _uses_claims(given: Manifests, config: KubeConfig) -> bool:

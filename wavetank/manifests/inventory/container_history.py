@@ -140,7 +140,7 @@ def container_histories(manifests: Manifests) -> Iterator[ContainerHistory]:
     node_changes = {
         node.metadata.name: ready.last_transition_time
         for node in manifests.of_kind("Node")
-        if (ready := condition(node.status.conditions, READY))
+        if (ready := condition(node.status.conditions, READY)) is not None
     }
     reboots = group_pairs(set(_reboots(manifests)))
     now = max(filter(None, _timestamps(manifests)), default=0)

@@ -12,7 +12,7 @@ from typing import Any
 from attrs import define
 
 from wavetank.model.api.times import format_time
-from wavetank.model.cluster.events import EventRecord
+from wavetank.model.cluster.events import EventRecord, event_json
 
 MAX_EVENTS = 1000
 """Maximum number of distinct Events that are remembered. The oldest are dropped."""
@@ -78,15 +78,4 @@ def _write_event(report: EventRecord, series: _EventSeries, write: SendWriteRequ
     latest = {"count": series.count, "lastTimestamp": format_time(series.last)}
     if series.written and write(manager, "PATCH", f"{path}/{series.name}", latest) != 404:
         return
-    involved = dict(zip(("apiVersion", "kind", "namespace", "name", "uid"), subject, strict=True))
-    event = {
-        "metadata": {"name": series.name},
-        "involvedObject": {key: value for key, value in involved.items() if value},
-        "type": report.type,
-        "reason": report.reason,
-        "message": report.message,
-        "source": {"component": component},
-        "reportingComponent": component,
-        "firstTimestamp": format_time(series.first),
-    }
-    write(manager, "POST", path, event | latest)
+    write(manager, "POST", path, event_json(report, series.name, series.first) | latest)

@@ -28,7 +28,7 @@ def explain_inactive_autoscaler(plane: ControlPlane, workload: Any) -> Iterator[
     """
     scaler = autoscaler_of(plane, kind_and_key_of(workload))
     active = scaler and condition(scaler.status.conditions, "ScalingActive")
-    if not active or active.status != "False":
+    if active is None or active.status != "False":
         return
     title = display_name(kind_and_key_of(scaler))
     sources = (each.get("resource") or {} for each in scaler.spec.metrics)

@@ -118,7 +118,7 @@ def _scheduler_message(plane: ControlPlane, pod: Pod) -> str:
             if profile is not None and not select_node(pod, snapshot, (), profile).node:
                 return explain_unschedulable(pod, snapshot, profile)
     scheduled = condition(pod.status.conditions, "PodScheduled")
-    return scheduled.message if scheduled and scheduled.status == "False" else ""
+    return scheduled.message if scheduled is not None and scheduled.status == "False" else ""
 
 
 def _explain_claims(plane: ControlPlane, pod: Pod, message: str) -> Iterator[Cause]:

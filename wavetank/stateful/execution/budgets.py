@@ -20,6 +20,7 @@ from wavetank.core.variants.restrictions import (
     fault_budget_field,
 )
 from wavetank.manifests.inventory.default_cluster import default_cluster_fields
+from wavetank.manifests.inventory.further_parts import complete_fields
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import DrainOnce
@@ -121,7 +122,10 @@ def with_parts_for_edits(run: Run[Any], *, is_new: bool, coming: Sequence[Any] =
     """
     config = cluster_config(run.config)
     assert config is not None
-    fields = default_cluster_fields(config, coming) if config.default_cluster else {}
+    fields = {}
+    if config.default_cluster:
+        fields = complete_fields(config, coming=coming)
+        fields |= default_cluster_fields(attrs.evolve(config, **fields), coming)
     if fields:
         run = _with_raised_limits(run, lambda v: fields if isinstance(v, KubeConfig) else {})
     return replayed_from_start(run) if fields or is_new else run

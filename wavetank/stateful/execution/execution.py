@@ -32,6 +32,7 @@ from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter, ControlPlaneMeter
+from wavetank.stateful.execution.event_objects import EventLog
 from wavetank.stateful.execution.rule_run import RuleRun
 from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
@@ -39,6 +40,7 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
     is_test_failure,
 )
+from wavetank.stateful.execution.shown_state import show_states
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
 from wavetank.stateful.options.acknowledged_writes import WriteLedger
 from wavetank.stateful.options.claims import instance_claims
@@ -190,6 +192,7 @@ class Execution(Generic[W]):
     - ``steps_before_claim``: the length of the run at the last ``claim``, or end of ``unchecked``.
     - ``steps_before_read``: its length when the user's code last read the cluster.
     - ``skipped_actions``: the length of a timeline after the explored state in which it ended.
+    - ``events``: the components' Events, as far as the user's code has read them.
     - ``gaps``: the user's calls that had no effect, and those that had one.
     - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
     - ``outages``: what tells accepted failures of requests from new ones, if the machine takes any.
@@ -236,6 +239,8 @@ class Execution(Generic[W]):
         self.steps_before_recovery: int | None = None
         self.unrecovered = ""
         self.gaps: Gaps = {}
+        self.events = EventLog()
+        show_states()
         self.has_seen_blocked_drain = False
         self.random_waits = self.steps_before_read = self.skipped_actions = 0
         self.steps_before_claim: int | None = None
@@ -423,6 +428,7 @@ class Execution(Generic[W]):
             schedule.note(before, action, self.run.state)
         if self.outages is not None and is_disturbance(self.run.model, action):
             self.outages.disturbances.append(Disturbance(control_plane_of(before), action))
+        self.events.note_step(before, self.run)
         if self.meter is not None:
             self.meter.observe(control_plane_of(self.run.state))
         if self.control_plane_meter is not None:

@@ -8,11 +8,13 @@ from attrs import evolve
 
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.assumptions.assumptions import AssumptionSpace
+from wavetank.stateful.options.named_parts import with_named_parts
 
 
 class ClusterDefaults:
@@ -40,6 +42,10 @@ class ClusterDefaults:
     def with_zone_nodes(self, cluster: KubeConfig) -> KubeConfig:
         """Return the cluster with the generated nodes that the loss of a zone calls for."""
         return with_zone_nodes(cluster)
+
+    def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
+        """Return the cluster with the controllers and system objects that the test uses."""
+        return with_named_parts(machine, cluster, read)
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
         """Return ``config`` with this control plane, or with the default if it has failover."""

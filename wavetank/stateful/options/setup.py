@@ -241,7 +241,10 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
     if cluster is not None:
         config = _with_cascades(machine, config, has_generated_nodes)
     if cluster and cluster.default_cluster and not is_prepared:
-        config = with_cluster_config(config, **default_cluster_fields(cluster))
+        given = cluster_config(config) or cluster
+        completed = defaults.with_further_parts(machine, given, read)
+        completed = evolve(completed, **default_cluster_fields(completed))
+        config = completed if config is given else evolve(config, kube=completed)
         cluster = cluster_config(config) or cluster
         notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster))
     topology = read_option(machine, "control_plane")

@@ -16,6 +16,7 @@ from typing import Any
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.control_plane import has_failover, with_control_plane
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
@@ -67,6 +68,11 @@ class _EarlierDefaults(ClusterDefaults):
 
     def with_zone_nodes(self, cluster: KubeConfig) -> KubeConfig:
         return cluster if self._format <= 8 else super().with_zone_nodes(cluster)
+
+    def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
+        if self._format <= 11:
+            return cluster
+        return super().with_further_parts(machine, cluster, read)
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
         is_untimed = not self._cluster.control_plane and has_failover(self._trace.config)

@@ -89,7 +89,8 @@ class SharedState:
     """The mutable objects that a ``machine`` class's code and the other ``roots`` can reach.
 
     ``obstacle`` says why they cannot be watched, or is "". ``names`` are all that the code uses.
-    ``picks_items`` says that it indexes, slices or unpacks something.
+    ``strings`` are those that it can reach. ``picks_items`` says that it indexes, slices or
+    unpacks something.
     """
 
     def __init__(self, machine: type[Any], roots: Iterable[object]) -> None:
@@ -98,12 +99,15 @@ class SharedState:
         self._seen: dict[tuple[int, bool], object] = {}
         self.obstacle = ""
         self.names: set[str] = set()
+        self.strings: set[str] = set()
         self.picks_items = False
         pending = [(each, True) for each in (machine, *roots)]
         try:
             while pending:
                 value, is_shared = pending.pop()
-                if (
+                if type(value) is str and is_shared:
+                    self.strings.add(value)
+                elif (
                     not issubclass(type(value), _CONSTANTS)
                     and (id(value), is_shared) not in self._seen
                 ):
@@ -187,6 +191,12 @@ class SharedState:
         codes = list(with_nested_code(function.__code__))
         names = {name for each in codes for name in each.co_names}
         self.names |= names
+        yield from (
+            constant
+            for each in codes
+            for constant in each.co_consts
+            if type(constant) in (str, tuple)
+        )
         self.picks_items = self.picks_items or any(map(_picks_items, codes))
         if external := names & _EXTERNAL_NAMES:
             raise _Unwatchable(f"{function.__qualname__} uses {min(external)}")

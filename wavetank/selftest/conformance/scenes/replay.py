@@ -64,7 +64,11 @@ class _SceneReplay:
         self.controller = TESTED_COMPONENTS[scene["role"]].controller
         self.scores: dict[str, Any] = {}
         self._caches = dict.fromkeys(
-            (*self.controller.kinds, *self.controller.may_watch), InformerCache()
+            (
+                *self.controller.kinds,
+                *self.controller.possible_streams[len(self.controller.kinds) :],
+            ),
+            InformerCache(),
         )
         self.asked: list[str] = []
         self._events_received = 0

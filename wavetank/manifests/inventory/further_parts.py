@@ -1,0 +1,126 @@
+"""Adds the parts of a complete cluster to a test's: controllers, informers and system objects.
+
+A part that only reacts to certain objects is added when the test has or writes one. A part that
+acts in any cluster costs steps in every run: a plain test gets all of those, and a machine those
+that its code names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any
+
+from wavetank.manifests.inventory.assumed_storage import ephemeral_claims
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.config import ROOT_CA_CONFIG_MAP
+from wavetank.model.api.meta import KubeObject, ObjectMeta
+from wavetank.model.api.namespace import SYSTEM_NAMESPACES, Namespace
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
+from wavetank.model.assembled.served_cluster import API_SERVICE, api_service_objects
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
+from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS_CONTROLLER
+from wavetank.model.controllers.endpoint_mirroring import SLICE_MIRRORING_CONTROLLER
+from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUME_CONTROLLER
+from wavetank.model.controllers.replica_set import REPLICATION_MANAGER
+from wavetank.model.controllers.role_aggregation import ROLE_AGGREGATION_CONTROLLER
+from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER, root_ca_config_map
+from wavetank.model.controllers.service_accounts import (
+    DEFAULT_SERVICE_ACCOUNT,
+    SERVICE_ACCOUNT_CONTROLLER,
+)
+from wavetank.model.controllers.volume_protection import (
+    PV_PROTECTION_CONTROLLER,
+    PVC_PROTECTION_CONTROLLER,
+)
+
+CONTROLLERS_BY_NAME = {
+    "Endpoints": CORE_ENDPOINTS_CONTROLLER,
+    "ServiceAccount": SERVICE_ACCOUNT_CONTROLLER,
+    ROOT_CA_CONFIG_MAP: ROOT_CA_PUBLISHER,
+    "taints": CORDON_TAINT_CONTROLLER,
+    "PersistentVolumeClaim": PVC_PROTECTION_CONTROLLER,
+    "PersistentVolume": PV_PROTECTION_CONTROLLER,
+}
+"""The controllers that act unasked, by the kind, object or field that they write."""
+
+ALL_PARTS = frozenset(
+    {*CONTROLLERS_BY_NAME, API_SERVICE, "Namespace", "EndpointSlice", "ReplicationController"}
+)
+"""The names by which code asks for a part."""
+
+_CONTROLLERS_BY_WRITTEN_KIND = {
+    "Endpoints": (CORE_ENDPOINTS_CONTROLLER, SLICE_MIRRORING_CONTROLLER),
+    "ReplicationController": (REPLICATION_MANAGER,),
+    "PersistentVolumeClaim": (PVC_PROTECTION_CONTROLLER,),
+    "PersistentVolume": (PV_PROTECTION_CONTROLLER,),
+}
+
+_CONTROLLERS_OF_RARE_DEPENDENTS = frozenset(
+    each.name
+    for each in (SLICE_MIRRORING_CONTROLLER, REPLICATION_MANAGER, EPHEMERAL_VOLUME_CONTROLLER)
+)
+"""The controllers whose objects only a garbage collector of all kinds deletes."""
+
+
+def complete_fields(
+    config: KubeConfig, named: Collection[str] = (), coming: Sequence[Any] = ()
+) -> dict[str, Any]:
+    """Return the fields that have to change for the parts that a test uses, with their values.
+
+    ``named`` are the names in its code, and ``coming`` the objects that it is about to apply.
+    """
+    if config.complete or config.is_imported or config.controllers or config.real_components:
+        return {}
+    objects = (*config.objects, *config.edits, *coming)
+    controllers = [each.name for name, each in CONTROLLERS_BY_NAME.items() if name in named]
+    controllers += _controllers_for(objects, config)
+    informers = ["Node"] if "EndpointSlice" in named else []  # for the zones of endpoints
+    if CORE_ENDPOINTS_CONTROLLER.name in controllers:
+        informers.append("Endpoints")
+    if (
+        _CONTROLLERS_OF_RARE_DEPENDENTS.intersection(controllers)
+        or any(each.metadata.owner_references for each in objects)
+        or _is_patched(config, "ownerReferences")
+    ):
+        informers.append(ALL_KINDS_STREAM)
+    added: dict[str, Sequence[Any]] = {
+        "extra_controllers": controllers,
+        "extra_informers": informers,
+        "assumed_objects": tuple(_system_objects(config, named)),
+    }
+    return {
+        name: tuple(dict.fromkeys((*getattr(config, name), *values)))
+        for name, values in added.items()
+        if not set(values).issubset(getattr(config, name))
+    }
+
+
+def _is_patched(config: KubeConfig, field: str) -> bool:
+    return any(each.mentions(field) for each in config.patches)
+
+
+def _controllers_for(objects: Sequence[Any], config: KubeConfig) -> Iterator[str]:
+    for obj in (*objects, *config.patches):
+        yield from (each.name for each in _CONTROLLERS_BY_WRITTEN_KIND.get(obj.kind, ()))
+    if any(ephemeral_claims(objects)) or _is_patched(config, repr("ephemeral")):
+        yield EPHEMERAL_VOLUME_CONTROLLER.name
+    is_aggregated = any("aggregationRule" in each.rest for each in objects)
+    if is_aggregated or _is_patched(config, "aggregationRule"):
+        yield ROLE_AGGREGATION_CONTROLLER.name
+
+
+def _system_objects(config: KubeConfig, named: Collection[str]) -> Iterator[KubeObject]:
+    used = (
+        each.metadata.name if isinstance(each, Namespace) else each.metadata.namespace
+        for each in (*config.objects, *(config.running or ()))
+    )
+    for namespace in sorted({*SYSTEM_NAMESPACES, *used} - {""}):
+        if any(each in named for each in (Namespace.kind, ServiceAccount.kind, ROOT_CA_CONFIG_MAP)):
+            yield Namespace(ObjectMeta(namespace, ""))
+        if ServiceAccount.kind in named:
+            yield ServiceAccount(ObjectMeta(DEFAULT_SERVICE_ACCOUNT, namespace))
+        if ROOT_CA_CONFIG_MAP in named:
+            yield root_ca_config_map(namespace, config.root_ca)
+    if API_SERVICE in named:
+        yield from api_service_objects()

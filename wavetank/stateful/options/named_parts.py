@@ -1,0 +1,52 @@
+"""Gives a test the parts of a complete cluster that its manifests and its code use."""
+
+from __future__ import annotations
+
+import ast
+import re
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.extensions import user_invariants_for
+from wavetank.core.models import model_named
+from wavetank.manifests import Manifests
+from wavetank.manifests.approximations import REPLICATION_CONTROLLER, as_replication_controller
+from wavetank.manifests.inventory.further_parts import ALL_PARTS, complete_fields
+from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.model.api.kind_names import built_in_kind_for
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE, is_plain_test
+from wavetank.stateful.support.side_effects import SharedState
+from wavetank.stateful.support.user_source import (
+    files_of,
+    is_library_class,
+    last_name,
+    parse_file,
+)
+
+
+def names_in_code(machine: Any) -> set[str]:
+    """Return the identifiers and strings in a test's code. ``pvc/data`` also gives its kind."""
+    roots = getattr(machine, PLAIN_TEST_ATTRIBUTE, ())
+    code = SharedState(machine, (*user_invariants_for(model_named(machine.model)), *roots))
+    names = code.names | code.strings
+    if code.obstacle:  # it has not followed all references
+        for file in files_of([each for each in machine.__mro__ if not is_library_class(each)]):
+            for node in ast.walk(parse_file(file)):
+                names.add(str(node.value) if isinstance(node, ast.Constant) else last_name(node))
+    for match in filter(None, [re.fullmatch(r"([\w.-]*)/([\w.-]*)", each) for each in names]):
+        names.update((built_in_kind_for(match[1]) or "", match[2]))
+    return names
+
+
+def with_named_parts(machine: Any, cluster: KubeConfig, manifests: Manifests) -> KubeConfig:
+    """Return the cluster with all parts for a plain test, and with those that a machine uses."""
+    named = ALL_PARTS if is_plain_test(machine) else names_in_code(machine)
+    if REPLICATION_CONTROLLER in named and not (cluster.running or cluster.controllers):
+        objects = (
+            as_replication_controller(obj) if kind_and_key_of(obj) in manifests.converted else obj
+            for obj in cluster.objects
+        )
+        cluster = evolve(cluster, objects=tuple(objects))
+    return evolve(cluster, **complete_fields(cluster, named))
