@@ -165,6 +165,22 @@ def record_runbooks(folder: Path) -> None:
                 sys.exit(f"{test} saved no trace")
 
 
+def record_incidents(folder: Path, plain_tests: Path) -> None:
+    """Run the release's control-plane incidents, as machines and as plain tests, which all fail."""
+    saved = folder / "incident_traces"
+    with TemporaryDirectory() as copy:
+        shutil.copytree(folder / "examples" / "incidents", copy, dirs_exist_ok=True)
+        machines = sorted(path.name for path in Path(copy).glob("*.py"))
+        shutil.copy(plain_tests, copy)
+        for kind, tests in (("plain", [plain_tests.name]), ("machines", machines)):
+            options = ("--tank-fix-seconds=0", f"--tank-save={saved / kind}")
+            command = [sys.executable, "-m", "pytest", *tests, *options]
+            done = subprocess.run(command, cwd=copy, capture_output=True, text=True)
+            if len(list(saved.glob(f"{kind}/*.json"))) != len(machines):
+                sys.exit(f"{done.stdout}\nexpected a trace of each incident in {saved / kind}")
+    shutil.copy(plain_tests, saved)
+
+
 def checkpoints(folder: Path, previous: Path) -> Iterator[tuple[str, Any]]:
     """Interrupt each search, and yield its counts then and after it is resumed in a copy."""
     for name, old in json.loads((previous / "checkpoints.json").read_text()).items():
@@ -224,6 +240,7 @@ def freeze(checkout: Path, previous: Path, folder: Path) -> None:
     record_machines(folder / "machine_traces", previous / "machine_traces")
     record_database(folder / "example_database", previous / "example_database")
     record_runbooks(folder)
+    record_incidents(folder, previous / "incident_traces" / "plain_incidents.py")
     write_table(folder / "checkpoints.json", dict(checkpoints(folder, previous)))
     write_table(folder / "json_outputs.json", list(json_outputs(folder, previous)))
 
