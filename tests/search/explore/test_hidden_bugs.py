@@ -198,8 +198,9 @@ def test_imports_of_user_code_are_inspected_too(
     means = SearchOptions(checkpoint=tmp_path / "run")
     assert "my_words.py, line 1" in explore(question, means=means).method.given_up[0]
     (tmp_path / "my_words.py").write_text("KIND = tuple\n")
-    with pytest.raises(BadInput, match="code"):
-        explore(question, means=means)
+    again = explore(question, means=means)
+    assert not again.method.given_up
+    assert "re-verified" in again.searched.remarks[-1]
 
 
 def test_a_bound_that_would_cover_nothing_is_refused() -> None:

@@ -195,8 +195,8 @@ def _with_reverification_allowance(
 def _with_reverification_note(found: SearchResult, checkpoint: Checkpoint) -> SearchResult:
     verified = min(found.distinct, checkpoint.inherited)
     remark = (
-        f"the checkpoint was made by wavetank {checkpoint.inherited_from}, so its search was "
-        f"repeated with this version: {verified:,} of {checkpoint.inherited:,} states re-verified"
+        f"the code has changed since wavetank {checkpoint.inherited_from} saved the checkpoint, so "
+        f"its search was repeated: {verified:,} of {checkpoint.inherited:,} states re-verified"
     )
     return evolve(found, remarks=[*found.remarks, remark], resumed=max(found.resumed, verified))
 

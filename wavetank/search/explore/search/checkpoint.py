@@ -4,10 +4,9 @@ The folder holds the trail files, which are append-only, and the file ``checkpoi
 replaced atomically. That file has a line of JSON with the lengths of the trail files, the record
 numbers of the states in the frontier, and a CRC. No state is stored, so nothing in it is executed.
 
-Saved results are valid only for the code that computed them. Within one version of wavetank, a
-checkpoint of different code is rejected. A checkpoint of the same search by another version is
-re-verified: its files move to a subfolder, and the search visits its states again before it
-continues.
+Saved results are valid only for the code that computed them. A checkpoint of the same search with
+other code, whether wavetank's or the user's, is re-verified: its files move to a subfolder, and the
+search visits its states again before it continues.
 """
 
 from __future__ import annotations
@@ -39,8 +38,8 @@ class Checkpoint:
     - ``saved``: the saved counts; empty for a new search.
     - ``waiting``: the record numbers of the saved frontier, by depth.
     - ``method``: the search's reductions, which a resumed search must keep.
-    - ``inherited``: the number of states in a checkpoint of another version that is being
-      re-verified, otherwise 0. ``inherited_from``: that version.
+    - ``inherited``: the number of states in a checkpoint of other code that is being
+      re-verified, otherwise 0. ``inherited_from``: the version that saved it.
 
     Raises ``BadInput`` if the folder is in use or holds anything else.
     """
@@ -100,15 +99,14 @@ class Checkpoint:
         self.inherited, self.inherited_from = header.get("inherited", (0, ""))
         release = header.get("wavetank", "0.1.0")
         differing = _differing_keys(header["about"], self.about)
-        if release != __version__ and "code" in differing:
+        if "code" in differing:
             differing.remove("code")
-            if set(header["about"]["invariants"]) < set(self.about["invariants"]):
+            has_more = set(header["about"]["invariants"]) < set(self.about["invariants"])
+            if has_more and release != __version__:
                 differing.remove("invariants")  # a release may add invariants
             if not differing:
                 self._begin_verification(release, header["figures"].get("distinct", 0))
                 return
-        if "invariants" in differing and "code" in differing:
-            differing.remove("code")  # which includes their order
         if differing:
             raise self._error(
                 f"the checkpoint belongs to a search with "
@@ -124,7 +122,7 @@ class Checkpoint:
             offset += count
 
     def _begin_verification(self, release: str, states: int) -> None:
-        """Move the files of another release aside, and save an empty search with their count."""
+        """Move the files of other code aside, and save an empty search with their count."""
         if states > self.inherited:
             self.inherited, self.inherited_from = states, release
         backup = self.folder / f"wavetank-{release}"
