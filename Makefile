@@ -25,7 +25,7 @@ SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesi
   traces/kube-B1-* traces/raft-R3-* traces/full-E2-*
 
 .PHONY: hunt test test-slow gate test-gate test-long test-long-shards $(SHARDS) test-lowest \
-  test-newest durations pins site check-workflows programs real-programs check docs mutants clean
+  test-newest durations pins site check-workflows programs real-programs check docs drift mutants clean
 
 hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
@@ -85,6 +85,9 @@ real-programs: programs  ## Run all tests of real programs, including the slow o
 docs: $(READY)  ## Generate docs/reference/ and traces/README.md
 	@for generator in tools/*_reference.py; do echo $$generator; $(BIN)/python $$generator || exit 1; done
 	$(BIN)/python -m tests.docs.linters
+
+drift: $(READY)  ## After a correction of the model, rewrite tests/compat/drift.txt and traces/
+	WAVETANK_COMPAT=all $(BIN)/pytest -q tests/compat/test_drift.py --rewrite-drift
 
 mutants: $(READY)  ## Run mutation testing on the Kubernetes model (about 15 minutes)
 	$(BIN)/wavetank bench mutants --sample 600 --seed 2612 --timeout 4s --until-detected \

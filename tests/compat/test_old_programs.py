@@ -1,6 +1,5 @@
 """The examples and documented programs of earlier releases run unchanged."""
 
-import json
 import runpy
 import warnings
 
@@ -11,25 +10,11 @@ from tests.support.apart import run_in_fork
 from wavetank.cli import main
 from wavetank.invariants.renamed import present_name
 
-TRACES = [
-    pytest.param(release, path, id=label(path))
-    for release in RELEASES
-    for path in release.glob("extension_traces/*").values()
-]
 HUNTS = {
     "own_invariant.py": ("raft", "terms_stay_small"),
     "own_fault.py": ("raft", "the_disk_never_goes_back"),
     "own_controller.py": ("kube", "one_note_a_deployment"),
 }
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("release, path", TRACES)
-def test_an_example_loads_and_reproduces_the_trace_that_it_gave(release, path, wavetank):
-    example = json.loads(path.read_text())["made_by"]["extensions"]
-    done = wavetank("replay", str(path), "--json", "--with", str(release.file(example)))
-    outcome = json.loads(done.stdout)
-    assert (outcome["outcome"], outcome["drifted"]) == ("same", None)
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""Traces of earlier releases open without an edit and reproduce their violation."""
+"""Traces of earlier releases open without an edit. ``test_drift.py`` replays them."""
 
 import json
 
@@ -6,14 +6,11 @@ import pytest
 from attrs import evolve
 
 from tests.compat.fixtures import (
-    EXHAUSTIVE,
     FIRST,
     RELEASES,
     SECOND,
-    THIRD,
     distinct_files,
     frozen,
-    label,
 )
 from tests.support.shipped_traces import shipped_traces
 from wavetank.core.support.errors import BadInput
@@ -27,9 +24,6 @@ from wavetank.model.cluster.users import DeletePod
 from wavetank.model.frozen_map import FrozenMap
 
 SHIPPED = distinct_files(RELEASES, "traces/*.json")
-HUNTED = distinct_files([FIRST], "hunted_traces/*")
-MIGRATED = [path for path in SHIPPED + HUNTED if path.match("07ac9cd9/*/kube-*")]
-REPLAYED = SHIPPED + HUNTED if EXHAUSTIVE else sorted({*SHIPPED[::12], *HUNTED[:2], *MIGRATED[:8]})
 
 
 def only(release, pattern):
@@ -54,40 +48,13 @@ def test_every_shipped_trace_opens():
     assert named_alike == 154  # as in c07ea808, which had kept seven names from earlier commits
 
 
-CORRECTED = distinct_files(RELEASES[:3], "traces/kube-B2-*")
-"""These relied on a requeue at the expiry of expectations, which Kubernetes does not have."""
-
-
-@pytest.mark.parametrize("path", CORRECTED, ids=label)
-def test_a_trace_of_a_corrected_model_error_names_the_impossible_step(path):
-    outcome = replay(read_trace(path))
-    assert (outcome.outcome, outcome.step) == ("not_enabled", 4)
-
-
-DRIFTED = distinct_files((SECOND, THIRD), "traces/kube-F5-*")
-"""Their warm-up synced both of two overlapping budgets, which Kubernetes does not (anomaly F21)."""
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("path", DRIFTED, ids=label)
-def test_a_trace_whose_states_were_corrected_keeps_its_violation(path):
-    outcome = replay(read_trace(path))
-    assert (outcome.outcome, outcome.drifted) == ("same", 0)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("path", [e for e in REPLAYED if e not in CORRECTED + DRIFTED], ids=label)
-def test_a_trace_reproduces_its_violation_without_drift(path):
-    outcome = replay(read_trace(path))
-    assert (outcome.outcome, outcome.drifted) == ("same", None), outcome.why
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["raft-R3-leader*", "etcd-E5-*", "kube-B7-*", "kube-G3-*"])
 def test_drift_in_a_trace_of_the_second_release_is_detected(pattern):
     fields = json.loads(only(SECOND, pattern).read_text())
     saved = fields["digests"]
-    for first in (0, len(saved) - 2):
+    known = replay(read_trace(only(SECOND, pattern))).drifted
+    for first in (0, len(saved) - 2 if known is None else known):
         fields["digests"] = saved[:first] + ["0" * 16] * (len(saved) - first)
         assert replay(load_trace(json.dumps(fields), "x.json")).drifted == first
 

@@ -7,7 +7,6 @@ import zlib
 import pytest
 
 from tests.compat.fixtures import (
-    EIGHTH,
     EXHAUSTIVE,
     RELEASES,
     SECOND,
@@ -17,11 +16,8 @@ from tests.compat.fixtures import (
     label,
 )
 from wavetank.cli import main
-from wavetank.core.traces.replay import replay
-from wavetank.core.traces.trace_file import read_trace
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks.corpus import corpus_key, decode_actions, encode_actions, read_corpus
-from wavetank.version import __version__
 
 CHECKPOINTS = frozen(SECOND, "checkpoints")
 COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
@@ -75,8 +71,7 @@ def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path
     assert code == old["exit_code"], result
     assert {count: result[count] for count in COUNTS} == old["final"]
     backups = list((tmp_path / name).glob("wavetank-0.*"))
-    if (release, __version__) == (EIGHTH, "0.7.0"):  # the present version migrates nothing
-        assert not backups
+    if release == RELEASES[-1] and not backups:  # the code has not changed since it was frozen
         return
     (backup,) = backups
     for path in release.unpack(tmp_path / "original", f"checkpoints/{name}").iterdir():
@@ -145,15 +140,9 @@ def test_the_states_of_an_old_checkpoint_are_verified_with_the_present_files(
     else:
         assert {count: result[count] for count in COUNTS} == CHECKPOINTS["own_world"]["final"]
         (tmp_path / "own_world.py").write_text(source + "CHANGED = True\n")
-        assert "different code" in wavetank("explore", "polite", "candidates=3", *options).stderr
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("path", distinct_files(RELEASES, "recordings/session*"), ids=label)
-def test_a_served_session_replays_without_drift(path):
-    trace = read_trace(path)
-    outcome = replay(trace)
-    assert (outcome.outcome, outcome.step, outcome.drifted) == ("holds", len(trace.actions), None)
+        again = wavetank("explore", "polite", "candidates=3", *options[:-1])
+        assert again.returncode == done.returncode
+        assert f"{result['worlds']:,} of {result['worlds']:,} states re-verified" in again.stdout
 
 
 @pytest.mark.slow

@@ -89,7 +89,7 @@ def test_trace_that_no_longer_reproduces_fails_with_advice(
     session: pytest.Pytester, found: Trace
 ) -> None:
     parts = json.loads(dump_trace(found))
-    parts["actions"].insert(1, {"do": "restart", "member": 1})
+    parts["actions"][1:] = [{"do": "restart", "member": 1}]
     parts["digests"] = []
     (session.path / "traces").mkdir()
     (session.path / "traces" / "stale.json").write_text(json.dumps(parts))

@@ -31,6 +31,7 @@ UNRECORDED_SECONDS = 60
 
 def pytest_addoption(parser):
     parser.addoption("--tier", choices=TIER_CHOICES, help="run only the tests of this tier")
+    parser.addoption("--rewrite-drift", action="store_true", help="update how stored traces replay")
     parser.addoption(
         "--record-durations", type=Path, metavar="LOG", help="write each test's duration to LOG"
     )

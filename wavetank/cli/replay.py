@@ -46,6 +46,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace, refresh_trace_digests, save_trace
 from wavetank.invariants.plurals import format_count
 from wavetank.report.configuration import format_configuration
+from wavetank.report.drift import CORRECTED_TRACE_ADVICE, describe_drift
 from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import describe_recovery_phase, format_rule_calls, truncate_line
 from wavetank.report.terminal import (
@@ -66,7 +67,8 @@ examples:
   wavetank replay traces/FILE.json --rebase    find an equivalent trace after the model changed
 
 exit codes: 0 the invariant holds, 1 it is still violated, 2 invalid file,
-3 a step is no longer enabled, the trace no longer tests anything, or only a plain test can check it
+3 a correction of the model removed the violation, a needed step is no longer enabled,
+the trace no longer tests anything, or only a plain test can check it
 """
 
 
@@ -147,6 +149,8 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
                     "step": outcome.step,
                     "why": outcome.why,
                     "drifted": outcome.drifted,
+                    "skipped": outcome.skipped,
+                    "extended": outcome.is_extended,
                     **explanation_to_json(trace),
                 }
             )
@@ -174,11 +178,7 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
         print_line(f"without {trace.defect}: {clean.why}")
     if is_alone and trace.has_real_components:
         print_line("the real requests are recorded; `wavetank confirm --real DIR` runs it again")
-    if outcome.drifted is not None:
-        print_line(
-            f"the model has changed: from step {outcome.drifted}, states differ from the saved "
-            "ones (--rebase updates the trace)"
-        )
+    print_lines(describe_drift(trace, outcome))
     if is_alone and trace.machine and outcome.findings and outcome.step != len(trace.actions):
         print_line(
             f"the trace has {format_count(len(trace.actions), 'step')}; run again on "
@@ -189,6 +189,8 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     label = _OUTCOME_LABELS[outcome.outcome]
     if outcome.outcome == "not_enabled" and trace.machine is not None:
         label, why = "cannot be replayed", f"{why}. {STALE_TRACE_ADVICE}"
+    if outcome.outcome == "corrected":
+        why += f". {CORRECTED_TRACE_ADVICE}"
     print_result(f"{path}: {label} (step {outcome.step}){why}")
     return _exit_code(outcome)
 
@@ -197,13 +199,14 @@ _OUTCOME_LABELS = {
     "same": "still violated",
     "other": "another invariant is violated",
     "holds": "holds now",
+    "corrected": "not reproduced",
     "unchecked": "steps replayed, assertion not checked",
     "not_enabled": "a step is no longer enabled (try --rebase)",
 }
 
 
 def _exit_code(outcome: ReplayResult) -> int:
-    return {"same": 1, "other": 1, "holds": 0, "not_enabled": 3, "unchecked": 3}[outcome.outcome]
+    return {"same": 1, "other": 1, "holds": 0}.get(outcome.outcome, 3)
 
 
 def _print_header(trace: Trace) -> None:

@@ -64,6 +64,9 @@ def _shrink_and_save(trace: Trace, options: argparse.Namespace) -> int:
             f"{options.file}: cannot shrink, because it no longer fails: "
             f"at step {outcome.step}: {outcome.why}"
         )
+    if outcome.is_extended:
+        advice = "run its test again" if trace.machine else "run `wavetank replay --rebase` on it"
+        raise BadInput(f"{options.file}: cannot shrink, because it now needs more steps; {advice}")
     short, interrupted = _shrink_trace(trace)
     shorter = len(short.actions) < len(trace.actions)
     is_changed = trace_name(short) != trace_name(trace)

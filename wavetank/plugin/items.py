@@ -17,13 +17,14 @@ import pytest
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.extensions import Extension, invariants_for, load_extensions
+from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
+from wavetank.core.traces.drift import are_extensions_unchanged
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.replay import (
     ReplayResult,
@@ -34,12 +35,13 @@ from wavetank.core.traces.replay import (
 )
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
-from wavetank.core.traces.trace_file import needed_extensions, read_trace
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
 from wavetank.plugin.project import import_project_tests
 from wavetank.plugin.real import format_real_confirmation
+from wavetank.report.drift import CORRECTED_TRACE_ADVICE, describe_drift
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.hunt_summary import format_hunt_coverage, format_hunt_summary
 from wavetank.report.terminal import STALE_TRACE_ADVICE, format_counterexample, replay_command
@@ -156,14 +158,19 @@ class TraceItem(_Item):
             return
         outcome = replay(trace)
         trace = outcome.explained(trace)
+        if defect is None and outcome.outcome == "corrected":
+            self.warn(TraceDrift(f"{self.path.name}: {outcome.why}. {CORRECTED_TRACE_ADVICE}"))
+            pytest.skip(outcome.why)
         if defect is None:
             _assert_counterexample_fixed(self.path, trace, outcome)
         elif outcome.outcome != "same":
             raise UnexpectedResult(_format_stale_trace(self.path, trace, outcome))
         if outcome.is_partial:
             self.warn(TraceDrift(f"{self.path.name}: {outcome.why}"))
-        if outcome.drifted is not None:
-            self.warn(TraceDrift(_format_drift_warning(self.path, outcome.drifted)))
+        if _needs_drift_warning(trace, outcome):
+            self.warn(
+                TraceDrift("\n".join((f"{self.path.name}:", *describe_drift(trace, outcome))))
+            )
 
     def reportinfo(self) -> tuple[Path, int, str]:
         """Return the trace file and a description of the test."""
@@ -173,7 +180,8 @@ class TraceItem(_Item):
 
 def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult) -> None:
     """Fail unless a trace without an injected bug holds now."""
-    if outcome.outcome == "not_enabled" and trace.machine is None and _extensions_changed(trace):
+    is_stale = outcome.outcome == "not_enabled" and trace.machine is None
+    if is_stale and not are_extensions_unchanged(trace):
         # A fixed controller or rule may no longer take the step. The remaining ones must hold.
         run = run_enabled_steps(trace, trace.config, invariants_for(model_named(trace.model)))
         if run.findings:
@@ -207,13 +215,7 @@ def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult
             message += (
                 "\nThe trace has its own copy of the manifests. Delete it once they are fixed."
             )
-        raise UnexpectedResult(message)
-
-
-def _extensions_changed(trace: Trace) -> bool:
-    """Return whether one of the user's files may differ from when the trace was saved."""
-    needed = needed_extensions(trace.made_by)
-    return any(not content or Extension.of(name).content != content for name, content in needed)
+        raise UnexpectedResult("\n".join((message, *describe_drift(trace, outcome))))
 
 
 def _format_failure(trace: Trace, why: str) -> str:
@@ -234,10 +236,12 @@ def _format_stale_trace(path: Path, trace: Trace, outcome: ReplayResult) -> str:
     return "\n".join(lines)
 
 
-def _format_drift_warning(path: Path, step: int) -> str:
-    return (
-        f"{path.name}: the model has changed: from step {step} on the states differ from the "
-        f"saved ones; to save them again: wavetank replay {path} --rebase"
+def _needs_drift_warning(trace: Trace, outcome: ReplayResult) -> bool:
+    """A machine's trace cannot be rebased, and the user's fix changes its states anyway."""
+    if trace.machine is not None:
+        return outcome.drifted is not None and bool(outcome.skipped)
+    return outcome.drifted is not None or (
+        outcome.outcome != "not_enabled" and bool(outcome.skipped)
     )
 
 

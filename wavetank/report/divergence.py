@@ -17,6 +17,7 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.scene import Event, diff_cards
 from wavetank.core.support.differences import Difference, find_differences
+from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
 from wavetank.report.timeline import Step, Timeline, describe_event
@@ -64,6 +65,9 @@ def find_divergence(trace: Trace, buggy: Timeline) -> Divergence | None:
         if number:
             if step.action is None:
                 break
+            if isinstance(step.action, SkippedStep):
+                correct.add(step.action, ())
+                continue
             why = why_not_enabled(correct.model, correct.state, step.action)
             if why is not None:
                 return Divergence(number, (step.text,), (f"this step is not possible: {why}",))

@@ -19,7 +19,7 @@ from wavetank.core.proofs.refinement import refinement_invariant, refinement_nam
 from wavetank.core.runs.run import state_after
 from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind
 from wavetank.core.support.bisection import first_where
-from wavetank.core.traces.drift import DriftDetector
+from wavetank.core.traces.drift import DriftDetector, SkippedStep
 from wavetank.core.traces.outage_section import parse_outage
 from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay
 from wavetank.core.traces.secret_copies import without_secret_copies
@@ -27,6 +27,7 @@ from wavetank.core.traces.trace import OUTAGE_TITLE, Trace
 from wavetank.core.traces.trace_file import needs_users_code
 from wavetank.core.variants.restrictions import OPERATION_NAMES
 from wavetank.invariants.plurals import format_count
+from wavetank.report.drift import describe_drift
 from wavetank.report.focus import EventRanker, ScoredEvent, current_evidence
 from wavetank.report.relevance import EvidenceMatcher, order_lanes
 from wavetank.report.row_table import RowTable
@@ -161,6 +162,7 @@ def describe_current_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
         "holds": "holds now",
         "other": "another invariant is violated now",
         "not_enabled": "cannot be replayed now",
+        "corrected": "a correction of the model has removed the violation",
         "unchecked": "only the test can check it again",
     }
     return f"was violated when the trace was saved; {now[outcome.outcome]}"
@@ -175,6 +177,9 @@ def _build_drift_warning(trace: Trace, timeline: Timeline, outcome: ReplayResult
     steps = [step for step in timeline.steps if step.phase == "trace"]
     if outcome is None or outcome.outcome == "unchecked":
         states = [step.state for step in steps]
+        if skipped := [n for n, each in enumerate(steps) if isinstance(each.action, SkippedStep)]:
+            count = format_count(len(skipped), "step")
+            return f"The model has changed: the page skips {count}, first step {skipped[0]}."
         if steps[-1].violated and steps[-1].action is not None and trace.digests:
             with put_back(defect_of(trace)):
                 states[-1] = state_after(timeline.model, states[-2], steps[-1].action)
@@ -183,7 +188,7 @@ def _build_drift_warning(trace: Trace, timeline: Timeline, outcome: ReplayResult
             return ""
         return f"The model has changed: from step {drifted}, states differ from the saved ones."
     if outcome.outcome == "same":
-        return ""
+        return "" if outcome.drifted is None else "; ".join(describe_drift(trace, outcome))
     if trace.machine is not None and not trace.plain_test:
         return (
             f"The page shows the run as it was saved. With the present {trace.machine.name} "
@@ -192,7 +197,7 @@ def _build_drift_warning(trace: Trace, timeline: Timeline, outcome: ReplayResult
     if outcome.outcome == "not_enabled":
         return (
             f"Step {outcome.step} is not enabled in the current model: {outcome.why}. "
-            "The page ends before it."
+            "The page skips it."
         )
     return f"The violation does not reproduce in the current model: {outcome.why}."
 

@@ -11,11 +11,50 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.extensions import module_name_for
+from wavetank.core.extensions import Extension, loaded_extensions, module_name_for
+from wavetank.core.models import model_named
+from wavetank.core.runs.run import initial_state, state_after, why_not_enabled
 from wavetank.core.support.deprecation import former_names
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.model.digest import make_caching_digest
+from wavetank.model.interface import Action
+from wavetank.model.values import frozen
+
+
+@frozen
+class SkippedStep(Action):
+    """Stands in a view for a saved step that is not possible, so later ones keep their numbers."""
+
+    saved: str
+
+    def sentence(self) -> str:
+        return f"skipped, no longer possible: {self.saved}"
+
+
+def first_drifted_step(trace: Trace) -> int | None:
+    """Return the first saved step that is impossible or leads to another state (0: the start)."""
+    model = model_named(trace.model)
+    detector = DriftDetector(trace)
+    state = initial_state(model, trace.config)
+    if detector.differs(0, state):
+        return 0
+    for number, action in enumerate(trace.actions, start=1):
+        if why_not_enabled(model, state, action) is not None:
+            return number
+        state = state_after(model, state, action)
+        if detector.differs(number, state):
+            return number
+    return None
+
+
+def are_extensions_unchanged(trace: Trace) -> bool:
+    """Return whether each of the user's files that a trace needs is known to be as it was."""
+    loaded = {each.content for each in loaded_extensions()}
+    return all(
+        content and content in {*loaded, Extension.of(name).content}
+        for name, content in needed_extensions(trace.made_by)
+    )
 
 
 class DriftDetector:

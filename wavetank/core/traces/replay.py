@@ -1,9 +1,8 @@
 """Replays a trace and reports whether it still reproduces.
 
-There are four outcomes: the same invariant is violated, another one is, all hold, or the model has
-changed so that a step is no longer enabled. The first step whose state differs from the saved
-digest is also reported. The trace of a plain test has no verdict: its steps are replayed, but its
-assertion is code of the test.
+A step that is no longer possible is skipped. The result names such steps, and the first one whose
+state differs from the saved digest. The trace of a plain test has no verdict: its steps are
+replayed, but its assertion is code of the test.
 """
 
 from __future__ import annotations
@@ -40,11 +39,18 @@ from wavetank.core.runs.step_failures import (
 )
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.controllers import only_needed_controllers
-from wavetank.core.traces.drift import DriftDetector
+from wavetank.core.traces.disturbances import why_nothing_is_tested
+from wavetank.core.traces.drift import (
+    DriftDetector,
+    SkippedStep,
+    are_extensions_unchanged,
+    first_drifted_step,
+)
 from wavetank.core.traces.machines import find_machine, placeholder_invariant
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Section, Trace
 from wavetank.core.traces.trace_file import needs_users_code
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.applicability import applicable_invariants
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
@@ -58,13 +64,17 @@ class ReplayResult:
     """The result of a replay.
 
     - ``outcome``: ``same`` (the trace's invariant is violated), ``other`` (another one is),
-      ``holds``, ``not_enabled``, or ``unchecked`` (the steps of a plain test were replayed).
+      ``holds``, ``not_enabled`` (no violation, but a needed step is impossible), ``corrected`` (a
+      correction of the model has removed the violation), or ``unchecked`` (the steps of a plain
+      test were replayed).
     - ``step``: the step at which that was seen, counted from 1.
     - ``why``: a description of the outcome.
     - ``findings``: the violations.
     - ``drifted``: the first step whose digest differs (0 for the initial state), or None.
     - ``is_partial``: whether it holds although some of the trace's disturbances had no effect.
     - ``explanation``: that of the failure now, if a machine has replayed it; otherwise None.
+    - ``skipped``: the numbers of the saved steps that were not possible.
+    - ``is_extended``: whether the violation needed fault-free steps that the trace lacks.
     """
 
     outcome: str
@@ -74,6 +84,8 @@ class ReplayResult:
     drifted: int | None = None
     is_partial: bool = False
     explanation: tuple[Section, ...] | None = None
+    skipped: tuple[int, ...] = ()
+    is_extended: bool = False
 
     def explained(self, trace: Trace) -> Trace:
         """Return the replayed trace with the explanation that applies to this result, if any."""
@@ -135,12 +147,45 @@ def replay(trace: Trace) -> ReplayResult:
             return _replay_plain_test(trace)
         if (machine := machine_of(trace)) is not None:
             result: ReplayResult = machine.replay_trace(trace)
+            if trace.earlier_release:
+                return attrs.evolve(result, drifted=first_drifted_step(trace))
             return result
-        own = _replay(trace, only=True)
-        if own.outcome == "holds":
-            others = _replay(trace, only=False)
-            return others if others.findings else own
+        return _replay_on_model(trace)
+
+
+def _replay_on_model(trace: Trace) -> ReplayResult:
+    own = _replay(trace, only=True)
+    if own.findings:
         return own
+    others = _replay(trace, only=False)
+    has_changed = own.drifted is not None or bool(own.skipped)
+    has_lost_violation = trace.verdict != "held" and others.outcome != "same"
+    if has_changed and has_lost_violation and are_extensions_unchanged(trace):
+        if (extended := extended_trace(trace)) is not None:
+            result = _replay(extended, only=True)
+            return attrs.evolve(result, drifted=own.drifted, skipped=own.skipped, is_extended=True)
+        if trace.earlier_release and not others.findings:
+            return as_corrected(trace, own)
+    return others if others.findings else own
+
+
+def extended_trace(trace: Trace) -> Trace | None:
+    """Return the trace with the work that the present model needs to violate it, if that helps."""
+    if cluster_config(trace.config) is None:
+        return None
+    from wavetank.core.traces.catch_up import with_pending_work  # only clusters need its imports
+
+    extended = with_pending_work(trace)
+    return extended if _replay(extended, only=True).outcome == "same" else None
+
+
+def as_corrected(trace: Trace, result: ReplayResult) -> ReplayResult:
+    """Return the result for an earlier release's violation that the present model does not have."""
+    why = (
+        f"a correction of the model, and no change of yours, has removed this violation of "
+        f"{trace.invariant}; wavetank {trace.earlier_release} replays it exactly"
+    )
+    return attrs.evolve(result, outcome="corrected", why=why, is_partial=False)
 
 
 def _replay_plain_test(trace: Trace) -> ReplayResult:
@@ -148,7 +193,7 @@ def _replay_plain_test(trace: Trace) -> ReplayResult:
     if result.outcome != "holds":
         return result
     why = f"only the test can check its assertion; run: pytest {shlex.quote(trace.plain_test)}"
-    return ReplayResult("unchecked", result.step, why, drifted=result.drifted)
+    return attrs.evolve(result, outcome="unchecked", why=why)
 
 
 def reject_plain_test_trace(trace: Trace) -> None:
@@ -213,12 +258,11 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
     run = Run(model, trace.config, Checker.of(model, _invariants_to_check(trace, model, only=only)))
     detector = DriftDetector(trace)
     drifted = 0 if detector.differs(0, run.state) else None
+    skipped: dict[int, str] = {}
     for number, action in enumerate(trace.actions, start=1):
-        why = why_not_enabled(model, run.state, action)
-        if why is not None:
-            return ReplayResult(
-                "not_enabled", number, f"{action.sentence()}: {why}", drifted=drifted
-            )
+        if (why := why_not_enabled(model, run.state, action)) is not None:
+            skipped[number] = f"{action.sentence()}: {why}"
+            continue
         before = run.state
         run.step(action)
         if drifted is None:
@@ -228,7 +272,13 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
             break
     if not run.findings and _is_liveness_trace(trace, model):
         run.settle(trace.loop)
-    return _classify_findings(trace, run.findings, len(run.actions), drifted)
+    result = _classify_findings(trace, run.findings, len(run.actions) + len(skipped), drifted)
+    if skipped and not run.findings:
+        # Within one release, no correction explains a skipped step.
+        step, why = min(skipped.items())
+        if not trace.earlier_release or why_nothing_is_tested(model, trace.actions, run.actions):
+            result = ReplayResult("not_enabled", step, why, drifted=drifted)
+    return attrs.evolve(result, skipped=tuple(skipped))
 
 
 def _is_liveness_trace(trace: Trace, model: Model[Any]) -> bool:
@@ -257,7 +307,7 @@ def _classify_findings(
 def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
     """Yield each step of a trace, then its recovery if it has one. The defect must be injected.
 
-    Stops at a step that is not enabled. Only the trace's own invariant is checked.
+    An impossible step becomes a ``SkippedStep``. Only the trace's own invariant is checked.
     """
     model = model_named(trace.model)
     checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
@@ -266,14 +316,13 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
         readings, _ = check_initial_state(checker, state)
     findings: tuple[Finding, ...]
     for number, action in enumerate(trace.actions, start=1):
-        if why_not_enabled(model, state, action) is not None:
-            return
+        is_enabled = why_not_enabled(model, state, action) is None
         before, findings = state, ()
         observed: list[Observation] = []
         substeps: list[tuple[Action, Transition[Any]]] = []
         try:
             with hang_watchdog(_watchdog_interval(trace)), running_step(action):
-                for substep, transition in model.transitions(state, action):
+                for substep, transition in model.transitions(state, action) if is_enabled else ():
                     record_progress()
                     substeps.append((substep, transition))
                     readings, findings = checker.read(readings, state, substep, transition)
@@ -289,7 +338,8 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
                 Finding(placeholder_invariant(trace.invariant, description), trace.evidence),
             )
         combined = Transition(state, tuple(observed))
-        yield ReplayStep(number, action, before, combined, findings, tuple(substeps))
+        shown = action if is_enabled else SkippedStep(action.sentence())
+        yield ReplayStep(number, shown, before, combined, findings, tuple(substeps))
         if findings:
             return
     if _is_liveness_trace(trace, model):
@@ -365,6 +415,8 @@ def rebase_trace(trace: Trace) -> Trace | None:
     defect = defect_of(trace)
     model = model_named(trace.model)
     with put_back(defect):
+        if not _replay(trace, only=True).findings:
+            trace = extended_trace(trace) or trace
         for max_filler_rounds in (0, 1, 2):
             checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
             run = Run(model, trace.config, checker)

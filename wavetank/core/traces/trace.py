@@ -15,6 +15,7 @@ from wavetank.core.traces.places import InjectionRecord
 from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
+from wavetank.version import __version__
 
 TRACE_VERSION = 12
 """The format of new traces.
@@ -162,6 +163,12 @@ class Trace:
     def labelled_defect(self) -> str | None:
         """The ``defect``, or None if it only selects the invariant's form and is not the cause."""
         return None if self.made_by.get("trigger") == "other" else self.defect
+
+    @property
+    def earlier_release(self) -> str:
+        """The version of wavetank that saved the trace, or "" if that is the present one."""
+        release = self.made_by.get("wavetank", "")
+        return "" if release == __version__ else release
 
     @property
     def is_own_check(self) -> bool:

@@ -43,7 +43,7 @@ from wavetank.core.traces.trace import TRACE_VERSION, MachineRecord, Section, Tr
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.renamed import released_name
 from wavetank.model.digest import make_caching_digest
-from wavetank.model.interface import Model
+from wavetank.model.interface import Action, Model
 
 TRACE_FORMAT = "wavetank trace"
 
@@ -177,7 +177,10 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
 
 
 def _load_without_extensions(parts: dict[str, Any], where: str) -> Trace | None:
-    """Return the trace of a user's invariant if the loaded model reaches its last state."""
+    """Return the trace of a user's invariant if the loaded model reaches its last state.
+
+    An earlier release's states may have drifted, so its trace only needs the processes that act.
+    """
     if parts["version"] == 1 or parts["verdict"] != "violated" or not parts["digests"]:
         return None
     try:
@@ -185,12 +188,25 @@ def _load_without_extensions(parts: dict[str, Any], where: str) -> Trace | None:
         trace = _build_trace(parts, model, where, is_viewed=True)
         state = model.start(trace.config)
         for action in trace.actions:
-            if why_not_enabled(model, state, action) is not None:
+            if why_not_enabled(model, state, action) is None:
+                state = state_after(model, state, action)
+            elif not trace.earlier_release or _needs_custom_controller(state, action):
                 return None
-            state = state_after(model, state, action)
     except BadInput:
         return None
-    return trace if make_caching_digest()(state) == trace.digests[-1] else None
+    is_reached = make_caching_digest()(state) == trace.digests[-1]
+    return trace if is_reached or trace.earlier_release else None
+
+
+def _needs_custom_controller(state: Any, action: Action) -> bool:
+    """Return whether the action is of a process that the cluster lacks, other than a kubelet."""
+    from wavetank.invariants.deadlines.repairs import control_plane_of
+    from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+    from wavetank.model.cluster.subjects import OfProcess
+
+    if not isinstance(action, OfProcess) or action.process.startswith(KUBELET_PREFIX):
+        return False
+    return action.process not in control_plane_of(state).processes
 
 
 def needs_users_code(trace: Trace) -> bool:

@@ -13,6 +13,7 @@ from wavetank.core.models import model_named
 from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.replay import ReplayStep, defect_of, machine_of, replay_steps
 from wavetank.core.traces.trace import Trace
@@ -90,6 +91,7 @@ def plan_real_replay(trace: Trace, components: Sequence[str] = ()) -> RealReplay
     with put_back(defect):
         moments = list(replay_steps(trace))
         steps = [each for each in moments if isinstance(each, ReplayStep)]
+        steps = [each for each in steps if not isinstance(each.action, SkippedStep)]
         if not moments and not trace.actions:
             raise CannotJudge("the initial state violates it, before any component has acted")
         if not moments or not moments[-1].findings:

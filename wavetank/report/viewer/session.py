@@ -15,6 +15,7 @@ from wavetank.core.extensions import invariants_for, loaded_extensions
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.runs.step_failures import NO_STEP_RAISES, STEP_ERRORS, running_step
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.record import build_trace, describe_provenance
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
@@ -140,7 +141,10 @@ class InteractiveSession:
                 run = Run(model, self.trace.config, Checker.of(model, wanted))
             else:
                 run = Run.resume(self._runs[-1])
-                run.step(step.action)
+                if isinstance(step.action, SkippedStep):
+                    run.append(step.action, run.state, run.readings, ())
+                else:
+                    run.step(step.action)
             new_findings = {
                 f.invariant.name: f for f in run.findings if f.invariant.name not in self._unchecked
             }
@@ -330,6 +334,8 @@ class InteractiveSession:
             raise BadInput("Saving is disabled by --no-save.")
         trace = self.trace if self.timeline.steps[at].violated else self._held_trace(at)
         if not trace.digests:
+            taken = (each for each in trace.actions if not isinstance(each, SkippedStep))
+            trace = evolve(trace, actions=tuple(taken))
             digests = state_digests(self.timeline.model, trace.config, trace.actions)
             trace = evolve(trace, digests=digests)
         path = save_trace(trace, self._folder)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from importlib.util import resolve_name
 from pathlib import Path
 from types import ModuleType
@@ -26,6 +26,13 @@ def find_user_files(question: SearchProblem | None = None) -> list[Path]:
     if question is not None:
         functions = (*(r.step for r in question.rules), *(i.check for i in question.invariants))
         pending += [getattr(each, "__module__", "") for each in functions]
+    return find_imported_files(pending)
+
+
+def find_imported_files(names: Iterable[str]) -> list[Path]:
+    """Return the files of these loaded modules, and of their non-library imports."""
+    modules = sys.modules.copy()
+    pending = list(names)
     packages = {name.partition(".")[0] for name in pending}
     files: set[Path] = set()
     while pending:

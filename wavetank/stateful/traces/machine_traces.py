@@ -37,7 +37,7 @@ from wavetank.core.traces.disturbances import (
 from wavetank.core.traces.machines import placeholder_invariant, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
-from wavetank.core.traces.replay import ReplayResult
+from wavetank.core.traces.replay import ReplayResult, as_corrected
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
@@ -72,6 +72,12 @@ from wavetank.stateful.options.own_invariants import deadline_key, failed_subjec
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.user_source import assert_statement_at, file_of_module
+from wavetank.stateful.traces.corrections import (
+    has_saved_configuration,
+    is_due_to_correction,
+    play_out,
+    skipped_numbers,
+)
 from wavetank.stateful.traces.injections import (
     INSIDE_TITLE,
     injections_of,
@@ -385,6 +391,11 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
         if failure is None and any(each.inside for each in record.calls):
             failure, lost_place = _on_slice_or_whole(partial(replay_at_each_place, machine), script)
             run = run if failure is None else failure.run
+        numbers = skipped_numbers(trace, skipped)
+        is_corrected = failure is None and is_due_to_correction(machine, trace, run, numbers)
+        if is_corrected:
+            failure = _on_slice_or_whole(partial(play_out, machine), script)
+            run = run if failure is None else failure.run
     except InvalidScript as error:
         return ReplayResult("not_enabled", 0, str(error))
     if failure is not None:
@@ -397,17 +408,27 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
         if failure.name == trace.invariant:
             explanation = run_in_hypothesis_test(lambda: _present_explanation(failure, trace))
             why = "; ".join(evidence)
-            return ReplayResult("same", len(run.actions), why, found, explanation=explanation)
+            return ReplayResult(
+                "same",
+                len(run.actions),
+                why,
+                found,
+                explanation=explanation,
+                skipped=numbers,
+                is_extended=is_corrected,
+            )
         return ReplayResult(
             "other", len(run.actions), f"{failure.name}: {'; '.join(evidence)}", found
         )
     if lost := [each for each in record.calls if each.arguments is None or each.rule not in names]:
         why = "its arguments could not be saved" if lost[0].rule in names else "the rule is gone"
         return ReplayResult("not_enabled", lost[0].start, f"{lost[0].text} cannot be called: {why}")
+    if is_corrected:
+        return as_corrected(trace, ReplayResult("holds", len(run.actions), "", skipped=numbers))
     if lost_place:
         first = next(each for each in record.calls if each.inside)
         return ReplayResult("not_enabled", first.inside[0].step + 1, lost_place)
-    return _verdict_for_passing_replay(trace, script, run, skipped)
+    return evolve(_verdict_for_passing_replay(trace, script, run, skipped), skipped=numbers)
 
 
 def shrink_on_machine(machine: Any, trace: Trace) -> Trace:
@@ -446,13 +467,14 @@ def _verdict_for_passing_replay(
         return ReplayResult("not_enabled", record.start + 1, untested)
     saved_code = trace.made_by.get("extension_contents", "")
     same_code = not saved_code or Extension.of(record.file).content in saved_code.split(", ")
-    is_unchanged = skipped and same_code and _as_saved(trace, run.config).config == trace.config
-    if is_unchanged and isinstance(skipped[0], Action):
+    is_unchanged = skipped and same_code and has_saved_configuration(trace, run)
+    if is_unchanged and not trace.earlier_release and isinstance(skipped[0], Action):
         step = trace.actions.index(skipped[0]) + 1
         return ReplayResult("not_enabled", step, f"{skipped[0].sentence()}: no longer possible")
     why, is_partial = f"{trace.invariant} holds now", len(taken) < len(saved)
     if skipped:
-        why += f" ({format_count(len(skipped), 'step')} no longer possible after your changes)"
+        cause = "your changes or the upgrade" if trace.earlier_release else "your changes"
+        why += f" ({format_count(len(skipped), 'step')} no longer possible after {cause})"
     if is_partial:
         why += f", but only {len(taken)} of its {len(saved)} faults and user operations took effect"
     return ReplayResult("holds", len(run.actions), why, is_partial=is_partial)

@@ -1,0 +1,125 @@
+"""Every stored trace keeps its verdict, or ``drift.txt`` has the correction that changed it.
+
+With ``--rewrite-drift``, these tests update that table and the traces in ``traces/``.
+"""
+
+import json
+from pathlib import Path
+
+import pytest
+from attrs import evolve
+
+from tests.compat.expected_drift import Row, read_rows, rewrite_row, summarize_drift
+from tests.compat.fixtures import EXHAUSTIVE, RELEASES
+from tests.compat.release_store import STORE
+from tests.support.shipped_traces import shipped_traces
+from wavetank.core.defects.bank import put_back
+from wavetank.core.runs.run import state_digests
+from wavetank.core.traces.record import describe_provenance
+from wavetank.core.traces.replay import defect_of, rebase_trace, replay, run_enabled_steps
+from wavetank.core.traces.trace import TRACE_VERSION
+from wavetank.core.traces.trace_file import read_trace, refresh_trace_digests
+
+CODE_FOLDERS = {
+    "traces": "",
+    "hunted_traces": "",
+    "recordings": "",
+    "extension_traces": "examples",
+    "machine_traces": "machine_traces",
+    "example_database/traces": "example_database",
+    "runbook_traces": "examples/runbooks",
+    "incident_traces/machines": "examples/incidents",
+    "incident_traces/plain": "",
+    "upgrade_trace": "upgrade_trace",
+}
+"""Each folder of a release's traces, with the folder of the code that they need."""
+
+STORED = {
+    file.relative_to(STORE).as_posix(): (release, code)
+    for release in reversed(RELEASES)
+    for folder, code in CODE_FOLDERS.items()
+    for file in release.glob(f"{folder}/*.json").values()
+}
+SAMPLE = slice(None, None, 1 if EXHAUSTIVE else 12)
+
+
+def saved_outcome(fields):
+    if fields.get("machine", {}).get("test"):
+        return "unchecked"
+    return "holds" if fields["verdict"] == "held" else "same"
+
+
+def replay_stored(name, fields, wavetank, folder):
+    release, code = STORED[name]
+    if not code:
+        now = replay(read_trace(STORE / name))
+        return Row(now.outcome, summarize_drift(now.drifted, now.skipped, now.is_extended))
+    release.unpack(folder, code)
+    file = fields["machine"]["file"] if "machine" in fields else fields["made_by"]["extensions"]
+    done = wavetank("replay", str(STORE / name), "--json", "--with", Path(file).name)
+    assert done.stdout, done.stderr
+    now = json.loads(done.stdout)
+    return Row(now["outcome"], summarize_drift(now["drifted"], now["skipped"], now["extended"]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted(STORED)[SAMPLE])
+def test_a_stored_trace_keeps_its_verdict(name, wavetank, tmp_path, pytestconfig):
+    fields = json.loads((STORE / name).read_text())
+    exact = Row(saved_outcome(fields))
+    found = replay_stored(name, fields, wavetank, tmp_path)
+    if pytestconfig.getoption("rewrite_drift"):
+        expected = rewrite_row(name, found, exact)
+    else:
+        expected = read_rows().get(name, exact)
+    assert found[:2] == expected[:2], "if the change is intended, run `make drift`"
+    assert found.outcome == exact.outcome or expected.correction, "name the correction in drift.txt"
+
+
+def with_present_states(trace, result):
+    """Return the same steps with new digests, or an equivalent trace if they are not enough."""
+    if result.outcome != "same" or result.is_extended or result.step != len(trace.actions):
+        rebased = rebase_trace(trace)
+        assert rebased is not None, f"run: wavetank hunt --defect {trace.defect}"
+        return rebased
+    with put_back(defect_of(trace)):
+        run = run_enabled_steps(trace, trace.config, ())
+        digests = state_digests(run.model, trace.config, run.actions)
+    return evolve(
+        trace,
+        actions=tuple(run.actions),
+        digests=digests,
+        evidence=result.findings[0].evidence,
+        made_by=trace.made_by | describe_provenance(),
+        version=TRACE_VERSION,
+    )
+
+
+def is_exact(result):
+    return (result.outcome, result.drifted, result.skipped) == ("same", None, ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", sorted(shipped_traces())[SAMPLE], ids=lambda path: path.stem)
+def test_a_shipped_trace_replays_exactly(path, pytestconfig):
+    trace = read_trace(path)
+    result = replay(trace)
+    if pytestconfig.getoption("rewrite_drift") and not is_exact(result):
+        refresh_trace_digests(with_present_states(trace, result), path)
+        result = replay(read_trace(path))
+    assert is_exact(result), "if the change is intended, run `make drift`"
+
+
+def test_every_stored_trace_is_covered_and_no_row_is_left_over():
+    traces = (each for each in STORE.rglob("*.json") if b'"wavetank trace"' in each.read_bytes())
+    assert {each.relative_to(STORE).as_posix() for each in traces} == set(STORED)
+    assert set(read_rows()) <= set(STORED)
+
+
+def test_a_rewrite_keeps_a_correction_only_for_the_same_outcome(tmp_path):
+    table = tmp_path / "drift.txt"
+    table.write_text("".join(f"{name} | corrected | from step 1 | a reason\n" for name in "abc"))
+    rewrite_row("a", Row("corrected", "from step 0"), Row("same"), table)
+    rewrite_row("b", Row("other"), Row("same"), table)
+    rewrite_row("c", Row("same"), Row("same"), table)
+    assert read_rows(table) == {"a": Row("corrected", "from step 0", "a reason"), "b": Row("other")}

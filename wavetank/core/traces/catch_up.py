@@ -1,0 +1,46 @@
+"""Adds the work to a trace that a corrected model needs, and that its saved steps lack.
+
+After a correction, a component may need one more request to get as far as it did. The added steps
+are those of the fair schedule. They pass no time and heal no fault, so the scenario stays the same.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from attrs import evolve
+
+from wavetank.core.models import model_named
+from wavetank.core.runs.fair_schedule import FairSchedule, is_fair_work
+from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.traces.trace import Trace
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.interface import Action
+
+
+def with_pending_work(trace: Trace) -> Trace:
+    """Return a cluster's trace with its possible steps and the added work, without digests.
+
+    Components work until a saved step is possible, before time passes, and after the last step.
+    """
+    model = model_named(trace.model)
+    run = Run(model, trace.config, Checker.of(model, ()))
+    schedule = FairSchedule(model, lambda: run.state)
+
+    def take(steps: Iterable[Action], until: Action | None = None) -> None:
+        for step in steps:
+            before = run.state
+            if until is not None and why_not_enabled(model, before, until) is None:
+                return
+            if run.attempt(step):
+                schedule.note(before, step, run.state)
+
+    for action in trace.actions:
+        if isinstance(action, PassTime):
+            take(schedule.work())
+        elif not is_fair_work(model, action):
+            take(schedule.work(), until=action)
+        take((action,))
+    take(schedule.work())
+    return evolve(trace, actions=tuple(run.actions), digests=(), machine=None)

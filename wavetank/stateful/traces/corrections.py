@@ -1,0 +1,89 @@
+"""Decides whether a correction of the model, and not the user, has made a machine's trace pass."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.extensions import Extension
+from wavetank.core.models import model_named
+from wavetank.core.runs.fair_schedule import is_fair_work
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.drift import are_extensions_unchanged, first_drifted_step
+from wavetank.core.traces.secret_copies import without_secret_copies
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import needed_extensions
+from wavetank.search.explore.user_code import find_imported_files
+from wavetank.stateful.execution.script_replay import (
+    new_template_machine,
+    run_script_on_new_machine,
+    script_replay_context,
+)
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
+from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE
+
+
+def skipped_numbers(trace: Trace, skipped: Iterable[object]) -> tuple[int, ...]:
+    """Return the numbers of the trace's steps that are among a script's skipped entries."""
+    identities = set(map(id, skipped))  # equal actions occur at many steps
+    return tuple(n for n, action in enumerate(trace.actions, 1) if id(action) in identities)
+
+
+def is_due_to_correction(
+    machine: Any, trace: Trace, run: Run[Any], skipped: tuple[int, ...]
+) -> bool:
+    """Judge a replay that has passed. Return False if a change of the user's could explain it."""
+    if not trace.earlier_release or not has_saved_configuration(trace, run):
+        return False
+    if _has_lost_event(trace, skipped):
+        return first_drifted_step(trace) is not None
+    if not _is_code_unchanged(machine, trace) or _may_be_accepted(machine, trace):
+        return False
+    is_same_run = tuple(run.actions[: len(trace.actions)]) == trace.actions
+    return not is_same_run or first_drifted_step(trace) is not None
+
+
+def has_saved_configuration(trace: Trace, run: Run[Any]) -> bool:
+    """Return whether the machine's manifests and options still give the trace's configuration."""
+    now = without_secret_copies(evolve(trace, config=run.config, digests=()))
+    return bool(now.config == trace.config)
+
+
+def play_out(machine: Any, script: MachineScript) -> MachineFailure | None:
+    """Run a script and let its faults play out, since a correction may only delay the failure."""
+    with script_replay_context(script):
+        instance = machine()
+    return run_script_on_new_machine(instance, script, plays_out=True)[0]
+
+
+def _has_lost_event(trace: Trace, skipped: tuple[int, ...]) -> bool:
+    """Return whether more than routine work is skipped before any of the user's rules has run.
+
+    No edit of the test explains that.
+    """
+    assert trace.machine is not None
+    model = model_named(trace.model)
+    first_call = min((each.start for each in trace.machine.calls), default=len(trace.actions))
+    lost = [number for number in skipped if number <= first_call]
+    return any(not is_fair_work(model, trace.actions[number - 1]) for number in lost)
+
+
+def _is_code_unchanged(machine: Any, trace: Trace) -> bool:
+    """Return whether the trace has the digest of each file that its steps and its check run."""
+    assert trace.machine is not None
+    if not are_extensions_unchanged(trace):
+        return False
+    if not (trace.is_own_check or trace.machine.calls):
+        return True
+    saved = {content for _, content in needed_extensions(trace.made_by)}
+    files = find_imported_files([machine.__module__])
+    return all(Extension.of(str(file)).content in saved for file in files)
+
+
+def _may_be_accepted(machine: Any, trace: Trace) -> bool:
+    """Return whether the user may have accepted the finding since, which no trace records."""
+    accepted = new_template_machine(machine)._wavetank.setup.accepted
+    is_acceptable = any(each.title == ACCEPT_TITLE for each in trace.explanation)
+    return is_acceptable and accepted is not None and bool(accepted.entries)
