@@ -102,7 +102,7 @@ def test_an_unchanged_machine_that_passes_has_been_corrected(replay_resize):
 
 
 @pytest.mark.parametrize(
-    "file, old, new", [("saved_machines.py", "<= 4", "<= 9"), ("web.yaml", "image: ", "image: x")]
+    "file, old, new", [("saved_machines.py", "<= 4", "<= 9"), ("web.yaml", "web:v1", "web:v0")]
 )
 def test_a_machine_that_the_user_has_changed_holds_despite_drift(
     file, old, new, replay_resize, tmp_path

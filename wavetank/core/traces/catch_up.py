@@ -16,6 +16,7 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.interface import Action
 
 
@@ -42,5 +43,7 @@ def with_pending_work(trace: Trace) -> Trace:
         elif not is_fair_work(model, action):
             take(schedule.work(), until=action)
         take((action,))
+    if trace.actions and isinstance(last := trace.actions[-1], OfProcess):
+        take([schedule.turn_of(last.process)])  # before the others can resolve its race
     take(schedule.work())
     return evolve(trace, actions=tuple(run.actions), digests=(), machine=None)
