@@ -38,6 +38,9 @@ from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
+ENTRIES_BEFORE_RUN = 100_000
+"""The assumed log of a cluster that runs before the test: about a day of a small one's Leases."""
+
 COMMAND_TIMEOUT_SECONDS = 5
 """The default of etcdctl's ``--command-timeout``."""
 
@@ -227,6 +230,8 @@ def _send_command(plane: ControlPlane, command: EtcdctlCommand) -> ClusterTransi
     if isinstance(command, AddMember):
         done = _place_new_member(done.state, command.host).preceded_by(*done.observed)
     etcd = replicated_etcd_of(done.state).with_client(ETCDCTL_CLIENT, EMPTY_CLIENT)
+    if isinstance(request, MemberPromote) and (plane.config.warm_up or plane.config.running):
+        etcd = evolve(etcd, group=evolve(etcd.group, earlier_entries=ENTRIES_BEFORE_RUN))
     sent = etcd.call(ETCDCTL_CLIENT, f"e{etcd.asked + 1}", request, member)
     return apply_etcd_transition(done.state, sent).preceded_by(*done.observed)
 

@@ -87,7 +87,12 @@ def begin_outage(plane: ControlPlane, kind: str, target: str) -> ControlPlane:
 def end_outage(plane: ControlPlane, kind: str, target: str) -> ControlPlane:
     """Record that an outage has ended."""
     outages = infrastructure_of(plane).outages.discard((kind, target))
-    return apply_outages_to_etcd(with_infrastructure(plane, outages=outages))
+    plane = apply_outages_to_etcd(with_infrastructure(plane, outages=outages))
+    if plane.etcd is None or not plane.etcd.group.silent_links:
+        return plane
+    from wavetank.model.cluster.replicated_etcd import advance_peer_links  # slow to import
+
+    return advance_peer_links(plane)  # a host that has power again resets its old connections
 
 
 def end_pauses_of_stopped(plane: ControlPlane) -> ControlPlane:

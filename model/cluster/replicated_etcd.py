@@ -29,7 +29,8 @@ from wavetank.model.cluster.etcd_endpoints import (
     is_open,
 )
 from wavetank.model.cluster.etcd_endpoints import replicated_etcd_of as replicated_etcd_of
-from wavetank.model.cluster.hosts import is_timed, topology_of
+from wavetank.model.cluster.hosts import has_outage, is_timed, topology_of
+from wavetank.model.cluster.infrastructure import POWER_LOSS
 from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX
 from wavetank.model.cluster.processes import Observations, queue_response, with_process
 from wavetank.model.etcd.cluster import EtcdState, apply_raft_transition
@@ -176,7 +177,9 @@ def advance_peer_links(plane: ControlPlane, seconds: int = 0) -> ControlPlane:
     if not (plane.config.precise_outages and is_timed(plane)):
         return plane
     etcd = replicated_etcd_of(plane)
-    group = advance_links(etcd.group, etcd_members(plane), seconds)
+    members = etcd_members(plane)
+    unpowered = [each for each in members if has_outage(plane, POWER_LOSS, plane.host_of(each))]
+    group = advance_links(etcd.group, members, seconds, unpowered)
     return plane if group is etcd.group else evolve(plane, etcd=evolve(etcd, group=group))
 
 

@@ -33,11 +33,10 @@ from wavetank.model.etcd.member_requests import (
     MemberRemove,
     MembersReply,
 )
-from wavetank.model.etcd.peer_links import is_connected_long_enough
+from wavetank.model.etcd.peer_links import is_connected_long_enough, seems_connected
 from wavetank.model.etcd.permissions import permission_error
 from wavetank.model.etcd.raft_adapter import (
     committed_backend_of,
-    is_reachable,
     membership_known_to,
     persist_server_state,
     propose_call,
@@ -133,10 +132,10 @@ def _handle_member_change(
     if node.pending_conf_index > leader.applied or is_unknown_id:
         return Transition(group)
     voters = membership.voters()
-    active = tuple([voter for voter in voters if is_reachable(group, server.id, voter)])
+    active = tuple([voter for voter in voters if seems_connected(group, server.id, voter)])
     steady = tuple([voter for voter in active if is_connected_long_enough(group, server.id, voter)])
     error = _strict_reconfig_error(change, voters, active, steady)
-    error = error or _learner_not_ready_error(change, node)
+    error = error or _learner_not_ready_error(change, node, group.earlier_entries)
     if error:
         return reply_to_call(group, server, call, Refused(0, error))
     group = with_server_state(group, evolve(server, writes=server.writes.set(call.id, call)))
@@ -156,7 +155,7 @@ def _strict_reconfig_error(
 ) -> str:
     """Return an error if the change could cause loss of quorum (``--strict-reconfig-check``).
 
-    ``active`` are the voters that are connected now, and ``steady`` those that have been connected
+    ``active`` are the voters that seem connected now, and ``steady`` those that have done so
     for long enough. An addition needs all voters, as up to etcd 3.5.29 and 3.6.10.
     """
     steady = active if steady is None else steady
@@ -170,15 +169,14 @@ def _strict_reconfig_error(
     return UNHEALTHY_CLUSTER if len(steady) - 1 <= (len(voters) - 1) // 2 else ""
 
 
-def _learner_not_ready_error(change: MemberChange, leader: Node) -> str:
+def _learner_not_ready_error(change: MemberChange, leader: Node, earlier_entries: int = 0) -> str:
+    """Return an error if a learner is too far behind, whether it runs or not (``isLearnerReady``)."""
     if not isinstance(change, MemberPromote) or change.id not in leader.progress:
         return ""
     match_index = leader.progress[change.id].match
-    return (
-        LEARNER_NOT_READY
-        if 100 * match_index < LEARNER_READY_PERCENT * leader.log.last_index
-        else ""
-    )
+    replicated = earlier_entries + match_index if match_index else 0
+    total = earlier_entries + leader.log.last_index
+    return LEARNER_NOT_READY if 100 * replicated < LEARNER_READY_PERCENT * total else ""
 
 
 def _to_conf_change_single(change: MemberChange) -> ConfChangeSingle:

@@ -165,13 +165,16 @@ class Etcdctl:
         return evolve(answer, alarms=alarms) if answer else answer
 
     def get(self, key: str = "health", *, endpoint: int = 0) -> EtcdAnswer:
-        """Read a key linearizably, as ``endpoint health`` does. The answer has no value."""
+        """Read a key linearizably. The answer has no value.
+
+        ``endpoint health`` makes the same read, but also fails during an alarm.
+        """
         return self._send(GetEtcdKey(self._endpoint(endpoint), str(key)))
 
     def endpoint_status(self, endpoint: int = 0) -> EtcdAnswer:
         """Return what one member knows: the members, its leader, its alarms and its size.
 
-        This stands for ``member list`` and ``alarm list`` too. It needs no quorum, and no time.
+        It takes no time. Unlike ``member list`` and ``alarm list``, it needs no quorum.
         """
         self._execution.note_read()
         member = resolve_endpoint(self._plane, self._endpoint(endpoint))

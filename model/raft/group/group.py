@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 
+from attrs import field
+
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
@@ -56,6 +58,8 @@ class RaftGroup:
     - ``stopped``: the members whose host a user has shut down or removed. No repair restarts them.
     - ``new_links``: for two members, the lower ID first, the seconds for which they must still be
       connected before etcd counts on their link (``etcd/peer_links.py``).
+    - ``silent_links``: likewise, the seconds until etcd notices that their link carries nothing.
+    - ``earlier_entries``: the log entries from before the run that etcd counts to judge a learner.
     """
 
     config: RaftConfig
@@ -70,6 +74,8 @@ class RaftGroup:
     slow_disks: FrozenMap[MemberId, DiskLatency] = FrozenMap()
     stopped: Ascending[MemberId] = ()
     new_links: FrozenMap[tuple[MemberId, MemberId], int] = FrozenMap()
+    silent_links: FrozenMap[tuple[MemberId, MemberId], int] = FrozenMap()
+    earlier_entries: int = field(default=0, metadata={"digest": False})
 
     def _short_repr(self) -> str:
         return f"<RaftGroup of members {self.ids}, led by {self.leader()}>"

@@ -183,3 +183,14 @@ def test_the_cluster_converges_without_a_removed_member(tank_simulation, member)
     assert cluster.etcdctl.member_remove(member)
     cluster.run_for(25)
     assert scales(cluster) and cluster.converge()
+
+
+def test_a_dead_learner_still_has_most_of_an_old_log(full):
+    cluster = full(etcd="external")
+    learner = cluster.etcdctl.member_add(learner=True).member
+    cluster.run_for(1)
+    assert cluster.inject("crash", learner)
+    log = cluster.state.etcd.group.running(1).log
+    for number in range(log.last_index // 5):
+        assert cluster.api_client().create(f"item-{number}")
+    assert cluster.etcdctl.member_promote(learner)

@@ -63,7 +63,7 @@ _OLD_CONFIG_FIELDS = {
 _ADDED_FIELDS = {
     *(("Member", "saved"), ("Member", "application"), ("Node", "panic")),
     *(("RaftGroup", "paused"), ("RaftGroup", "slow_disks"), ("RaftGroup", "stopped")),
-    *(("RaftGroup", "new_links"), ("Network", "isolated")),
+    *(("RaftGroup", "new_links"), ("RaftGroup", "silent_links"), ("Network", "isolated")),
 }
 """Fields that the state of a Raft group has gained since."""
 
