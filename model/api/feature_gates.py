@@ -14,6 +14,7 @@ from typing import Any
 from wavetank.model.api.causes import FORBIDDEN, Cause, did_you_mean, join_field_path
 from wavetank.model.api.schema.openapi import struct_fields
 from wavetank.model.api.schema.tables import RELEASE
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
 from wavetank.model.values import frozen
 
 
@@ -106,7 +107,7 @@ FEATURE_GATES: Mapping[str, FeatureGate] = {
     "MatchLabelKeysInPodTopologySpread": _feature_gate(
         27, "TopologySpreadConstraint.matchLabelKeys"
     ),
-    "MaxUnavailableStatefulSet": _feature_gate(
+    MAX_UNAVAILABLE_GATE: _feature_gate(
         37, "apps/v1/RollingUpdateStatefulSetStrategy.maxUnavailable"
     ),
     "MutableCSINodeAllocatableCount": _feature_gate(
@@ -135,8 +136,8 @@ FEATURE_GATES: Mapping[str, FeatureGate] = {
 
 UNIMPLEMENTED_GATES = ("HPAScaleToZero", "TaintTolerationComparisonOperators")
 
-GATES_ENABLED_IN_MODEL = frozenset({"MaxUnavailableStatefulSet"})
-"""Gates that the model has on unless they are turned off, whatever the release's default."""
+GATES_ENABLED_IN_MODEL = frozenset({MAX_UNAVAILABLE_GATE})
+"""Gates that count as on for an object that sets their field, unless they are turned off."""
 
 
 def is_on_by_default(gate: str, release: str = RELEASE) -> bool:

@@ -14,6 +14,8 @@ from wavetank.model.api.workloads import ReplicatedSpec
 from wavetank.model.semantic_types import Generation, Steady
 from wavetank.model.values import frozen
 
+MAX_UNAVAILABLE_GATE = "MaxUnavailableStatefulSet"
+
 
 @frozen
 class RollingUpdateStatefulSetStrategy(ApiStruct):

@@ -45,11 +45,7 @@ A deletion can then be counted twice, so that a rollout exceeds maxUnavailable (
 """
 
 NO_MAX_UNAVAILABLE_FLAG = "statefulset-ignores-max-unavailable"
-"""A model-only flag: with 1, StatefulSets roll out as without the gate MaxUnavailableStatefulSet.
-
-A rollout then waits only for pods with a higher ordinal. The ``operations`` model supports this;
-the reference invariants of the others expect the gate.
-"""
+"""A model-only flag: with 1, the gate MaxUnavailableStatefulSet is off for every StatefulSet."""
 
 TERMINATING_VICTIMS_FLAG = "scheduler-preempts-terminating-pods"
 """A model-only flag: with 1, a victim that is already terminating is marked and deleted again.

@@ -40,7 +40,7 @@ class View(Queries):
     - ``now``: the time of the snapshot, in seconds on the process's own clock.
     - ``flags``: the command-line flags that differ from their defaults.
     - ``cpu_capacities``: for an autoscaler, the millicores that each overloaded pod can use.
-    - ``template_hashes``: those of the configuration.
+    - ``template_hashes``, ``feature_gates``: those of the configuration.
     """
 
     kinds: tuple[str, ...] = ()
@@ -49,6 +49,9 @@ class View(Queries):
     flags: FrozenMap[str, int] = field(default=FrozenMap(), repr=False, metadata={"digest": False})
     cpu_capacities: FrozenMap[Uid, int] = field(default=FrozenMap(), repr=False)
     template_hashes: FrozenMap[str, str] = field(
+        default=FrozenMap(), repr=False, metadata={"digest": False}
+    )
+    feature_gates: FrozenMap[str, bool] = field(
         default=FrozenMap(), repr=False, metadata={"digest": False}
     )
 

@@ -557,6 +557,7 @@ class ControlPlane(ClusterQueries):
             now,
             self.config.flags,
             template_hashes=self.config.template_hashes,
+            feature_gates=self.config.feature_gates,
         )
 
 

@@ -19,6 +19,7 @@ from wavetank.model.api.feature_gates import (
     parse_gate_settings,
 )
 from wavetank.model.api.schema.tables import RELEASE
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
@@ -57,10 +58,10 @@ def current_disabled_gates() -> frozenset[str]:
     return _current.get().disabled
 
 
-def is_gate_on_in_cluster(gate: str) -> bool:
-    """Return whether the user's cluster has the gate on: by default, or as the user has said."""
+def enabled_controller_gates() -> FrozenMap[str, bool]:
+    """Return the gates that the user has turned on, and that change what a controller does."""
     state = _current.get()
-    return gate not in state.disabled | state.assumed
+    return FrozenMap(dict.fromkeys(GATES_ENABLED_IN_MODEL - state.disabled - state.assumed, True))
 
 
 def disabled_field_errors(data: Any, struct: str) -> Iterator[Cause]:

@@ -4,7 +4,7 @@ Source: Kubernetes documentation (StatefulSets). These invariants read the store
 *broken* if it has an old revision, is not ready, and can never stay ready.
 
 - C1: an OrderedReady StatefulSet keeps waiting for a broken pod after its template is fixed.
-- C11: a Parallel one counts a broken pod against maxUnavailable, and never replaces it.
+- C11: with a feature gate, a Parallel one counts a broken pod against maxUnavailable, and keeps it.
 - C6: the partition counts from the start ordinal, so some pods are not updated.
 - C9: an adopted pod never gets the volume of an additional PVC template.
 - C10: the controller waits for an old claim to be deleted, but does not watch claims.
@@ -43,6 +43,7 @@ from wavetank.invariants.kube.oracle.public_facts import last_delivered
 from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write, runs_controllers
 from wavetank.invariants.kube.oracle.stateful_sets import (
     claim_keys_for,
+    counts_unavailable_pods,
     desired_ordinals,
     expected_status_counts,
     find_stale_claim,
@@ -132,12 +133,20 @@ def statefulset_converges(
 ) -> Iterator[str]:
     """A StatefulSet eventually has one pod for each ordinal, at the right revision, and says so.
 
-    Other invariants cover a StatefulSet with a broken pod (anomalies C1 and C11), and one whose
-    last sync waited for an old PVC to be deleted (anomaly C10).
+    Other invariants cover a StatefulSet that waits for a broken pod (anomalies C1 and C11), and one
+    whose last sync waited for an old PVC to be deleted (anomaly C10).
     """
     for owner in _sets_expected_to_converge(plane, asleep, waiting):
-        if not _unhealthy_pods(plane, owner):
+        if all(_must_be_replaced(plane, owner, pod) for pod in _unhealthy_pods(plane, owner)):
             yield from _find_convergence_errors(plane, owner)
+
+
+def _must_be_replaced(plane: ControlPlane, owner: StatefulSet, pod: Pod) -> bool:
+    """Return whether a rolling update must replace an unhealthy pod, and not wait for it."""
+    if is_ordered_ready(owner) or counts_unavailable_pods(plane.config, owner):
+        return False
+    is_in_update = parse_ordinal(pod.metadata.name) in ordinals_to_update(owner)
+    return is_in_update and _is_old_and_unready(pod, owner)
 
 
 def _is_blocked_externally(plane: ControlPlane, owner: StatefulSet) -> bool:

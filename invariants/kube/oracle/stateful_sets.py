@@ -14,9 +14,11 @@ from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.client.flags import NO_MAX_UNAVAILABLE_FLAG
 from wavetank.model.client.view import View
+from wavetank.model.cluster.config import KubeConfig
 
 POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
 POD_INDEX_LABEL = "apps.kubernetes.io/pod-index"
@@ -50,6 +52,14 @@ def ordinals_to_update(owner: StatefulSet) -> range:
         return range(0)
     update = strategy.rolling_update
     return desired_ordinals(owner)[0 if update is None else update.partition :]
+
+
+def counts_unavailable_pods(settings: View | KubeConfig, owner: StatefulSet) -> bool:
+    """Return whether maxUnavailable limits an update. If not, it waits only for higher ordinals."""
+    update = owner.spec.update_strategy.rolling_update
+    is_stated = update is not None and update.max_unavailable is not None
+    is_on = settings.feature_gates.get(MAX_UNAVAILABLE_GATE, is_stated)
+    return is_on and NO_MAX_UNAVAILABLE_FLAG not in settings.flags
 
 
 def max_unavailable(owner: StatefulSet) -> int:

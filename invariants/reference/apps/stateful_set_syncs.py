@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     cached_claims,
     cached_stale_claim_key,
     claim_keys_for,
+    counts_unavailable_pods,
     desired_ordinals,
     expected_claim_owners,
     is_ordered_ready,
@@ -328,12 +329,16 @@ def _find_omitted_work(sync: SetSync) -> Iterator[str]:
     if in_order and condemned:
         to_delete = [each for each in condemned if each == _next_condemned_ordinal(sync, pods)]
     else:
-        budget = max_unavailable(owner) - sum(not _is_available(sync, pods.get(n)) for n in desired)
         outdated = [
             ordinal
             for ordinal in reversed(ordinals_to_update(owner))
             if (pod := pods.get(ordinal)) and not is_deleting(pod) and _is_outdated(sync, pod)
         ]
+        unavailable = [each for each in desired if not _is_available(sync, pods.get(each))]
+        if counts_unavailable_pods(sync.view, owner):
+            budget = max_unavailable(owner) - len(unavailable)
+        else:
+            budget = 1 if max(unavailable, default=0) <= max(outdated, default=0) else 0
         to_delete = condemned + outdated[: max(0, budget)]
     for pod in (pods[each] for each in to_delete):
         if not is_deleting(pod) and key_of(pod) not in sync.keys(Delete, Pod.kind):

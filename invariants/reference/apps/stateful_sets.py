@@ -24,6 +24,7 @@ from wavetank.invariants.kube.oracle.pods import (
 )
 from wavetank.invariants.kube.oracle.stateful_sets import (
     POD_NAME_LABEL,
+    counts_unavailable_pods,
     desired_ordinals,
     expected_status_counts,
     is_ordered_ready,
@@ -164,7 +165,8 @@ def statefulset_updates_in_reverse_ordinal_order(
 ) -> Generator[str, None, tuple[int, ...]]:
     """A rolling update replaces pods from the highest ordinal down to the partition.
 
-    It replaces no available pod while maxUnavailable pods are already unavailable.
+    It waits until all higher ordinals are available. With the gate MaxUnavailableStatefulSet, it
+    instead replaces no available pod while maxUnavailable pods are already unavailable.
     """
     # gone holds the ordinals that this sync has already deleted.
     spec, ordinal, pods = owner.spec, parse_ordinal(key), _cached_pods(seen.view, owner)
@@ -194,7 +196,10 @@ def statefulset_updates_in_reverse_ordinal_order(
         each for each in ordinals if each in gone or not _is_available(pods.get(each), owner, now)
     ]
     limit = max_unavailable(owner)
-    if ordinal not in unavailable and len(unavailable) >= limit:
+    if not counts_unavailable_pods(seen.view, owner):
+        if unavailable and unavailable[-1] > ordinal:
+            yield f"{seen.sentence()}, although the higher ordinal {unavailable[-1]} is unavailable"
+    elif ordinal not in unavailable and len(unavailable) >= limit:
         yield (
             f"{seen.sentence()}, exceeding maxUnavailable={limit}; pods already unavailable: "
             f"{len(unavailable)}"

@@ -4,8 +4,8 @@ Models ``stateful_set_control.go`` (pkg/controller/statefulset). The controller 
 and keeps no other state. With OrderedReady it handles one pod at a time, and an unavailable pod
 blocks all later ones. That includes a pod of a broken revision, which only a user can then remove
 (kubernetes/kubernetes#67250). With Parallel, pods are created and deleted in batches that double in
-size. In both modes a rolling update replaces at most ``maxUnavailable`` pods at once, highest
-ordinal first.
+size. A rolling update replaces one pod at a time, once all higher ordinals are available. With the
+feature gate MaxUnavailableStatefulSet, it counts every unavailable pod against ``maxUnavailable``.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Any
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, seconds_until_available
-from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.controller import Controller, WatchEvent, owner_keys_for_event
@@ -314,9 +314,11 @@ def outdated_pods(sync: SyncContext) -> list[Pod]:
     first = spec.start + (0 if update is None else update.partition)
     wanted = sync.versions.wanted.metadata.name
     downwards = [pod for _, pod in sorted(sync.members.replicas.items(), reverse=True)]
-    if sync.as_of_1_20 or sync.view.flag(NO_MAX_UNAVAILABLE_FLAG):
+    if sync.as_of_1_20 or not _has_max_unavailable_gate(sync):
         for pod in downwards:
-            if pod is None or ordinal_of(pod) < first or needs_recreation(pod, as_of_1_20=True):
+            if pod is None or ordinal_of(pod) < first:
+                return []
+            if needs_recreation(pod, as_of_1_20=sync.as_of_1_20):  # this sync has deleted it
                 return []
             if pod_revision_name(pod) != wanted and not is_deleting(pod):
                 return [pod]
@@ -333,6 +335,15 @@ def outdated_pods(sync: SyncContext) -> list[Pod]:
         and not is_deleting(pod)
     ]
     return old[: max(0, resolve_max_unavailable(sync.owner) - unavailable)]
+
+
+def _has_max_unavailable_gate(sync: SyncContext) -> bool:
+    """Return whether the gate is on. Without it, an API server drops ``maxUnavailable``."""
+    if sync.view.flag(NO_MAX_UNAVAILABLE_FLAG):
+        return False
+    update = sync.owner.spec.update_strategy.rolling_update
+    has_field = update is not None and update.max_unavailable is not None
+    return sync.view.feature_gates.get(MAX_UNAVAILABLE_GATE, has_field)
 
 
 def resolve_max_unavailable(owner: StatefulSet) -> int:

@@ -10,7 +10,6 @@ from attrs import evolve, frozen
 
 from wavetank.engine.operations.plans import MAX_PEAK_REPLICAS
 from wavetank.manifests import Manifests
-from wavetank.manifests.gated_fields import is_gate_on_in_cluster
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -20,7 +19,6 @@ from wavetank.manifests.inventory.workloads import (
     with_pod_spec,
 )
 from wavetank.model.api.pod import Container
-from wavetank.model.client.flags import NO_MAX_UNAVAILABLE_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Scale
 from wavetank.model.frozen_map import FrozenMap
@@ -183,7 +181,6 @@ class SubjectPlanner:
         config = evolve(
             self.config,
             objects=objects,
-            flags=self.config.flags.update(_stateful_set_flags(members)),
             edits=(),
             faults=FrozenMap(),
             warm_up=1,
@@ -211,21 +208,6 @@ class SubjectPlanner:
             for e in cron_jobs
         ]
         return evolve(config, objects=(*config.objects, *added), behaviours=FrozenMap(behaviours))
-
-
-def _stateful_set_flags(workloads: Iterable[Workload]) -> dict[str, int]:
-    """Return the flag that turns MaxUnavailableStatefulSet off, unless the cluster has it on.
-
-    The model has that gate on, and Kubernetes by default does not. Only a Parallel rollout beside
-    an unavailable pod differs. A StatefulSet that sets ``maxUnavailable`` shows that it is on.
-    """
-    specs = [each.template_of.spec for each in workloads if each.kind == "StatefulSet"]
-    updates = filter(None, (each.update_strategy.rolling_update for each in specs))
-    is_on = is_gate_on_in_cluster("MaxUnavailableStatefulSet") or any(
-        each.max_unavailable is not None for each in updates
-    )
-    is_parallel = any(each.pod_management_policy == "Parallel" for each in specs)
-    return {NO_MAX_UNAVAILABLE_FLAG: 1} if is_parallel and not is_on else {}
 
 
 def _with_run_times(obj: Any, seconds: Mapping[str, int], behaviours: dict[str, Behaviour]) -> Any:

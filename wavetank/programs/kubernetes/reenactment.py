@@ -63,7 +63,7 @@ class ReplaySchedule:
     - ``in_bursts``: a program gets its pending events at once, and not one by one.
     - ``starts_late``: it starts at its first turn, and lists what the earlier steps did.
     - ``splits_jumps``: long jumps are ten-second steps, in which healthy nodes renew their leases.
-    - ``has_gate``: ``MaxUnavailableStatefulSet`` is on, as in the model, which changes how Parallel
+    - ``has_gate``: ``MaxUnavailableStatefulSet`` is on, which changes how Parallel
       StatefulSets are updated.
     """
 

@@ -1,15 +1,16 @@
 """C11: a Parallel StatefulSet counts a broken pod against maxUnavailable, and never replaces it.
 
-This needs the MaxUnavailableStatefulSet feature gate, which the model has on. Kubernetes has it on
-by default in 1.35.0 to 1.35.3, and off in 1.36 (pull request 137904). Pull request 137666 is the
-fix.
+This needs the MaxUnavailableStatefulSet feature gate. Kubernetes has it on by default in 1.35.0 to
+1.35.3, and off in 1.36 (pull request 137904). Pull request 137666 is the fix.
 """
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import (
     web_stateful_set,
 )
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
 from wavetank.model.cluster.config import KubeConfig, example_node
+from wavetank.model.frozen_map import FrozenMap
 
 DEFECT = Anomaly(
     id="C11",
@@ -24,5 +25,6 @@ DEFECT = Anomaly(
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         objects=(web_stateful_set(1, pod_management_policy="Parallel"),),
+        feature_gates=FrozenMap({MAX_UNAVAILABLE_GATE: True}),
     ),
 )
