@@ -100,6 +100,7 @@ from wavetank.stateful.node_operations import (
 )
 from wavetank.stateful.options.operation_claims import may_fail_to_evict
 from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
+from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
 from wavetank.stateful.support.rule_calls import rule_calls
 from wavetank.stateful.support.user_source import is_result_used, users_frame
 
@@ -347,7 +348,7 @@ class Kubectl:
         """Delete an object and its dependents. ``force`` deletes a pod without a grace period.
 
         With the ``cascade`` ``foreground``, it stays until they are gone; ``orphan`` keeps them.
-        The kubelet of a deleted Node registers it again; :meth:`delete_node` removes the host.
+        A deleted Node returns only if its kubelet restarts; :meth:`delete_node` removes the host.
         A PersistentVolumeClaim stays until no scheduled pod uses it.
         """
         require_known("cascade", str(cascade), _CASCADES)
@@ -452,7 +453,8 @@ class Kubectl:
         With ``surge`` the copy joins before the drain, and otherwise after the deletion; it takes
         ``boot_seconds``. After ``drain_timeout`` seconds the node goes, whatever still runs on it;
         0 skips the drain. Time passes until the operation has finished or is blocked, unless
-        ``wait`` is False. The result is false if it is blocked, and says why.
+        ``wait`` is False. The result is false if it is blocked, and says why. To replace a host of
+        the control plane, use ``hosts``.
         """
         request = ReplaceNode(
             self._node(node),
@@ -462,6 +464,7 @@ class Kubectl:
             checked_count("replace_node", "boot_seconds", boot_seconds),
             allocatable_changes("replace_node", allocatable),
         )
+        warn_of_replaced_hosts(type(self._execution.machine), self._plane, [request.node])
         return self._run_node_operation(request, wait)
 
     def upgrade_nodes(

@@ -164,6 +164,14 @@ def test_a_host_of_a_dump_takes_its_node_with_it(tank_simulation):
     assert cluster.hosts.names() == ("m1", "m3", "cp4") and scales(cluster)
 
 
+def test_replace_node_warns_of_a_host(tank_simulation):
+    cluster = tank_simulation(["web.yaml", "dump.yaml"], machine=FullMachine)
+    with pytest.warns(UserWarning, match=r"host \(m1\) by a plain node.*hosts.add") as warned:
+        assert cluster.kubectl.replace_node("w1", wait=False)
+        assert cluster.kubectl.replace_node("m1", wait=False)
+    assert len(warned) == 1
+
+
 def test_upgrade_nodes_leaves_out_the_hosts(tank_simulation):
     cluster = tank_simulation(["web.yaml", "dump.yaml"], machine=FullMachine)
     cluster.claim(writes_succeed(within=0))
