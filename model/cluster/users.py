@@ -170,7 +170,7 @@ class DrainOnce(Drain):
 
 @frozen
 class RemoveNode(OfNode):
-    """A user deletes a Node object. Its host keeps running and registers again."""
+    """A user deletes a Node object. Its kubelet registers it again only after a restart."""
 
     def sentence(self) -> str:
         return f"a user deletes the Node object {self.node}"

@@ -51,6 +51,7 @@ class KubeletMemory:
     - ``refused``: the rejection reasons from that admission, by pod UID.
     - ``untold``: rejected pods whose status write failed, with that status, by key.
     - ``unreported``: the keys of other pods whose latest sync could not store their status.
+    - ``must_register``: whether its Node was missing at startup, and it has not yet created it.
     """
 
     back_offs: BackOffs = FrozenMap()
@@ -58,6 +59,7 @@ class KubeletMemory:
     refused: FrozenMap[Uid, str] = FrozenMap()
     untold: FrozenMap[ObjectKey, Pod] = FrozenMap()
     unreported: tuple[ObjectKey, ...] = ()
+    must_register: bool = False
 
 
 def _backoff_delay(back_off: BackOff | None, finished_at: int) -> int:

@@ -119,11 +119,12 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Run the heartbeat or sync one pod, depending on the key."""
     memory: KubeletMemory = yield Recall()
     if not memory.has_begun:
+        memory = evolve(memory, must_register=not view.list(Node))
         yield from admit_pods_on_startup(view, memory)
     if key == HEARTBEAT_QUEUE_KEY:
         if memory.unreported:
             yield Enqueue(memory.unreported)
-        return (yield from heartbeat(view))
+        return (yield from heartbeat(view, must_register=memory.must_register))
     if key in memory.unreported:
         memory = evolve(memory, unreported=tuple(each for each in memory.unreported if each != key))
         yield Remember(memory)
@@ -143,7 +144,19 @@ def node_lease(node: str, renew_time: int = 0) -> Lease:
     return Lease(metadata, LeaseSpec(node, renew_time=renew_time))
 
 
-def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
+def register_node(node: Node) -> Program[Effect, Any, None]:
+    """Try to create the Node. After one success, only a restart of the kubelet does so again.
+
+    Models ``registerWithAPIServer`` (kubelet_node_status.go). A Node in the kubelet's first list
+    stands for the response AlreadyExists.
+    """
+    created: Response = yield Create(node)
+    if created.ok or created.code == 409:
+        memory: KubeletMemory = yield Recall()
+        yield Remember(evolve(memory, must_register=False))
+
+
+def heartbeat(view: View, *, must_register: bool = False) -> Program[Effect, Any, Reconciled]:
     """Clean up pods (``HandlePodCleanups``), renew the Lease, register the node, report it
     Ready.
     """
@@ -171,9 +184,10 @@ def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
         if machine.behaviours
         else None
     )
+    if must_register:
+        yield from register_node(machine.node)
     node = view.get(Node, name)
     if node is None:
-        yield Create(machine.node)
         return Reconciled(HEARTBEAT_SECONDS)
     updated = node if pressures is None else with_pressure_conditions(node, pressures, view.now)
     updated = _with_extended_resources(updated, machine.node)

@@ -75,20 +75,22 @@ def sync_mirror_pod(view: View, machine: Machine, pod: Pod) -> Program[Effect, A
     if (sandbox := machine.pods.get(uid)) and sandbox.evicted and not sandbox.containers:
         return pod  # a rejected pod has no worker that would create its mirror
     node = view.get(Node, machine.name)
-    owners: tuple[OwnerReference, ...] = ()
-    if node is not None:
-        owners = (OwnerReference(Node.kind, machine.name, node.metadata.uid, api_version="v1"),)
+    if node is None:  # as in ``tryReconcileMirrorPods``
+        return _without_mirror(pod, MIRROR_NOT_FOUND)
+    owners = (OwnerReference(Node.kind, machine.name, node.metadata.uid, api_version="v1"),)
     metadata = evolve(pod.metadata, uid=Uid(""), owner_references=owners)
     created: Response = yield Create(evolve(pod, metadata=metadata))
     if not created.ok:  # only its own mirror gets a static pod's status (``syncBatch``)
         existing: Response = yield Get(Pod.kind, key)
         is_mirror = existing.ok and MIRROR_ANNOTATION in existing.obj.metadata.annotations
         if not is_mirror or existing.obj.spec.node_name != machine.name:
-            annotations = metadata.annotations.set(
-                MIRROR_ANNOTATION, MIRROR_NAME_TAKEN if existing.ok else MIRROR_NOT_FOUND
-            )
-            return evolve(pod, metadata=evolve(pod.metadata, annotations=annotations))
+            return _without_mirror(pod, MIRROR_NAME_TAKEN if existing.ok else MIRROR_NOT_FOUND)
     return pod
+
+
+def _without_mirror(pod: Pod, reason: str) -> Pod:
+    annotations = pod.metadata.annotations.set(MIRROR_ANNOTATION, reason)
+    return evolve(pod, metadata=evolve(pod.metadata, annotations=annotations))
 
 
 def _spec_with_static_deadline(mirror: PodSpec, static: PodSpec) -> PodSpec:

@@ -5,17 +5,23 @@ Sources: Kubernetes documentation (Nodes; Node Status; Taints and Tolerations).
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.names import NODE_LIFECYCLE_CONTROLLER
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, NODE_LIFECYCLE_CONTROLLER
 from wavetank.invariants.kube.oracle.node_taints import (
     CONDITION_TAINT_KEYS,
     CONDITION_TAINTS,
     condition_taints,
 )
-from wavetank.invariants.kube.oracle.public_facts import has_process, stays_off
+from wavetank.invariants.kube.oracle.public_facts import (
+    has_process,
+    last_delivered,
+    started_processes,
+    stays_off,
+)
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
@@ -117,15 +123,49 @@ def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
             )
 
 
-@eventually("kube", source="Kubernetes documentation: Nodes", within=rounds_to_converge)
-def node_with_running_kubelet_becomes_ready(plane: ControlPlane) -> Iterator[str]:
-    """A node whose kubelet runs is eventually registered, Ready, and not tainted as unready."""
+def _absent_nodes(plane: ControlPlane, names: Iterable[str]) -> frozenset[str]:
+    """Return those of the nodes that are neither stored nor known to their kubelet."""
+    return frozenset(
+        name
+        for name in names
+        if plane.object(Node.kind, name) is None
+        and last_delivered(plane, KUBELET_PREFIX + name, f"Node@{name}", name) is None
+    )
+
+
+@ghost("kube", start=lambda plane: _absent_nodes(plane, plane.machines))
+def nodes_to_register(
+    names: frozenset[str], before: ControlPlane, event: None, after: ControlPlane
+) -> frozenset[str]:
+    """The nodes whose Node has been absent ever since their kubelet started."""
+    started = [
+        each.removeprefix(KUBELET_PREFIX)
+        for each in started_processes(before, after)
+        if each.startswith(KUBELET_PREFIX)
+    ]
+    return _absent_nodes(after, names.union(started)) if names or started else names
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Nodes; kubelet_node_status.go: registerWithAPIServer",
+    within=rounds_to_converge,
+    ghosts=(nodes_to_register,),
+)
+def node_with_running_kubelet_becomes_ready(
+    plane: ControlPlane, unregistered: frozenset[str] = frozenset()
+) -> Iterator[str]:
+    """A node whose kubelet runs is eventually registered, Ready, and not tainted as unready.
+
+    A Node that is deleted after its kubelet has started is not registered again.
+    """
     for name in plane.machines:
         if stays_off(plane, name):
             continue
         node = plane.object(Node.kind, name)
         if node is None:
-            yield f"the kubelet of node {name} is running, but has not registered the Node"
+            if name in unregistered:
+                yield f"the kubelet of node {name} is running, but has not registered the Node"
         elif node.status.ready != "True":
             yield f"the kubelet of node {name} is running, but Ready={node.status.ready}"
         elif has_process(plane, NODE_LIFECYCLE_CONTROLLER):
