@@ -84,8 +84,7 @@ def pending_timer_delays(plane: ControlPlane) -> tuple[int, ...]:
         for when, _ in process.later
     }
     delays |= {each.due - plane.clock for each in plane.node_operations if each.due is not None}
-    if plane.config.scripts_containers:
-        delays |= set(_container_exit_delays(plane))
+    delays |= set(_container_exit_delays(plane))
     if plane.config.simulates_cascades:
         delays.update(response_change_delays(plane))
     delays.update(propagation_delays(plane))

@@ -255,11 +255,12 @@ def _can_become_ready(sandbox: Sandbox) -> bool:
         sandbox.state == "running"
         and sandbox.healthy
         and not sandbox.ready
-        # Drivers do not choose for a pod whose containers are scripted or blocked from starting.
-        and not sandbox.is_known
+        # Drivers choose neither for a pod that cannot start yet, nor for scripted containers.
+        and not any(run.held_up_by or run.starts_at is not None for run in sandbox.containers)
         and any(
             _is_container_running(run) and run.stage != "init" and not run.ready
             for run in sandbox.containers
+            if run.behaviour is None
         )
     )
 

@@ -1,4 +1,4 @@
-"""The kubelet's Events for failed probes, derived from the states before and after a step.
+"""The kubelet's Events for failed probes and new images, derived from the states around a step.
 
 Models ``prober.probe`` (pkg/kubelet/prober/prober.go) and the messages of ``computePodActions``
 (pkg/kubelet/kuberuntime). The model computes when a probe's result changes and runs no single
@@ -24,6 +24,7 @@ from wavetank.model.kubelet.probes import evaluate_probes, startup_probe
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.container import (
     AWAITING_STARTUP_PROBE,
+    IMAGE_CHANGED,
     IN_POST_START_HOOK,
     ContainerRun,
 )
@@ -43,7 +44,9 @@ def probe_events(before: ControlPlane, after: ControlPlane) -> Iterator[tuple[in
             continue
         now = before.now(kubelet)
         for sandbox in machine.pods.values():
-            if sandbox.state != "running" or (sandbox.healthy and not sandbox.is_known):
+            if sandbox.state != "running":
+                continue
+            if seconds and sandbox.healthy and not sandbox.is_known:
                 continue  # the drivers choose its readiness, which its status shows
             pod = before.object(Pod, sandbox.key)
             if pod is None or pod.metadata.uid != sandbox.uid:
@@ -69,6 +72,11 @@ def _pod_probe_events(
         if seconds:
             for at, probe in _last_failed_probes(container, run, now, now + seconds):
                 yield at, WARNING, "Unhealthy", f"{probe} probe failed"
+        elif then.stopped_for == IMAGE_CHANGED or then.image != run.image:
+            message = f"Container {run.name} definition changed, will be restarted"
+            if run.stage == "sidecar":
+                message = f"Init container {run.name} definition changed"
+            yield now, NORMAL, "Killing", message
         elif run.behaviour is not None and (then.stopped_for or then.restarts > run.restarts):
             failed = then.stopped_for or evaluate_probes(container, run, now).failed
             if failed == IN_POST_START_HOOK:

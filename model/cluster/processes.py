@@ -149,8 +149,7 @@ def start_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
 
 def fire_due_timers(plane: ControlPlane) -> ControlPlane:
     """Add the keys whose timers are due to the work queues."""
-    if plane.config.scripts_containers:
-        plane = _exit_due_containers(plane)
+    plane = _exit_due_containers(plane)
     woken = {}
     for name, process in plane.processes.items():
         updated = enqueue_due_keys(process, plane.now(process))

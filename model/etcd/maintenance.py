@@ -170,7 +170,7 @@ def _strict_reconfig_error(
 
 
 def _learner_not_ready_error(change: MemberChange, leader: Node, earlier_entries: int = 0) -> str:
-    """Return an error if a learner is too far behind, whether it runs or not (``isLearnerReady``)."""
+    """Return an error if a learner is too far behind, running or not (``isLearnerReady``)."""
     if not isinstance(change, MemberPromote) or change.id not in leader.progress:
         return ""
     match_index = leader.progress[change.id].match

@@ -7,7 +7,7 @@ containers then start together.
 
 An exited container is restarted according to its restart policy: immediately the first time, then
 after 10, 20, 40 seconds and so on, up to five minutes. The backoff resets after it has run for ten
-minutes.
+minutes, and with a new image (``GetBackoffKey``).
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 
 from wavetank.model.api.pod import Pod, restart_policy_of
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
+from wavetank.model.machines.container import IMAGE_CHANGED, IN_POST_START_HOOK, ContainerRun
 from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
@@ -82,11 +82,11 @@ def remaining_backoff_seconds(known: BackOff | None, finished_at: int, now: int)
 def back_off_start(run: ContainerRun) -> Moment | None:
     """Return the exit from which a container's backoff counts, or None if it has no backoff.
 
-    The sync that kills a container for a failed probe also restarts it, with a status from before
-    the kill. So ``doBackOff`` sees only the exit before, until a later sync tries again.
+    The sync that kills a container for a probe or a new image also restarts it, with a status
+    from before the kill. So ``doBackOff`` sees only the exit before, until a later sync.
     """
-    has_failed_probe = run.stopped_for not in ("", IN_POST_START_HOOK)
-    is_in_killing_sync = run.is_precise and has_failed_probe and run.state == "ended"
+    is_killed_by_sync = run.stopped_for not in ("", IN_POST_START_HOOK)
+    is_in_killing_sync = run.is_precise and is_killed_by_sync and run.state == "ended"
     return run.exited_before if is_in_killing_sync else run.finished_at
 
 
@@ -99,9 +99,10 @@ def next_back_off(known: BackOff | None, finished_at: int, now: int) -> BackOff:
 def should_restart_container(run: ContainerRun, restart_policy: str) -> bool:
     """Return whether the restart policy restarts an exited container.
 
-    A container that was stopped for a failed probe counts as failed, whatever its exit code.
+    A container that was stopped for a failed probe counts as failed, whatever its exit code. One
+    that was stopped for a new image restarts under any policy.
     """
-    if run.stage == "sidecar":
+    if run.stage == "sidecar" or run.stopped_for == IMAGE_CHANGED:
         return True
     if run.exit_code == 0 and not run.stopped_for:
         return run.stage == "main" and restart_policy == "Always"

@@ -40,6 +40,7 @@ from wavetank.model.kubelet.admission import (
     startup_rejection_reason,
 )
 from wavetank.model.kubelet.containers import KubeletMemory, containers_to_start
+from wavetank.model.kubelet.image_changes import stop_changed_containers
 from wavetank.model.kubelet.node_shutdown import NODE_SHUTDOWN_REASON, is_turn_to_shut_down
 from wavetank.model.kubelet.pressure import (
     evict_under_pressure,
@@ -297,6 +298,7 @@ def run_pod(view: View, pod: Pod) -> Program[Effect, Any, Reconciled | None]:
         if sandbox.state == "stopped":  # for a deletion that the cache does not show yet
             return None
         probed = (yield from run_probes(pod, sandbox, now)) if sandbox.is_known else sandbox
+        probed = yield from stop_changed_containers(pod, probed, now)
         sandbox = mark_stopping_if_finished(pod, attempt_resize(machine, pod, probed), now)
         if sandbox.stops_since is None and is_turn_to_shut_down(view, machine, pod):
             sandbox = evolve(sandbox, stops_since=now, is_shut_down=True)

@@ -16,6 +16,7 @@ from wavetank.model.kubelet.hooks import pre_stop_seconds
 from wavetank.model.kubelet.probes import ProbeResult, evaluate_probes, probe_named, startup_probe
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.commands import InspectMachine, StopContainer, UpdateSandbox
+from wavetank.model.machines.container import IMAGE_CHANGED
 from wavetank.model.machines.container_timeline import with_scripted_timeline
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
@@ -50,6 +51,8 @@ def run_probes(pod: Pod, sandbox: Sandbox, now: int) -> Program[Effect, Any, San
     sandbox = yield from record_probe_results(pod, sandbox, now)
     results = _probe_results(pod, sandbox, now)
     for run in sandbox.containers:
+        if run.stopped_for == IMAGE_CHANGED:
+            continue
         if run.name in results and (failed_probe := results[run.name].failed):
             seconds = pre_stop_seconds(container_named(pod, run.name), run)
             grace = probe_failure_grace_period(pod, run.name, failed_probe)

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from math import ceil
+from typing import Final
 
 from wavetank.model.api.codec import decode
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, thaw
@@ -28,6 +29,7 @@ from wavetank.model.machines.container import (
     AWAITING_STARTUP_PROBE,
     IN_POST_START_HOOK,
     ContainerRun,
+    StopReason,
 )
 from wavetank.model.machines.container_timeline import unmet_needs_at
 from wavetank.model.machines.listening import (
@@ -39,7 +41,9 @@ from wavetank.model.machines.listening import (
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
-STARTUP, LIVENESS, READINESS = "startup", "liveness", "readiness"
+STARTUP: Final = "startup"
+LIVENESS: Final = "liveness"
+READINESS = "readiness"
 
 
 @frozen
@@ -53,7 +57,7 @@ class ProbeResult:
     """
 
     ready: bool
-    failed: str = ""
+    failed: StopReason = ""
     next_change: Moment | None = None
     starting: str = ""
 
@@ -65,7 +69,7 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
     if now < began:
         return ProbeResult(False, "", began, IN_POST_START_HOOK)
     if why_post_start_fails(container, run):
-        return ProbeResult(False, POST_START, None, IN_POST_START_HOOK)
+        return ProbeResult(False, IN_POST_START_HOOK, None, IN_POST_START_HOOK)
     started_up, startup = began, startup_probe(container)
     if startup is not None and not was_ready:
         when, succeeded = next(

@@ -38,6 +38,7 @@ from wavetank.model.kubelet.durations import (
     behaviour_from_durations,
     creation_seconds,
     durations_of_pod,
+    only_probes_take_time,
     workload_keys,
 )
 from wavetank.model.kubelet.hooks import config_for_hooks, pre_stop_seconds
@@ -58,6 +59,7 @@ from wavetank.model.machines.behaviour import Behaviour, Durations
 from wavetank.model.machines.commands import InspectMachine, StartContainers
 from wavetank.model.machines.container import (
     AWAITING_STARTUP_PROBE,
+    IMAGE_CHANGED,
     IN_POST_START_HOOK,
     ContainerRun,
     container_type_of,
@@ -116,10 +118,10 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
         if before.state != "running" and should_start_container(pod, run, runs):
             name, ended_at = f"{current.uid}/{run.name}", back_off_start(run)
             blocked_by = prepared.held_up.get(run.name, "")
+            has_new_image = run.image not in ("", container_named(pod, run.name).image)
+            back_off = None if has_new_image else back_offs.get(name)
             wait = (
-                0
-                if ended_at is None
-                else remaining_backoff_seconds(back_offs.get(name), ended_at, view.now)
+                0 if ended_at is None else remaining_backoff_seconds(back_off, ended_at, view.now)
             )
             starts_at = run.starts_at
             if starts_at is None:
@@ -127,15 +129,13 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
                 starts_at = view.now + creation_seconds(machine, pod, view.now, is_first=is_first)
             if blocked_by or wait:
                 waits.append(wait or BACK_OFF_PERIOD)
-                run = evolve(run, state="waiting", held_up_by=blocked_by, starts_at=None)
+                run = _after_failed_start(pod, run, blocked_by)
             elif view.now < starts_at:
                 waits.append(starts_at - view.now)
                 run = evolve(run, held_up_by="", starts_at=starts_at)
             else:
                 if ended_at is not None:
-                    back_offs = back_offs.set(
-                        name, next_back_off(back_offs.get(name), ended_at, view.now)
-                    )
+                    back_offs = back_offs.set(name, next_back_off(back_off, ended_at, view.now))
                 given = prepared.given.get(run.name, FrozenMap())
                 run = evolve(run, hook_config=prepared.config_maps.get(run.name, FrozenMap()))
                 run = evolve(
@@ -149,9 +149,22 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
         runs.append(run)
     yield Remember(evolve(memory, back_offs=back_offs))
     current = evolve(with_containers(current, tuple(runs), view.now), mounted=prepared.mounted)
+    if [run.image for run in runs] != [run.image for run in sandbox.containers]:
+        images = {run.image or container_named(pod, run.name).image for run in runs}
+        current = evolve(current, healthy=images.isdisjoint(machine.bad_images))
     yield StartContainers(current)
     yield from report_pod_status(pod, current)
     return min(waits, default=None)
+
+
+def _after_failed_start(pod: Pod, run: ContainerRun, blocked_by: str) -> ContainerRun:
+    """Return a container that cannot start now. A new image overrides its policy only once."""
+    run = evolve(run, starts_at=None)
+    if run.stopped_for == IMAGE_CHANGED:
+        run = evolve(run, stopped_for="")
+        if not should_start_container(pod, run, ()):
+            return run
+    return evolve(run, state="waiting", held_up_by=blocked_by)
 
 
 def _with_precise_state(
@@ -285,7 +298,7 @@ def start_container_run(machine: Machine, pod: Pod, run: ContainerRun, now: int)
         started = mark_started(run, pod, now)
         assumed = behaviour_from_durations(machine, pod, started)
         behaviour = image_behaviour(machine, pod, container, assumed, started.ends_with or 0)
-        if behaviour and assumed is None:
+        if behaviour and (assumed is None or only_probes_take_time(machine, pod)):
             may_lose_readiness = not _has_whole_behaviour(machine, pod)
     if (
         behaviour is None
@@ -305,7 +318,7 @@ def start_container_run(machine: Machine, pod: Pod, run: ContainerRun, now: int)
     healthy = container.image not in machine.bad_images
     probed = container.readiness_probe is not None or bool(starting)
     run = mark_started(run, pod, now, healthy=healthy, probed=probed)
-    run = evolve(run, starting=starting, stopped_for="", behaviour=None)  # the image may be new
+    run = evolve(run, starting=starting, stopped_for="", behaviour=None, image=container.image)
     is_held = behaviour is not None and _starts_held_unready(machine, pod, container, run)
     run = evolve(run, may_lose_readiness=may_lose_readiness, is_held_unready=is_held)
     if behaviour and behaviour.exit_code and is_interruptible:

@@ -30,7 +30,12 @@ from wavetank.model.api.pod import (
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.containers import should_restart_container
 from wavetank.model.kubelet.resize import with_resize_status
-from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun, mark_exited
+from wavetank.model.machines.container import (
+    IMAGE_CHANGED,
+    IN_POST_START_HOOK,
+    ContainerRun,
+    mark_exited,
+)
 from wavetank.model.machines.container_timeline import SIGKILL_EXIT_CODE, SIGTERM_EXIT_CODE
 from wavetank.model.machines.machine import Sandbox, with_containers
 
@@ -120,11 +125,12 @@ def generate_api_pod_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
 def _as_reported_container(run: ContainerRun, spec: PodSpec) -> ContainerRun:
     """Return the container as reported in the status.
 
-    It is reported as waiting during its postStart hook, and between a failed probe and its restart.
+    It is reported as waiting during its postStart hook, and between a kill and its restart.
     Under OnFailure, the API server would not accept the restart of a container that was reported as
     terminated successfully.
     """
-    if run.starting == IN_POST_START_HOOK:
+    is_replaced = run.stopped_for == IMAGE_CHANGED and run.state == "ended"
+    if is_replaced or run.starting == IN_POST_START_HOOK:
         return evolve(run, state="waiting", held_up_by=waiting_reason(spec))
     is_killed = run.stopped_for and run.state == "ended"
     if is_killed and restart_policy_of(spec, run.name, run.exit_code) != "Never":
@@ -212,7 +218,7 @@ def _container_status(
     ready = run.exit_code == 0 if run.stage == "init" else run.ready
     extra = UntypedFields({"started": False}) if run.starting else NO_UNTYPED_FIELDS
     return ContainerStatus(
-        container.name, ready, run.restarts, container.image, state, last, rest=extra
+        container.name, ready, run.restarts, run.image or container.image, state, last, rest=extra
     )
 
 

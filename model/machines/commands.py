@@ -11,6 +11,7 @@ from typing import TypeAlias
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
+from wavetank.model.machines.container import StopReason
 from wavetank.model.machines.container_timeline import (
     SIGKILL_EXIT_CODE,
     exit_due_containers,
@@ -82,14 +83,14 @@ class StopContainer(StopCommand):
     - ``uid``, ``name``: the pod's UID and the container's name.
     - ``hook``: the duration of the hook, in seconds.
     - ``grace``: the seconds from ``now`` (on the node's clock) until the container is killed.
-    - ``why``: the probe that failed, or "" if the whole pod is stopping.
+    - ``why``: the reason to stop only this container, or "" if the whole pod is stopping.
     """
 
     name: str
     hook: int
     grace: int
     now: Moment
-    why: str = ""
+    why: StopReason = ""
 
 
 @frozen
@@ -172,10 +173,10 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
                 for run in existing.containers
             )
             return machine.with_pod(evolve(existing, containers=runs, evicted=why)), ()
-        case StopContainer(uid, name, hook, grace, now, why):
+        case StopContainer(uid, name, hook, grace, now, reason):
             existing = machine.pods[uid]
             runs = tuple(
-                evolve(schedule_graceful_stop(run, hook, grace, now), stopped_for=why)
+                evolve(schedule_graceful_stop(run, hook, grace, now), stopped_for=reason)
                 if run.name == name and run.state == "running"
                 else run
                 for run in existing.containers

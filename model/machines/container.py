@@ -7,6 +7,8 @@ to 0, or with 1 if its image is bad.
 
 from __future__ import annotations
 
+from typing import Final, Literal, TypeAlias
+
 from attrs import field
 
 from wavetank.model.api.pod import Container, Pod, PodSpec
@@ -25,7 +27,13 @@ EXIT_CODES_ANNOTATION = "wavetank.dev/exit-codes"
 
 NEVER_EXITS = "never"
 
-IN_POST_START_HOOK, AWAITING_STARTUP_PROBE = "postStart", "startupProbe"
+IN_POST_START_HOOK: Final = "postStart"
+AWAITING_STARTUP_PROBE = "startupProbe"
+
+StopReason: TypeAlias = Literal["", "startup", "liveness", "postStart", "image"]
+"""Why a kubelet stops one container: a failed probe or hook, or a new image. "" for none."""
+
+IMAGE_CHANGED: Final = "image"
 
 
 @frozen
@@ -40,6 +48,7 @@ class ContainerRun:
     - ``started_at``: the start time in seconds on the node's clock; None before the first start.
     - ``exit_code``, ``finished_at``: the code and time of the latest exit; None if it never exited.
     - ``ends_with``: the code with which this run will exit; None if it runs until it is stopped.
+    - ``image``: the image of its latest run; "" if the machine knows of none.
 
     The remaining fields add detail for a container whose image has a scripted ``behaviour``.
 
@@ -47,7 +56,7 @@ class ContainerRun:
     - ``ends_at``: when it will exit; None if the drivers choose.
     - ``ends_for``, ``ended_for``: the reason for the coming and the last exit, such as OOMKilled,
       or "" if only the code is known.
-    - ``stopped_for``: the failed probe or hook for which the kubelet is stopping it, or "".
+    - ``stopped_for``: why the kubelet is stopping it: the failed probe or hook, ``image``, or "".
     - ``held_up_by``: the reason why it is not started, as shown in its status.
     - ``given``: the revisions of the objects that its environment comes from, by kind and key.
     - ``starting``: why a running container does not count as started yet:
@@ -60,8 +69,8 @@ class ContainerRun:
       do not answer, by probe.
     - ``probed_from``: when its probes took over from the drivers (``cluster/responses.py``), or
       None. If that is after its start, it was ready then, and past its initial delays.
-    - ``may_lose_readiness``: only a declaration makes it scripted, so the faults that make another
-      container unready apply to it too.
+    - ``may_lose_readiness``: only a declaration or a probe's delay makes it scripted, so the faults
+      that make another container unready apply to it too.
     - ``is_held_unready``: a fault or a missing quorum keeps it from answering, until the drivers
       release it. Its probes then decide again.
 
@@ -86,7 +95,7 @@ class ContainerRun:
     answers: tuple[Moment, ...] = ()
     ends_at: Moment | None = None
     ends_for: str = ""
-    stopped_for: str = ""
+    stopped_for: StopReason = ""
     held_up_by: str = ""
     given: FrozenMap[str, Revision] = FrozenMap()
     starting: str = ""
@@ -103,6 +112,7 @@ class ContainerRun:
     probed_from: Moment | None = None
     may_lose_readiness: bool = field(default=False, metadata={"digest": False})
     is_held_unready: bool = False
+    image: str = field(default="", metadata={"digest": False})
 
 
 def container_type_of(container: Container, *, is_init: bool) -> str:

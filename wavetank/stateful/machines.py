@@ -247,7 +247,8 @@ class ClusterMachine(ModelMachine[W]):
         execution.check_external_steps()
         execution.steps_before_claim = len(execution.run.actions)
         config = control_plane_of(self.state).config
-        has_timing = config.behaviours or config.durations or config.endpoint_lag is not None
+        takes_time = any(each.startup or each.shutdown for each in config.durations.values())
+        has_timing = config.behaviours or takes_time or config.endpoint_lag is not None
         is_untimed = not has_timing and not read_option(type(self), "durations")
         if is_untimed and isinstance(claim, RequestClaim):
             warnings.warn(f"{claim} {_NO_TIMING_WARNING}", stacklevel=2)

@@ -66,7 +66,7 @@ def kubelet_converges_to_bound_pods(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("kube", source="Kubernetes documentation: Static Pods", within=rounds_to_converge)
 def static_pod_runs_and_has_mirror_pod(plane: ControlPlane) -> Iterator[str]:
-    """A static pod eventually runs, and has a mirror pod that reports this."""
+    """A static pod eventually runs, and a mirror pod reports this if its Node exists."""
     for pod in plane.config.static_pods:
         node = pod.spec.node_name
         key, machine = f"{key_of(pod)}-{node}", plane.machines.get(node)
@@ -80,6 +80,8 @@ def static_pod_runs_and_has_mirror_pod(plane: ControlPlane) -> Iterator[str]:
         sandbox = next((each for each in machine.pods.values() if each.key == key), None)
         if sandbox is None:
             yield f"static pod {key} is not running on node {node}"
+        elif plane.object("Node", node) is None:
+            continue
         elif mirror is not None and mirror.spec.node_name != node:
             continue  # a pod that its kubelet cannot see has its name
         elif sandbox.evicted and not sandbox.containers:

@@ -14,7 +14,7 @@ from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.container import IMAGE_CHANGED, ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.semantic_types import NodeName
 
@@ -74,6 +74,14 @@ def has_started(run: ContainerRun) -> bool:
     return run.state == "running" and not run.starting
 
 
+def runs_outdated_image(pod: Pod, run: ContainerRun) -> bool:
+    """Return whether an app container or a sidecar runs an image that the pod no longer names."""
+    container = container_of(pod, run.name)
+    if container is None or run.state != "running" or run.stage == "init":
+        return False
+    return run.image not in ("", container.image)
+
+
 def policy_for_exit(pod: Pod, name: str, exit_code: int | None) -> str:
     """Return Always if a restart rule covers the code, else the container's or the pod's policy."""
     container = container_of(pod, name)
@@ -89,7 +97,7 @@ def policy_for_exit(pod: Pod, name: str, exit_code: int | None) -> str:
 
 def should_start(pod: Pod, run: ContainerRun) -> bool:
     """Return whether the restart policy requires starting a container that is not running."""
-    if run.exit_code is None:
+    if run.exit_code is None or run.stopped_for == IMAGE_CHANGED:
         return True
     init_containers = {each.name: each for each in pod.spec.init_containers}
     if run.name in init_containers and init_containers[run.name].restart_policy == "Always":

@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.containers import (
     is_static_pod,
     must_stop_pod,
     policy_for_exit,
+    runs_outdated_image,
     should_start,
     started_containers,
 )
@@ -88,6 +89,8 @@ def back_offs(
         remembered = before.processes[ProcessName(KUBELET_PREFIX + node)].memory.back_offs
         if name not in remembered and was_fault_injected(after, "crash process", "crash node"):
             records = records.discard(name)
+        if previous is not None and previous.image not in ("", run.image):
+            records = records.discard(name)
         delay, restarted_at, _ = records.get(name, (0, 0, 0))
         is_repeated = delay and exited - restarted_at <= BACKOFF_RESET
         early_by = max(0, earliest_restart_time(records, name, ended) - now)
@@ -121,7 +124,7 @@ def kubelet_follows_init_order_and_restart_policy(
         if reason := _start_forbidden_reason(pod, before.machines[node].pods.get(sandbox.uid)):
             yield f"{name} was started, although its pod {reason}"
         last = previous or _container_run_from_status(pod, run.name)
-        if not should_start(pod, last):
+        if not should_start(pod, last) and not runs_outdated_image(pod, last):
             yield (
                 f"{name} exited with code {last.exit_code} and was restarted, although its "
                 "restart policy does not allow that"
@@ -227,6 +230,8 @@ def kubelet_starts_all_due_containers(
             )
         for run in sync.runs:
             name = f"container {run.name} of pod {sync.sandbox.key}"
+            if has_started(run) and not run.stopped_for and runs_outdated_image(sync.pod, run):
+                yield f"{name} keeps running {run.image}, although its image has changed"
             if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
                 due = earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
                 if run.starts_at is not None and run.starts_at > sync.now:

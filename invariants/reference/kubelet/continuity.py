@@ -8,7 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.containers import container_statuses, sandbox_of
+from wavetank.invariants.kube.oracle.containers import (
+    container_statuses,
+    runs_outdated_image,
+    sandbox_of,
+)
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import (
     all_containers,
@@ -29,6 +33,7 @@ from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
+from wavetank.model.machines.container import IMAGE_CHANGED
 from wavetank.model.machines.machine import Sandbox
 
 _KUBELET_STATUS_FIELDS = ("observedGeneration", "message", "resources", "allocatedResources")
@@ -39,9 +44,10 @@ _KUBELET_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
 def kubelet_leaves_healthy_containers_alone(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:
-    """A kubelet stops a container of a running pod only for a failed probe, even after a restart.
+    """A kubelet stops a container of a running pod only for a failed probe or a new image.
 
-    A started container stays started, and the pod keeps its start and readiness times.
+    Even if the kubelet restarts, a started container stays started, and the pod keeps its start and
+    readiness times.
     """
     process = getattr(action, "process", "")
     node = process.removeprefix(KUBELET_PREFIX)
@@ -62,7 +68,7 @@ def kubelet_leaves_healthy_containers_alone(
 
 
 def _find_sandbox_disruptions(pod: Pod, old: Sandbox, new: Sandbox, now: int) -> Iterator[str]:
-    """Yield each change to a running pod that no exit or failed probe explains."""
+    """Yield each change to a running pod that no exit, failed probe or new image explains."""
     if old.start_time != new.start_time:
         yield "changes the startTime"
     if old.evicted and not new.evicted:
@@ -76,7 +82,11 @@ def _find_sandbox_disruptions(pod: Pod, old: Sandbox, new: Sandbox, now: int) ->
         container = container_of(pod, run.name)
         if old_run is run or container is None or old_run.state != "running":
             continue
-        if (run.state, run.restarts, run.started_at) != (
+        if runs_outdated_image(pod, old_run):
+            continue
+        if run.stopped_for == IMAGE_CHANGED and not old_run.stopped_for:
+            yield f"replaces container {run.name}"
+        elif (run.state, run.restarts, run.started_at) != (
             old_run.state,
             old_run.restarts,
             old_run.started_at,
@@ -160,9 +170,10 @@ def _find_lost_pod_status(old: Pod, new: Pod) -> Iterator[str]:
 def _container_history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield where the pod's status misreports the images, times or exits of its containers."""
     statuses = container_statuses(pod)
-    containers = all_containers(pod.spec)
-    if [(e.name, e.image) for e in statuses] != [(e.name, e.image) for e in containers]:
-        yield "its container statuses do not have the names, order and images of the spec"
+    images = {run.name: run.image for run in sandbox.containers}
+    expected = [(e.name, images.get(e.name) or e.image) for e in all_containers(pod.spec)]
+    if [(e.name, e.image) for e in statuses] != expected:
+        yield "its container statuses do not have the names, order and images of its containers"
         return
     if pod.status.start_time != sandbox.start_time:
         yield f"its startTime is not {sandbox.start_time}"

@@ -30,7 +30,7 @@ from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
-from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.container import IMAGE_CHANGED, ContainerRun
 from wavetank.model.machines.machine import Sandbox
 
 
@@ -39,11 +39,11 @@ def _containers_as_reported(
 ) -> Iterator[ContainerRun]:
     """Yield the containers as a status shows them.
 
-    A container is waiting while its postStart hook runs, and before a restart caused by a probe.
+    A container is waiting while its postStart hook runs, and between a kill and its restart.
     """
     for run in sandbox.containers:
         is_restarted = run.stopped_for and policy_for_exit(pod, run.name, run.exit_code) != "Never"
-        if run.starting == "postStart":
+        if run.starting == "postStart" or (run.stopped_for, run.state) == (IMAGE_CHANGED, "ended"):
             yield evolve(run, state="waiting", held_up_by=creating_reason)
         else:
             yield evolve(run, state="waiting") if is_restarted and run.state == "ended" else run

@@ -34,7 +34,7 @@ from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady
 from wavetank.model.interface import Action
-from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.container import IMAGE_CHANGED, ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import ProcessName
 
@@ -78,6 +78,8 @@ def container_state_follows_probe_thresholds(
                     f"{name} is{'' if has_started(run) else ' not'} marked started, which "
                     "contradicts its probe results"
                 )
+            if run.stopped_for == IMAGE_CHANGED:
+                continue
             if timeline.killed is None or not timeline.is_over(sync.now):
                 if run.stopped_for:
                     yield (
@@ -211,7 +213,8 @@ def probe_kills_only_at_failure_threshold(
     """A container is stopped for a probe only once that probe has reached its failureThreshold."""
     for node, old, sandbox in changed_sandboxes(before, after):
         for old_run, run in zip(old.containers if old else (), sandbox.containers, strict=False):
-            if old_run.stopped_for or not run.stopped_for or old_run.state != "running":
+            is_for_probe = run.stopped_for not in ("", IMAGE_CHANGED)
+            if old_run.stopped_for or not is_for_probe or old_run.state != "running":
                 continue
             view = view_for_pod_sync(before, node, sandbox.key)
             pod = view.get(Pod, sandbox.key)

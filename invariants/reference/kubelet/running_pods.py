@@ -66,7 +66,7 @@ def kubelet_deletes_only_outdated_mirror_pods(
 ) -> Iterator[str]:
     """A kubelet deletes a mirror pod exactly if it is terminating or describes an earlier pod.
 
-    A new mirror pod is owned by its Node, if that is registered, and tolerates NoExecute taints.
+    A new mirror pod is owned by its Node, which must exist, and tolerates NoExecute taints.
     """
     for event in observed:
         machine = before.machines[event.process.removeprefix(KUBELET_PREFIX)]
@@ -92,7 +92,8 @@ def kubelet_deletes_only_outdated_mirror_pods(
 
 
 def _mirror_pod_errors(mirror: Pod, node: Node | None) -> Iterator[str]:
-    if node and [each.uid for each in mirror.metadata.owner_references] != [node.metadata.uid]:
+    owners = [each.uid for each in mirror.metadata.owner_references]
+    if node is None or owners != [node.metadata.uid]:
         yield "but the mirror pod is not owned by its Node"
     if not any(tolerates_taint(t, Taint("any", "", "NoExecute")) for t in mirror.spec.tolerations):
         yield "but the mirror pod does not tolerate NoExecute taints"

@@ -39,7 +39,7 @@ from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.behaviour_change import SetBehaviour
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
-from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.container import IMAGE_CHANGED, ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodStopped
 from wavetank.model.semantic_types import ProcessName
@@ -189,7 +189,8 @@ def _check_container_stop(
         ends_pod = (
             pod.spec.containers == (container,) and policy_for_exit(pod, run.name, None) == "Never"
         )
-        grace_left = grace_left if probe_grace is None or ends_pod else probe_grace
+        if probe_grace is not None and not ends_pod and run.stopped_for != IMAGE_CHANGED:
+            grace_left = probe_grace
     else:
         yield (
             f"{name} is being stopped, although its pod is not terminating and no probe has failed"

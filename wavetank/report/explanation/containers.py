@@ -32,7 +32,12 @@ from wavetank.model.kubelet.probes import (
 )
 from wavetank.model.kubelet.status_manager import readiness_gate_types
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
+from wavetank.model.machines.container import (
+    IMAGE_CHANGED,
+    IN_POST_START_HOOK,
+    ContainerRun,
+    StopReason,
+)
 from wavetank.model.machines.container_timeline import OOM_KILLED
 from wavetank.model.machines.listening import has_open_ports, is_responsive
 from wavetank.model.machines.machine import Sandbox
@@ -107,7 +112,7 @@ class _ContainerExplainer:
             cause = self._cause(CauseKind.WAITING, text, field)
             return evolve(cause, advice="an image that can be pulled") if field else cause
         if run.stopped_for:
-            return self._failed_probe(run.stopped_for, run)
+            return self._kill_cause(run.stopped_for, run)
         if run.state != "running":
             is_new = run.exit_code is None
             text = "has not started yet"
@@ -243,12 +248,14 @@ class _ContainerExplainer:
         step = None if index is None else self._history.steps[index]
         ended = (step and self._run_in(step.after)) or run
         if ended.stopped_for:
-            return self._failed_probe(ended.stopped_for, ended)
+            return self._kill_cause(ended.stopped_for, ended)
         if step and ended.state == "running" and (killed := self._run_in(step.before)):
             # The kubelet has stopped and restarted it in one step, which leaves no mark.
+            if ended.image != killed.image:
+                return self._kill_cause(IMAGE_CHANGED, killed)
             now = step.before.node_time(self._pod.spec.node_name)
             if probe := killed.stopped_for or evaluate_probes(self._container, killed, now).failed:
-                return self._failed_probe(probe, killed)
+                return self._kill_cause(probe, killed)
         if run.ended_for == OOM_KILLED and (limit := self._container.limits.get("memory")):
             behaviour = ended.behaviour or self._behaviour
             use = f"it needs {format_bytes(behaviour.memory)}"
@@ -285,7 +292,10 @@ class _ContainerExplainer:
             notes.append("CrashLoopBackOff")
         return f"; {', '.join(notes)}" if notes else ""
 
-    def _failed_probe(self, name: str, killed: ContainerRun) -> Cause:
+    def _kill_cause(self, name: StopReason, killed: ContainerRun) -> Cause:
+        if name == IMAGE_CHANGED:
+            text = f"was stopped because its image changed to {self._container.image}"
+            return self._cause(CauseKind.EXITED, text + self._restarts(), "image")
         if name == IN_POST_START_HOOK:
             why = why_post_start_fails(self._container, killed)
             text = f"was killed because its postStart hook failed: {why}{self._restarts()}"

@@ -130,6 +130,7 @@ class DurationRanges:
       Its range still applies to a later version without that ``Behaviour``.
     - ``overrides``: by workload, as in ``Durations``.
     - ``boot``: the range of a host's boot, or None if it is not declared and no host boots.
+    - ``obeys_probe_delays``: probes' delays count in every run, as they do in a plain test.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
@@ -141,6 +142,7 @@ class DurationRanges:
     replaced: Mapping[str, Collection[str]] = field(factory=dict, kw_only=True)
     overrides: Mapping[str, tuple[str, ...]] = field(factory=dict, kw_only=True)
     boot: Range | None = field(default=None, kw_only=True)
+    obeys_probe_delays: bool = field(default=False, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -190,7 +192,7 @@ class DurationRanges:
     ) -> dict[str, Any]:
         """Return the ``KubeConfig`` fields for the seconds of ``pick(key, name, range)``.
 
-        Probes' delays count if the durations are varied in this run, or a start-up is declared.
+        In a machine, probes' delays count if this run varies durations, or a start-up is declared.
         ``accepts`` stands in for an undeclared ``accepts_after_sigterm``.
         """
         phases = self.by_workload[ANY_WORKLOAD].get(PROBE_PHASE, Range(0, 0))
@@ -204,7 +206,8 @@ class DurationRanges:
                 containers=self._quicker_containers(key, pick),
                 probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
                 fits_probes=STARTUP in own and not own[STARTUP].is_declared,
-                obeys_probe_delays=STARTUP in own and (is_varied or own[STARTUP].is_declared),
+                obeys_probe_delays=self.obeys_probe_delays
+                or (STARTUP in own and (is_varied or own[STARTUP].is_declared)),
                 accepts_after_sigterm=self.accepts_after_sigterm(key, accepts),
                 overrides=self.overrides.get(key, ()),
             )
@@ -395,6 +398,7 @@ def duration_ranges(
         replaced=dict(replaced),
         overrides=overrides,
         boot=boot,
+        obeys_probe_delays=is_plain and not config.durations,
     )
 
 
