@@ -69,18 +69,16 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
         read_hook(each, POST_START, run.hook_config).fails or ignores_sigterm(pod.spec, each)
         for each in containers
     )
-    is_timed = (run.started_at or 0) >= durations.startup_from
-    delays = (_has_probe_delay(each, durations.probe_phase) for each in containers)
-    waits_for_probes = is_timed and durations.obeys_probe_delays and any(delays)
     if pod.spec.restart_policy != "Always":
         never_exits = pod.metadata.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
-        if never_exits and waits_for_probes:
-            return stopping
         if never_exits or not (durations.run or durations.shutdown or has_faulty_script):
             return None
         ends_after = durations.run or None if run.stage == "main" else None
         return evolve(stopping, ends_after=ends_after, exit_code=run.ends_with or 0)
+    is_timed = (run.started_at or 0) >= durations.startup_from
     startup = startup if is_timed else 0
+    delays = (_has_probe_delay(each, durations.probe_phase) for each in containers)
+    waits_for_probes = is_timed and durations.obeys_probe_delays and any(delays)
     takes_time = (is_timed and durations.startup) or durations.shutdown or waits_for_probes
     is_instant = not (takes_time or has_faulty_script)
     if is_instant and _has_equal_pre_stop_hooks(pod):

@@ -13,6 +13,7 @@ def harm() -> str | None:
             replicas=2,
             minReadySeconds=60,
             podManagementPolicy="Parallel",
+            updateStrategy={"rollingUpdate": {"maxUnavailable": 1}},
         )
         for image in ("web:1", "web:2")
     )

@@ -11,7 +11,6 @@ from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour, Durations
-from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 from wavetank.model.machines.shell_scripts import read_script, unsignalled_server
 
 
@@ -73,13 +72,10 @@ def possible_behaviours(
 ) -> list[Behaviour]:
     """Return a container's behaviour under each of the durations, with what is declared for it."""
     is_server = pod.spec.restart_policy == "Always"
-    keeps_running = is_server or pod.metadata.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
     assumed = [
         Behaviour(opens_after=each.startup if is_server else 0, stops_in=each.shutdown)
         for each in durations
-        if each.shutdown
-        or (each.startup if is_server else each.run)
-        or (each.obeys_probe_delays and keeps_running)
+        if each.shutdown or ((each.startup or each.obeys_probe_delays) if is_server else each.run)
     ]
     overridden = [name for each in durations for name in each.overrides]
     if (declared := declared_fields(config, pod, container, overridden)) is None:

@@ -80,9 +80,9 @@ def test_cordoned_nodes_get_no_new_pods(port):
     assert all(pod.spec.node_name != "n1" for pod in port.pods())
 
 
-def test_a_node_object_that_was_removed_is_registered_again(running):
+def test_a_node_object_that_was_removed_is_not_registered_again(running):
     running.do(RemoveNode("n1"), PassTime(10), CatchUp("kubelet-n1"))
-    assert running.state.object("Node", "n1") is not None
+    assert running.state.object("Node", "n1") is None
 
 
 def test_a_spare_node_joins(model, port):

@@ -170,6 +170,8 @@ def test_replace_node_warns_of_a_host(tank_simulation):
         assert cluster.kubectl.replace_node("w1", wait=False)
         assert cluster.kubectl.replace_node("m1", wait=False)
     assert len(warned) == 1
+    with pytest.warns(UserWarning, match=r"host \(m1, m2, m3\)"):
+        tank_simulation("dump.yaml", machine=FullMachine, user_operations=["replace_node"])
 
 
 def test_upgrade_nodes_leaves_out_the_hosts(tank_simulation):

@@ -10,7 +10,7 @@ def with_pod(tank_simulation, tmp_path):
         pod = {
             "apiVersion": "v1",
             "kind": "Pod",
-            "metadata": {"name": "p", "annotations": {"wavetank.dev/exit-codes": "never"}},
+            "metadata": {"name": "p"},
             "spec": {
                 "containers": [{"name": "main", "image": "app:v1", **dict(main)}],
                 **dict(spec),

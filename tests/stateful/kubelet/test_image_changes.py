@@ -10,6 +10,10 @@ PROBE = {"readinessProbe": {"tcpSocket": {"port": 80}}}
 TIMINGS = [{}, {"shutdown": 3}]
 
 
+def run_time(policy):
+    return {} if policy == "Always" else {"p": {"run": 600}}
+
+
 def set_image(cluster, image, name="main", group="containers"):
     assert cluster.kubectl.patch("pod/p", {"spec": {group: [{"name": name, "image": image}]}})
 
@@ -26,7 +30,7 @@ def containers(cluster):
 @pytest.mark.parametrize("durations", TIMINGS)
 @pytest.mark.parametrize("policy", ["Always", "OnFailure", "Never"])
 def test_each_new_image_restarts_at_once_under_any_policy(with_pod, policy, durations):
-    cluster = with_pod(spec={"restartPolicy": policy}, durations=durations)
+    cluster = with_pod(spec={"restartPolicy": policy}, durations=durations | run_time(policy))
     for count in (1, 2, 3):
         set_image(cluster, f"app:new-{count}")
         cluster.run_for(5)
@@ -74,17 +78,19 @@ def test_a_bad_image_is_unready_until_it_is_replaced(with_pod, durations):
     assert containers(cluster) == [("app:v1", 1, True), ("app:v2", 2, True)]
 
 
-@pytest.mark.parametrize(("policy", "phase"), [("Always", "Running"), ("Never", "Succeeded")])
+@pytest.mark.parametrize(("policy", "phase"), [("Always", "Running"), ("Never", "Failed")])
 def test_the_policy_decides_again_if_the_new_image_cannot_start(with_pod, policy, phase):
-    cluster = with_pod(spec={"restartPolicy": policy})
+    cluster = with_pod(spec={"restartPolicy": policy}, durations=run_time(policy))
+    assert status(cluster).phase == "Running"
     set_image(cluster, "Not-An-Image")
     cluster.run_for(20)
     assert (status(cluster).phase, containers(cluster)) == (phase, [("app:v1", 0, False)])
 
 
 def test_a_new_image_ends_a_crash_loop_back_off(with_pod):
-    cluster = with_pod(behaviours={"app:v2": Behaviour(ends_after=1, exit_code=1)})
-    set_image(cluster, "app:v2")
+    cluster = with_pod(
+        behaviours={"app:v1": Behaviour(ends_after=1, exit_code=1)}, start_converged=False
+    )
     cluster.run_for(50)
     assert status(cluster).container_statuses[0].state.waiting.reason == "CrashLoopBackOff"
     set_image(cluster, "app:v3")

@@ -11,12 +11,9 @@ def is_ready(cluster):
     return cluster.state.get("Pod", "p").status.ready
 
 
-@pytest.mark.parametrize(
-    ("probe", "policy"),
-    [("readinessProbe", "Always"), ("startupProbe", "Always"), ("readinessProbe", "Never")],
-)
-def test_a_new_pod_waits_for_its_first_probe(with_pod, probe, policy):
-    cluster = with_pod({probe: DELAYED}, {"restartPolicy": policy}, start_converged=False)
+@pytest.mark.parametrize("probe", ["readinessProbe", "startupProbe"])
+def test_a_new_pod_waits_for_its_first_probe(with_pod, probe):
+    cluster = with_pod({probe: DELAYED}, start_converged=False)
     cluster.run_for(19)
     assert not is_ready(cluster)
     cluster.run_for(2)

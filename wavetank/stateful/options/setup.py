@@ -56,6 +56,8 @@ from wavetank.manifests.inventory.zone_nodes import (
 )
 from wavetank.manifests.secret_values import SecretValues
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.node_pool import ReplaceNode
+from wavetank.model.cluster.users import is_operation_named
 from wavetank.model.fault_impact import may_stop
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Row
@@ -87,6 +89,7 @@ from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
+from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
 from wavetank.stateful.support.user_source import is_library_class
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
@@ -278,7 +281,10 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
     if machine.start_converged and not has_cluster:
         _elect_leader(model, start)
     if has_cluster:
-        warn_of_untimed_webhooks(machine, control_plane_of(start.state))
+        plane = control_plane_of(start.state)
+        warn_of_untimed_webhooks(machine, plane)
+        if is_operation_named(plane, ReplaceNode):
+            warn_of_replaced_hosts(machine, plane, plane.nodes)
     guard = DumpGuard(read, control_plane_of(start.state)) if relevant_gaps(read) else None
     if guard and any(map(is_user_declared, invariants)):
         guard.note_everything("has an invariant of the whole cluster")

@@ -11,6 +11,8 @@ from wavetank.model.controllers.stateful_set.controller import (
     STATEFUL_SET_CONTROLLER,
     STATEFUL_SET_CONTROLLER_1_20,
 )
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.scenarios.player import ScenarioPlayer
 
@@ -121,9 +123,11 @@ FAULTS = {
 }
 
 
-def play(invariant, recipe, script, model=KUBE):
+def play(invariant, recipe, script, model=KUBE, *, has_gate=False):
     cluster = build_cluster(recipe)
-    player = ScenarioPlayer(Run(model, cluster.config, Checker.of(model, [invariant])), cluster)
+    gates = FrozenMap({"MaxUnavailableStatefulSet": True} if has_gate else {})
+    config = evolve(cluster.config, feature_gates=gates)
+    player = ScenarioPlayer(Run(model, config, Checker.of(model, [invariant])), cluster)
     for command in script.split("; "):
         player.play(command)
     return player.run
@@ -146,10 +150,10 @@ C1, C11 = (
 )
 
 
-def is_stuck(name, hunted, *, parallel, model=KUBE):
+def is_stuck(name, hunted, *, parallel, model=KUBE, has_gate=True):
     (invariant,) = (each for each in invariants_for(KUBE, hunted) if each.name == name)
     recipe = STATEFUL | {"web.pod.image": "web:bad", "web.parallel": parallel}
-    run = play(invariant, recipe, "settle; roll_out web:1; settle", model)
+    run = play(invariant, recipe, "settle; roll_out web:1; settle", model, has_gate=has_gate)
     run.settle()
     return bool(run.findings)
 
@@ -170,3 +174,12 @@ def test_the_controller_of_1_20_replaces_a_broken_parallel_pod():
         ]
     )
     assert not is_stuck(C11, "C11", parallel=True, model=model)
+
+
+@pytest.mark.slow
+def test_without_the_gate_a_parallel_set_must_replace_a_broken_pod():
+    assert not is_stuck(C11, "C11", parallel=True, has_gate=False)
+    assert not is_stuck("statefulset_converges", "", parallel=True, has_gate=False)
+    module = "wavetank.model.controllers.stateful_set.controller"
+    with apply_edits([SourceEdit(module, "GATE, has_field)", "GATE, True)")]):
+        assert is_stuck("statefulset_converges", "", parallel=True, has_gate=False)

@@ -184,6 +184,10 @@ def test_stateful_pods_are_replaced_one_by_one(monkeypatch: pytest.MonkeyPatch) 
     assert violations_for(monitor, stateful_set_rollout(*all_up).observed) == []
     right = sets.outdated_pods
     monkeypatch.setattr(sets, "resolve_max_unavailable", lambda db: 3)
+    monkeypatch.setattr(sets, "_has_max_unavailable_gate", lambda sync: True)
+    evidence = violations_for(monitor, stateful_set_rollout(*all_up).observed)
+    assert "the higher ordinal 2 is unavailable" in evidence[0]
+    monkeypatch.setattr(f"{monitor.module}.counts_unavailable_pods", lambda view, db: True)
     assert (
         "pods already unavailable: 1"
         in violations_for(monitor, stateful_set_rollout(*all_up).observed)[0]
