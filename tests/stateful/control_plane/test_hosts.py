@@ -165,13 +165,14 @@ def test_a_host_of_a_dump_takes_its_node_with_it(tank_simulation):
 
 
 def test_replace_node_warns_of_a_host(tank_simulation):
-    cluster = tank_simulation(["web.yaml", "dump.yaml"], machine=FullMachine)
+    with pytest.warns(UserWarning, match=r"host \(m1, m2, m3\)"):
+        cluster = tank_simulation(
+            "dump.yaml", machine=FullMachine, user_operations=["replace_node"]
+        )
     with pytest.warns(UserWarning, match=r"host \(m1\) by a plain node.*hosts.add") as warned:
         assert cluster.kubectl.replace_node("w1", wait=False)
         assert cluster.kubectl.replace_node("m1", wait=False)
     assert len(warned) == 1
-    with pytest.warns(UserWarning, match=r"host \(m1, m2, m3\)"):
-        tank_simulation("dump.yaml", machine=FullMachine, user_operations=["replace_node"])
 
 
 def test_upgrade_nodes_leaves_out_the_hosts(tank_simulation):
