@@ -41,7 +41,10 @@ def with_pending_work(trace: Trace) -> Trace:
         if isinstance(action, PassTime):
             take(schedule.work())
         elif not is_fair_work(model, action):
+            start = run.state, run.readings, len(run.actions)
             take(schedule.work(), until=action)
+            if why_not_enabled(model, run.state, action) is not None:
+                run.roll_back(*start)  # needless work could resolve the trace's race
         take((action,))
     if trace.actions and isinstance(last := trace.actions[-1], OfProcess):
         take([schedule.turn_of(last.process)])  # before the others can resolve its race
