@@ -1,12 +1,12 @@
 """Adds the work to a trace that a corrected model needs, and that its saved steps lack.
 
 After a correction, a component may need one more request to get as far as it did. The added steps
-are those of the fair schedule. They pass no time and heal no fault, so the scenario stays the same.
+pass no time and heal no fault, so the scenario stays the same.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from attrs import evolve
 
@@ -16,12 +16,32 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.process_actions import Receive, Send
+from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.interface import Action
 
+MAX_REPEATED_STEPS = 20
+"""How many steps are tried twice, counted from the end. Each try is one replay."""
 
-def with_pending_work(trace: Trace) -> Trace:
-    """Return a cluster's trace with its possible steps and the added work, without digests.
+
+def traces_with_added_work(trace: Trace) -> Iterator[Trace]:
+    """Yield variants of a cluster's trace, without digests.
+
+    A race does not survive much added work, so the later ones add only one event or request.
+    """
+    trace = evolve(trace, digests=(), machine=None)
+    yield _with_pending_work(trace)
+    actions = trace.actions
+    single = [
+        n for n, each in enumerate(actions) if isinstance(each, Receive | ServerReceives | Send)
+    ]
+    for position in single[-MAX_REPEATED_STEPS:]:
+        yield evolve(trace, actions=(*actions[: position + 1], *actions[position:]))
+
+
+def _with_pending_work(trace: Trace) -> Trace:
+    """Return the trace with its possible steps, and those of the fair schedule in between.
 
     Components work until a saved step is possible, before time passes, and after the last step.
     """
@@ -49,4 +69,4 @@ def with_pending_work(trace: Trace) -> Trace:
     if trace.actions and isinstance(last := trace.actions[-1], OfProcess):
         take([schedule.turn_of(last.process)])  # before the others can resolve its race
     take(schedule.work())
-    return evolve(trace, actions=tuple(run.actions), digests=(), machine=None)
+    return evolve(trace, actions=tuple(run.actions))

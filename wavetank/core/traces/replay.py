@@ -163,7 +163,9 @@ def _replay_on_model(trace: Trace) -> ReplayResult:
     if has_changed and has_lost_violation and are_extensions_unchanged(trace):
         if (extended := extended_trace(trace)) is not None:
             result = _replay(extended, only=True)
-            return attrs.evolve(result, drifted=own.drifted, skipped=own.skipped, is_extended=True)
+            taken = {id(e) for n, e in enumerate(extended.actions, 1) if n not in result.skipped}
+            skipped = tuple(n for n in own.skipped if id(trace.actions[n - 1]) not in taken)
+            return attrs.evolve(result, drifted=own.drifted, skipped=skipped, is_extended=True)
         if trace.earlier_release and not others.findings:
             return as_corrected(trace, own)
     return others if others.findings else own
@@ -173,10 +175,10 @@ def extended_trace(trace: Trace) -> Trace | None:
     """Return the trace with the work that the present model needs to violate it, if that helps."""
     if cluster_config(trace.config) is None:
         return None
-    from wavetank.core.traces.catch_up import with_pending_work  # only clusters need its imports
+    from wavetank.core.traces.catch_up import traces_with_added_work  # slow to import
 
-    extended = with_pending_work(trace)
-    return extended if _replay(extended, only=True).outcome == "same" else None
+    variants = traces_with_added_work(trace)
+    return next((each for each in variants if _replay(each, only=True).outcome == "same"), None)
 
 
 def as_corrected(trace: Trace, result: ReplayResult) -> ReplayResult:

@@ -16,7 +16,6 @@ from hypothesis.stateful import Bundle
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import errors_at
-from wavetank.core.support.secret_texts import original_among
 from wavetank.core.traces.places import Injection
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
@@ -28,6 +27,7 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     RuleInvocation,
     is_test_failure,
+    present_choice,
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
@@ -185,7 +185,7 @@ def repeat_call_if_enabled(
     sources = {name: s for name, s in rule.arguments.items() if isinstance(s, Bundle)}
     for name, strategy in rule.arguments.items():
         choices = bundles.get(strategy.name) if name in sources else sampled_from_values(strategy)
-        original = original_among(call.arguments[name], choices or ())
+        original = present_choice(call.arguments[name], choices or ())
         if original is not call.arguments[name]:
             call = evolve(call, arguments={**call.arguments, name: original})
     if not all(call.arguments[n] in bundles.get(s.name, ()) for n, s in sources.items()):

@@ -7,7 +7,7 @@ Hypothesis shrinks choices, and each deleted choice changes the meaning of all l
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import is_dataclass
 from types import TracebackType
@@ -24,6 +24,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.secret_texts import original_among
 from wavetank.core.traces.places import Injection, InjectionRecord
 from wavetank.engine.acceptance.outages import RunOutages
+from wavetank.model.api.meta import ApiObject, key_of
 from wavetank.model.interface import Action
 from wavetank.stateful.options.own_invariants import is_failed_assertion, is_invalid_invariant
 from wavetank.stateful.support.call_sites import CallSite
@@ -63,12 +64,25 @@ class _ReplayedData:
             draws.strategies = (*draws.strategies, strategy)
         # A choice among present objects must not return one that shrinking has removed.
         choices = sampled_from_values(strategy)
-        value = original_among(value, choices or ())
+        value = present_choice(value, choices or ())
         if choices is not None and value not in choices:
             raise InvalidScript("a recorded value is no longer among the choices")
         if getattr(strategy, "is_empty", False):
             raise InvalidScript("there is nothing to draw")
         return copy_containers(value)
+
+
+def present_choice(saved: Any, choices: Collection[Any]) -> Any:
+    """Return the choice that a recorded value stands for, or else that value.
+
+    An API object is known by its kind and name, since a fix or a new release may change its fields.
+    """
+    if isinstance(saved, ApiObject) and saved not in choices:
+        objects = (each for each in choices if isinstance(each, ApiObject))
+        named = [e for e in objects if (e.kind, key_of(e)) == (saved.kind, key_of(saved))]
+        if len(named) == 1:
+            return named[0]
+    return original_among(saved, choices)
 
 
 class InvalidScript(BaseException):
