@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from attrs import evolve
 
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
@@ -14,7 +15,8 @@ ALARMS = sorted((Path(__file__).parent / "alarms").glob("*.json"))
 
 @pytest.mark.parametrize("path", ALARMS, ids=lambda path: path.stem)
 def test_regression_trace_holds(path: Path) -> None:
-    assert replay(read_trace(path)).outcome == "holds"
+    result = replay(evolve(read_trace(path), verdict="held", digests=()))
+    assert (result.outcome, result.skipped) == ("holds", ()), result.why
 
 
 def test_autoscaler_flapping_is_reported() -> None:
