@@ -113,6 +113,7 @@ def class_body(cls: type[Any]) -> dict[str, tuple[ast.stmt, str]]:
 
 def fields(cls: type[Any]) -> list[str]:
     """Return the fields of a value class with their defaults; ``...`` stands for a complex one."""
+    from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS
     from wavetank.model.stated_fields import setting_fields
 
     def default(value: Any) -> str:
@@ -123,7 +124,8 @@ def fields(cls: type[Any]) -> list[str]:
         )
 
     declared = setting_fields(cls) if attrs.has(cls) else ()
-    return [f"{each.alias}{default(each.default)}" for each in declared if each.init]
+    options = (each for each in declared if each.init and each.name not in LEGACY_FIELDS)
+    return [f"{each.alias}{default(each.default)}" for each in options]
 
 
 def describe_class(name: str, cls: type[Any]) -> Iterator[str]:

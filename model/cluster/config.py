@@ -42,7 +42,7 @@ from wavetank.model.cluster.edits import (
     WrittenManifest,
     one_of_validator,
 )
-from wavetank.model.cluster.legacy_switches import LegacySwitches
+from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LegacySwitches
 from wavetank.model.cluster.node_pool_config import NodePool
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import limits_by_budget_name
@@ -132,7 +132,7 @@ def _validate_lag(config: Any, attribute: Any, seconds: object) -> None:
         )
 
 
-@records_stated("api_servers", "controller_replicas", "apply_with")
+@records_stated("api_servers", "controller_replicas", "apply_with", *LEGACY_FIELDS)
 @frozen
 class KubeConfig(LegacySwitches):
     """Configuration of the ``kube`` model.
@@ -240,9 +240,6 @@ class KubeConfig(LegacySwitches):
       placeholder replaces a Secret's value, so that pods and revisions keep their names.
     """
 
-    stated_defaults: tuple[str, ...] = field(
-        default=(), kw_only=True, eq=False, repr=False, metadata={"digest": False}
-    )
     nodes: tuple[Node, ...] = (
         example_node("n1", "zone-a"),
         example_node("n2", "zone-b"),

@@ -6,13 +6,14 @@ to off because a stored file omits defaults. The list is closed, as a new correc
 
 from __future__ import annotations
 
-from attrs import field, fields_dict
+from attrs import field
 
 from wavetank.model.client.flags import (
     FULL_STATUS_FLAG,
     PDB_CONDITIONS_FLAG,
     TERMINATING_REPLICAS_FLAG,
 )
+from wavetank.model.stated_fields import setting_fields
 from wavetank.model.values import frozen
 
 _NOT_IN_DIGEST = {"digest": False}
@@ -42,6 +43,10 @@ class LegacySwitches:
     - ``copies_topology_labels``: a pod gets its node's zone and region as labels, as since 1.35.
     """
 
+    # ``records_stated`` needs this before all fields, also before those of ``KubeConfig``.
+    stated_defaults: tuple[str, ...] = field(
+        default=(), eq=False, repr=False, metadata=_NOT_IN_DIGEST
+    )
     timely_heartbeats: bool = field(default=False, metadata={"digest_after": "user_operations"})
     default_cluster: bool = field(default=False, metadata={"digest_after": "disabled_controllers"})
     precise_kubelet: bool = field(default=False, metadata={"digest_after": "durations"})
@@ -55,7 +60,7 @@ class LegacySwitches:
     copies_topology_labels: bool = field(default=False, metadata=_NOT_IN_DIGEST)
 
 
-LEGACY_FIELDS = tuple(fields_dict(LegacySwitches))
+LEGACY_FIELDS = tuple(each.name for each in setting_fields(LegacySwitches))
 
 LEGACY_FLAGS = (FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG, TERMINATING_REPLICAS_FLAG)
 """The switches that are stored in ``KubeConfig.flags``."""

@@ -22,14 +22,24 @@ _SINCE_1_35 = frozenset(("copies_topology_labels", TERMINATING_REPLICAS_FLAG))
 
 
 def with_present_rules(config: Config) -> Config:
-    """Return the configuration of a new run. One without a cluster is returned as it is."""
+    """Return the configuration of a new run. One without a cluster is returned as it is.
+
+    A legacy switch that a program has set, also to False, keeps its value.
+    """
     cluster = getattr(config, "kube", config)
     if not isinstance(cluster, KubeConfig):
         return config
-    rules = PRESENT_RULES
-    if cluster.release != CURRENT_RELEASE.name:
-        rules -= _SINCE_1_35
-    return with_switches(config, rules | switches_of(cluster))
+    added = missing_rules(cluster).difference(cluster.stated_defaults)
+    return with_switches(config, switches_of(cluster) | added)
+
+
+def missing_rules(config: object) -> frozenset[str]:
+    """Return the legacy switches that a new run has on, and this configuration has off."""
+    cluster = getattr(config, "kube", config)
+    if not isinstance(cluster, KubeConfig):
+        return frozenset()
+    missing = PRESENT_RULES - switches_of(cluster)
+    return missing if cluster.release == CURRENT_RELEASE.name else missing - _SINCE_1_35
 
 
 def switches_of(config: object) -> frozenset[str]:
@@ -48,7 +58,8 @@ def with_switches(config: Config, switches: Set[str]) -> Config:
         return config
     flags = {name: value for name, value in cluster.flags.items() if name not in LEGACY_FLAGS}
     flags |= {name: 1 for name in LEGACY_FLAGS if name in switches}
-    changes: dict[str, Any] = {name: name in switches for name in LEGACY_FIELDS}
+    changed = switches_of(cluster) ^ switches
+    changes: dict[str, Any] = {name: name in switches for name in LEGACY_FIELDS if name in changed}
     changes["flags"] = FrozenMap(flags)
     if cluster is not config:
         changes = {"kube": evolve(cluster, **changes)}

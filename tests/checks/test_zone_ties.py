@@ -12,6 +12,7 @@ from tests.checks.zone_inputs import (
     disk,
     with_claim,
 )
+from tests.support.old_rules import defaults_of_format
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests_text
 from wavetank.stateful import KubeMachine
@@ -63,7 +64,7 @@ def test_a_trace_of_format_9_keeps_its_three_nodes(path_of):
         manifests = path_of(TIED_TO_A_ZONE["provisioned volume"])
 
     assert len(load_machine_setup(Wiki).start.config.nodes) == 6
-    assert len(load_machine_setup(Wiki, trace_format=9).start.config.nodes) == 3
+    assert len(load_machine_setup(Wiki, defaults_of_format(9)).start.config.nodes) == 3
 
 
 @pytest.mark.parametrize(

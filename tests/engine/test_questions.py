@@ -8,6 +8,7 @@ import pytest
 from tests.checks.small_inputs import as_text, budget, container, node, service, workload
 from tests.checks.test_answers import GRACEFUL, SPREAD, app, cells, front
 from tests.stateful.traffic_apps import ingress
+from tests.support.old_rules import defaults_of_format
 from wavetank.cli import main
 from wavetank.engine.question_clusters import QuestionClusters
 from wavetank.engine.questions import Question, ServiceSurvey, answer_questions
@@ -114,7 +115,7 @@ def test_an_old_trace_has_all_nodes_in_a_required_zone(tmp_path, trace_format, z
     class Web(KubeMachine):
         manifests = tmp_path / "app.yaml"
 
-    nodes = load_machine_setup(Web, trace_format=trace_format).start.config.nodes
+    nodes = load_machine_setup(Web, defaults_of_format(trace_format)).start.config.nodes
     assert len(set(map(zone_of, nodes))) == zones
 
 

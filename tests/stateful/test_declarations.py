@@ -6,6 +6,7 @@ import re
 import pytest
 
 from tests.stateful.apps import action_type_names, counterexample
+from tests.support.old_rules import defaults_of_format
 from wavetank import Behaviour
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
@@ -186,7 +187,7 @@ def test_an_old_trace_keeps_whole_behaviours_and_ignores_annotations(manifest):
         manifests = manifest(web="opens_after=90")
         behaviours = {"web:1": Behaviour(memory=1)}
 
-    config = load_machine_setup(Web, has_old_containers=True).start.config
+    config = load_machine_setup(Web, defaults_of_format(8)).start.config
     assert dict(config.behaviours) == Web.behaviours
 
 

@@ -13,6 +13,7 @@ from wavetank.core.variants.restrictions import fault_label
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import name_list_json_keys
+from wavetank.model.cluster.present_rules import missing_rules, with_switches
 from wavetank.report.terminal import counterexample_to_json
 from wavetank.search.explore.bounds import DELAY_SEARCH_MODELS, SETTING_LABELS, action_labels
 from wavetank.search.explore.explore import ExplorationResult
@@ -90,14 +91,15 @@ def _format_method(explored: ExplorationResult) -> Iterator[str]:
 
 def format_configuration_bounds(question: SearchProblem) -> str:
     """Format the configuration of a search as its ``NAME=VALUE`` settings."""
-    settings = " ".join(
-        _format_settings(to_json_data(question.config), to_json_data(question.config, terse=True))
-    )
+    config = with_switches(question.config, frozenset())
+    settings = " ".join(_format_settings(to_json_data(config), to_json_data(config, terse=True)))
     return f"bounds: {settings or 'the default configuration'}"
 
 
 def _format_bounds(problem: SearchProblem) -> Iterator[str]:
     yield format_configuration_bounds(problem)
+    if missing := missing_rules(problem.config):
+        yield f"rules of an earlier release, without: {', '.join(sorted(missing))}"
     if problem.at_most:
         yield "growth limits: " + " ".join(f"{b.name}={b.most}" for b in problem.at_most)
     if problem.after:

@@ -16,6 +16,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.selectors import Taint
 from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stated_fields import setting_fields
 from wavetank.report.model_views.objects import brief_name, object_name, short_images
@@ -51,6 +52,9 @@ def describe_config(config: Any) -> Iterator[tuple[str, str]]:
         name = FIELD_LABELS.get(f.name, f.name.replace("_", " "))
         if attrs.has(type(value)):
             defaults.extend((f"{name}: {label}", text) for label, text in describe_config(value))
+        elif f.name in LEGACY_FIELDS:
+            if not value:
+                defaults.append((name, "off, as in an earlier release"))
         elif _is_default(f, value):
             defaults.append((name, f"{_format_value(value)} (the default)"))
         else:

@@ -212,7 +212,7 @@ def _with_zones(hosts: Sequence[Host], cluster: KubeConfig) -> tuple[Host, ...]:
 
 
 def _cluster_fields(cluster: KubeConfig, topology: ControlPlaneConfig) -> dict[str, Any]:
-    fields: dict[str, Any] = {"control_plane": topology, "precise_outages": True}
+    fields: dict[str, Any] = {"control_plane": topology}
     if topology.hosts:
         fields["api_servers"] = len(topology.hosts)
         # A sole host needs a Lease too. Its second replicas stand for its restarted processes.

@@ -173,12 +173,12 @@ class AssumptionSpace:
         self.ranges = duration_ranges(
             cluster, durations, longest, is_plain=is_plain, boots_hosts=boots_hosts
         )
-        self._has_precise_kubelet = True
+        self._times_faulty_scripts = True
         self.drawn_from: AssumptionSpace | None = None
 
     def use_old_timing(self) -> None:
-        """Leave out the precise kubelet, and a load balancer's delay unless it is declared."""
-        self._has_precise_kubelet = False
+        """Leave out the durations of faulty scripts, and a load balancer's undeclared delay."""
+        self._times_faulty_scripts = False
         if (delay := self.ranges.load_balancer) and not delay.is_declared:
             self.ranges = evolve(self.ranges, load_balancer=None)
 
@@ -317,12 +317,10 @@ class AssumptionSpace:
         fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
         cluster = cluster_config(config)
         assert cluster is not None
-        if self._has_precise_kubelet and has_faulty_script(cluster):
+        if self._times_faulty_scripts and has_faulty_script(cluster):
             fields.setdefault(
                 "durations", cluster.durations or FrozenMap({ANY_WORKLOAD: Durations()})
             )
-        if self._has_precise_kubelet and (fields or cluster.scripts_containers):
-            fields["precise_kubelet"] = True
         if assumptions.closes_ports:
             closing = {
                 image: evolve(each, accepts_after_sigterm=False)

@@ -27,6 +27,7 @@ from wavetank.core.variants.restrictions import (
     fault_label,
 )
 from wavetank.invariants.invariant import Invariant
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Rule
 from wavetank.search.explore.space import ActionFilter, SearchProblem, StateBound
@@ -264,7 +265,7 @@ def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) ->
         sizes, words = _parse_counts(
             words, CLUSTER_SIZE_BOUND_NAMES if model.name in CLUSTER_MODELS else ()
         )
-        config = minimal_model_config(model, **sizes)
+        config = with_present_rules(minimal_model_config(model, **sizes))
     data = to_json_data(config)
     paths = dict(_bound_paths(model, config))
     for word in words:
@@ -307,7 +308,7 @@ def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) ->
 def default_settings(model: Model[Any]) -> dict[str, str]:
     """Return what ``NAME=VALUE`` can set in a model apart from faults, with the default values."""
     sizes = {}
-    config = model.config()
+    config = with_present_rules(model.config())
     if model.name in CLUSTER_MODELS and (cluster := cluster_config(config)):
         replicas = next(o.spec.replicas for o in cluster.objects if hasattr(o, "spec"))  # web
         sizes = {"nodes": str(len(cluster.nodes)), "replicas": str(replicas), "pods": "0"}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, closing
+from pathlib import Path
 from time import monotonic
 from typing import Any, Literal
 
@@ -19,6 +20,7 @@ from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.renamed import released_name
+from wavetank.model.cluster.present_rules import switches_of, with_switches
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action
 from wavetank.search.explore.fingerprints import collision_probability_bound
@@ -33,7 +35,7 @@ from wavetank.search.explore.search import (
     SearchResult,
     run_search,
 )
-from wavetank.search.explore.search.checkpoint import Checkpoint
+from wavetank.search.explore.search.checkpoint import Checkpoint, saved_configuration
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
 from wavetank.search.explore.symmetry import SymmetryPermutations, find_interchangeable_groups
 from wavetank.search.explore.unoptimized_space import UnoptimizedStateSpace, initial_search_state
@@ -133,6 +135,8 @@ def explore(
     for incompatible options and for a checkpoint of a different search.
     """
     _check_options(limits, means, how, exact=exact, confluence=confluence, liveness=liveness)
+    if means.checkpoint is not None:
+        question = _with_rules_of_checkpoint(question, means.checkpoint)
     with put_back(defect), ExitStack() as stack:
         method = _choose_method(question, "plain" if liveness else how, confluence)
         checkpoint = None
@@ -180,6 +184,20 @@ def explore(
     count = 1 if permutations is None else len(permutations.all)
     collision = 0.0 if exact else collision_probability_bound(found.distinct, count)
     return ExplorationResult(question, found, space.name, method, count, collision, trace)
+
+
+def _with_rules_of_checkpoint(problem: SearchProblem, folder: Path) -> SearchProblem:
+    """Turn off the legacy switches that were off when a saved search began."""
+    saved = saved_configuration(folder)
+    if not isinstance(saved, dict):
+        return problem
+    cluster = saved.get("kube", saved)
+    kept = {
+        name
+        for name in switches_of(problem.config)
+        if cluster.get(name) or name in cluster.get("flags", ())
+    }
+    return evolve(problem, config=with_switches(problem.config, kept))
 
 
 def _with_reverification_allowance(

@@ -163,7 +163,6 @@ def add_scheduler(choices: Choices, draft: ClusterDraft, *profiles: str) -> None
         (SCHEDULER_PROFILES[name], *(second_profiles if other == "profile" else ())),
         pod_initial_backoff_seconds=initial_backoff,
         pod_max_backoff_seconds=max(10, 3 * initial_backoff),
-        reports_failures=choices.flag("reports"),
     )
     draft.extend(
         "schedulers",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.client.flags import CRON_JOB_LOOKUP_FLAG, FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG
+from wavetank.model.client.flags import CRON_JOB_LOOKUP_FLAG
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.choices import Choices, Recipe
 from wavetank.search.generation.draft import ClusterDraft, manifest_identity
@@ -11,13 +11,6 @@ SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
 DISABLED_CONTROLLERS_CHOICE = "plane.idle"
 """A choice that only a recipe makes: the controllers that do not run, joined by ``+``."""
-
-_OPTIONAL_FLAGS_BY_KIND = {
-    "PodDisruptionBudget": PDB_CONDITIONS_FLAG,
-    "CronJob": CRON_JOB_LOOKUP_FLAG,
-    "StorageClass": FULL_STATUS_FLAG,
-}
-"""The flags that switch on further parts of a controller, by the kind that it manages."""
 
 
 def with_all_controllers_enabled(recipe: Recipe) -> Recipe:
@@ -38,9 +31,9 @@ def add_control_plane(choices: Choices, draft: ClusterDraft) -> None:
     if DISABLED_CONTROLLERS_CHOICE in choices.given:
         draft.settings["disabled_controllers"] = tuple(choices.pick("idle", "").split("+"))
     kinds = {each["kind"] for each in draft.objects}
-    for kind, flag in _OPTIONAL_FLAGS_BY_KIND.items():
-        if kind in kinds and choices.flag(flag, 3):
-            draft.settings["flags"] = draft.settings.get("flags", FrozenMap()).set(flag, 1)
+    if "CronJob" in kinds and choices.flag(CRON_JOB_LOOKUP_FLAG, 3):
+        flags = draft.settings.get("flags", FrozenMap())
+        draft.settings["flags"] = flags.set(CRON_JOB_LOOKUP_FLAG, 1)
     workloads = [
         manifest_identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS
     ]

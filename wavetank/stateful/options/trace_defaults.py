@@ -28,10 +28,11 @@ from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, Cluster
 from wavetank.stateful.options.recorded_pod_names import with_pod_names_of
 
 
-def defaults_of_trace(trace: Trace) -> ClusterDefaults:
-    """Return the defaults with which a machine replays a trace."""
+def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
+    """Return the defaults with which a machine replays a trace. ``given`` is its ``config``."""
     cluster = cluster_config(trace.config)
-    if cluster is None or with_present_rules(cluster) == cluster:
+    present = with_present_rules(given or KubeConfig())
+    if cluster is None or switches_of(present) <= switches_of(cluster):
         return PRESENT_DEFAULTS
     return _EarlierDefaults(trace, cluster)
 
@@ -70,16 +71,13 @@ class _EarlierDefaults(ClusterDefaults):
         return cluster if self._format <= 8 else super().with_zone_nodes(cluster)
 
     def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
-        if self._format <= 11:
-            return cluster
-        return super().with_further_parts(machine, cluster, read)
+        return cluster
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
         is_untimed = not self._cluster.control_plane and has_failover(self._trace.config)
         if is_untimed and topology is None:
             return config
-        timed = with_control_plane(config, topology, trace_format=max(self._format, 9))
-        return self.with_rules(timed)
+        return with_control_plane(config, topology, trace_format=max(self._format, 9))
 
     def with_late_standbys(self, config: Any) -> Any:
         return config if self._format <= 10 else super().with_late_standbys(config)

@@ -215,7 +215,7 @@ def running(test: MachineTest) -> Iterator[MachineTest]:
 
 def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> AbstractContextManager[Any]:
     """Make the block's instances share a set-up, which follows the rules of the trace's format."""
-    defaults = defaults_of_trace(trace)
+    defaults = defaults_of_trace(trace, getattr(machine, "config", None))
     if defaults is PRESENT_DEFAULTS:
         return running(current_test(machine))
     return running(MachineTest(machine, defaults))

@@ -18,6 +18,7 @@ import shutil
 import zlib
 from array import array
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any
 
@@ -176,6 +177,18 @@ class Checkpoint:
             out.flush()
             os.fsync(out.fileno())
         temporary.replace(self.folder / CHECKPOINT_FILE)
+
+
+def saved_configuration(folder: Path) -> Any:
+    """Return the configuration of the search in a folder as JSON data, or None.
+
+    :class:`Checkpoint` reports what is wrong with a file that cannot be read.
+    """
+    with suppress(OSError, ValueError, LookupError, TypeError):
+        with (folder / CHECKPOINT_FILE).open("rb") as file:
+            header = json.loads(file.readline())
+        return header["about"]["bounds"][1]
+    return None
 
 
 def _differing_keys(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.deletion_ranking import DELETION_COST_ANNOTATION
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bound_pods import allow_finalizer_removal, allow_scaling
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import (
@@ -37,9 +35,7 @@ def add_controller_settings(choices: Choices, draft: ClusterDraft) -> None:
         "both": (GARBAGE_COLLECTOR, "scheduler"),
     }
     draft.omitted.update(choices.choose("plane.omitted", omitted, first=6))
-    if choices.pick("plane.fullStatus", False, True, True, True):
-        flags = draft.settings.get("flags", FrozenMap())
-        draft.settings |= {"flags": flags.set(FULL_STATUS_FLAG, 1), "begins": START_TIME}
+    draft.settings["begins"] = START_TIME
 
 
 def pick_label_selector(choices: Choices) -> Manifest:

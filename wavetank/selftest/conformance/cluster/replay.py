@@ -138,11 +138,13 @@ class _ModelCluster(CheckedCluster):
             begins=format_time(begins),
             release=story["release"],
         )
-        super().__init__(
-            _checker_of(REQUEST_FAILURE_INVARIANTS if refused else ()),
-            complete_cluster_config(config, FEATURE_GATES, storage_class=False),
-        )
         self._failure_rate, self._random = refused, Random(begins)
+        super().__init__(*self.checker_and_config(config))
+
+    def checker_and_config(self, recorded: KubeConfig) -> tuple[Checker[ControlPlane], KubeConfig]:
+        """Return the cluster of ``serve``, with the settings of the ``recorded`` one."""
+        checker = _checker_of(REQUEST_FAILURE_INVARIANTS if self._failure_rate else ())
+        return checker, complete_cluster_config(recorded, FEATURE_GATES, storage_class=False)
 
     def move(self, move: Any) -> str:
         refused = self.stage.move(*move)

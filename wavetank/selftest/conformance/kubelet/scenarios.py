@@ -114,8 +114,10 @@ def behaviours_by_image(story: Any) -> dict[str, Behaviour]:
     for image, settings in story["images"].items():
         amounts = {key: int(settings.get(key, 0) * 2**20) for key in BYTE_FIELDS}
         behaviour = Behaviour(**settings | amounts | {"ports": tuple(settings.get("ports", ()))})
-        # A scenario's ``hangs_after`` makes the fake container close its ports.
-        found[image] = evolve(behaviour, hangs_after=None, closes_after=behaviour.hangs_after)
+        # A scenario's ``hangs_after`` makes the fake container close its ports. It handles SIGTERM.
+        found[image] = evolve(
+            behaviour, hangs_after=None, closes_after=behaviour.hangs_after, sigterm_exit_code=0
+        )
     return found
 
 

@@ -123,7 +123,7 @@ autoscaler_history:
   branches: ["0: at *:Update:*; refuse_write; at *:Get:*; refuse_write; work 2; stop"]
 
 budgets:
-  settings: {controllers: [disruption-controller], flags: {budget-conditions: 1}}
+  settings: {controllers: [disruption-controller]}
   snapshot:
     - budget name=a minAvailable=1 foreign: [2*ready, unready, ready terminating, succeeded, ready elsewhere]
     - budget minAvailable=0 status.disruptedPods.p=t-100 status.disruptedPods.q=t-130 status.disruptedPods.r=t-5 status.disruptedPods.s=t-5:
@@ -227,7 +227,7 @@ pod_collection:
   branches: ["0: fail_once refuse_write; timer 1; at *:Get:*; refuse_write; settle; timer 1; stop"]
 
 binding:
-  settings: &binder {controllers: [persistentvolume-binder-controller], flags: {full-workload-status: 1}}
+  settings: &binder {controllers: [persistentvolume-binder-controller]}
   script: settle
   snapshot:
     - node name=n1 zone=a

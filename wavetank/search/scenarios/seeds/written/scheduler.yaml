@@ -54,7 +54,7 @@
   - &low {priorityClassName: low}
   - &mid {priorityClassName: mid}
   - &high {priorityClassName: high}
-  - &reporting {schedulers: [{reports_failures: true, pod_initial_backoff_seconds: 2, pod_max_backoff_seconds: 5}]}
+  - &reporting {schedulers: [{pod_initial_backoff_seconds: 2, pod_max_backoff_seconds: 5}]}
   - &holder
     labels: {app: web}
     app: {resources: *r-two, ports: [*p80]}
