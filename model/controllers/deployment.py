@@ -82,11 +82,7 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 @program
 def reconcile_with_full_status(view: View, key: str) -> Reconciling:
-    """Reconcile a Deployment and also maintain the fields that only clients read.
-
-    These are the revision annotation, the reason of the Available condition, and the Progressing
-    condition.
-    """
+    """Reconcile with the full status whatever the flags say, as stored ``served`` traces need."""
     return (yield from _sync_deployment(view, key, in_full=True))
 
 

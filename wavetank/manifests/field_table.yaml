@@ -212,7 +212,7 @@ VolumeResourceRequirements: {modelled: requests, no effect: limits}
 
 DeploymentSpec:
   modelled: replicas selector template strategy minReadySeconds paused revisionHistoryLimit
-  no effect: progressDeadlineSeconds
+    progressDeadlineSeconds
 DeploymentStrategy, StatefulSetUpdateStrategy, DaemonSetUpdateStrategy:
   modelled: type rollingUpdate
 RollingUpdateDeployment, RollingUpdateDaemonSet: {modelled: maxSurge maxUnavailable}

@@ -185,10 +185,7 @@ def binder_reserves_volume_before_naming_it(
 def binder_assigns_default_class_to_classless_claims(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
-    """An unbound PVC gets a default class exactly if it names no class, not even an empty one.
-
-    The model records that class only with the flag ``full-workload-status``.
-    """
+    """An unbound PVC gets a default class exactly if it names no class, not even an empty one."""
     event, view = observed[-1], observed[-1].view
     claim = view.get(PersistentVolumeClaim, str(event.key))
     if claim is None or not isinstance(observed[0], ReconcileBegan):
