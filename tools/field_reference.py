@@ -8,6 +8,13 @@ from collections.abc import Iterable, Iterator
 from cli_reference import ROOT, table, write_pages
 
 from wavetank.manifests.field_table import IGNORED, MODELLED, NO_EFFECT, FieldEntry, field_table
+from wavetank.manifests.unsimulated import (
+    LIVE_FIELDS,
+    STORED_ONLY_KINDS,
+    UNCREATED_KINDS,
+    unwritten_fields,
+)
+from wavetank.model.api.kind_table import KINDS
 
 INTRODUCTION = """\
 # Fields
@@ -34,6 +41,14 @@ annotations are taken to have no effect.
 ## Ignored
 """
 
+UNSIMULATED = """\
+## Kinds, status fields and live updates
+
+A test that writes or reads one of these gets a warning if it passes, and a note under the failed \
+check if it fails. A field counts as read if the test queries its kind and has its name in its \
+code. A pass lists the initial objects that are `stored without effect`.
+"""
+
 
 def names(entries: Iterable[FieldEntry]) -> str:
     """Return the entries as the table writes them."""
@@ -56,12 +71,30 @@ def other_rows() -> Iterator[tuple[str, ...]]:
     return ((", ".join(each), *cells) for cells, each in structs.items() if any(cells))
 
 
+def unsimulated_rows() -> Iterator[tuple[str, ...]]:
+    """Yield a row for each kind of which a test can use something that is not simulated."""
+    yield ", ".join(sorted(STORED_ONLY_KINDS)), "Objects are stored, and have no effect."
+    yield (
+        ", ".join(sorted(UNCREATED_KINDS)),
+        "The cluster may lack objects that a real one creates.",
+    )
+    for kind in sorted(KINDS):
+        if fields := ", ".join(f"`{each}`" for each in unwritten_fields(kind)):
+            yield kind, f"Nothing writes {fields}."
+        if fields := ", ".join(f"`{each}`" for each in LIVE_FIELDS.get(kind, ())):
+            yield kind, f"A change of its spec takes effect only in {fields}."
+    yield "Secret", "One of the type `service-account-token` gets no token."
+    yield "All", "Controllers and `kubectl` leave no `managedFields`."
+
+
 def render() -> str:
     """Return the page."""
     return "\n".join(
         (
             INTRODUCTION,
             table(("Type", "Fields", "In the model"), ignored_rows()),
+            UNSIMULATED,
+            table(("Kind", "In the model"), unsimulated_rows()),
             "## Modelled, or without effect\n",
             table(("Type", "Modelled", "No effect"), other_rows()),
         )

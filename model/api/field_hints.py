@@ -98,7 +98,9 @@ def _query_hint(obj: object, name: str) -> str:
 def _untyped_field_hint(obj: object, name: str) -> str:
     """Return a hint for a Kubernetes field that has no attribute, or ""."""
     if isinstance(obj, ObjectMeta) and _normalize_name(name) == "resourceversion":
-        return "; objects do not carry it; a controller can use view.resource_version(obj)"
+        return (
+            "; a test can use .rest['resourceVersion'], and a controller view.resource_version(obj)"
+        )
     for part in ("", *_NESTED_FIELDS_TO_SEARCH):
         for key in _untyped_fields(getattr(obj, part, None) if part else obj):
             if _normalize_name(key) == _normalize_name(name):

@@ -143,7 +143,7 @@ class Queries:
             if not found:
                 self._check_namespace(kind_name(kind), namespace)
         if labels is not None:
-            selector = _to_label_selector(labels)
+            selector = to_label_selector(labels)
             found = tuple([obj for obj in found if matches(selector, obj.metadata.labels)])
         if owner is not None:
             uid = self._owner_uid(kind_name(kind), owner)
@@ -470,7 +470,8 @@ def _check_is_workload(kind: str) -> None:
         raise QueryError(f"{kind} is not a kind of workload{hint}")
 
 
-def _to_label_selector(labels: Any) -> LabelSelector:
+def to_label_selector(labels: Any) -> LabelSelector:
+    """Return the argument ``labels`` of a query as a selector. Raises ``QueryError``."""
     if isinstance(labels, LabelSelector):
         return labels
     if isinstance(labels, Mapping) and all(isinstance(each, str) for each in labels.values()):

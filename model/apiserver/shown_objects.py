@@ -19,6 +19,7 @@ from wavetank.model.api.resize_resources import (
     with_allocated_resources,
 )
 from wavetank.model.api.service import Service
+from wavetank.model.apiserver.admission.tolerations import missing_tolerations
 from wavetank.model.apiserver.ip_families import default_service_on_read
 from wavetank.model.apiserver.kubelet_fields import add_derived_fields
 from wavetank.model.evolve import evolve
@@ -41,6 +42,9 @@ def as_shown(obj: Any, address: str = "") -> Any:
 @lru_cache(maxsize=4096)
 def _shown(key: IdentityKey[Any], address: str) -> Any:
     obj = key.it
+    if isinstance(obj, Pod):  # those of controllers have the default tolerations implicitly
+        tolerations = (*obj.spec.tolerations, *missing_tolerations(obj))
+        obj = evolve(obj, spec=evolve(obj.spec, tolerations=tolerations))
     if isinstance(obj, Pod | Node):
         data = encode_object(obj)
         add_derived_fields(data, address)

@@ -188,3 +188,16 @@ def test_a_machine_gets_only_the_controllers_that_its_code_names(tmp_path):
     lean, reader = (load_machine_setup(each).start.config for each in (Lean, Reader))
     assert lean.extra_controllers == lean.assumed_objects == lean.extra_informers == ()
     assert reader.extra_controllers == ("endpoint-controller",)
+
+
+def test_the_resource_version_and_the_bootstrap_objects_can_be_read(start):
+    cluster = start(SERVICE)
+    metadata = encode_object(cluster.state.get("Service", "web"))["metadata"]
+    patch = {"metadata": {"resourceVersion": metadata["resourceVersion"], "labels": LABELS}}
+    assert cluster.kubectl.patch("service/web", patch)
+    assert (
+        cluster.state.get("Service", "web").metadata.rest["resourceVersion"]
+        > metadata["resourceVersion"]
+    )
+    assert cluster.state.get("PriorityClass", "system-node-critical").value == 2_000_001_000
+    assert not cluster.state.objects("PriorityClass")

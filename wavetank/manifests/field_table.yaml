@@ -172,7 +172,7 @@ Volume:
   modelled: name persistentVolumeClaim configMap secret projected hostPath emptyDir
   no effect: downwardAPI
   ignored:
-    No claim is created for it, except under serve: ephemeral
+    Only tests and serve create a claim for it: ephemeral
     It is mounted at once, and needs no attachment or server: >
       csi image nfs iscsi fc rbd cephfs glusterfs awsElasticBlockStore azureDisk azureFile
       gcePersistentDisk cinder flexVolume flocker gitRepo photonPersistentDisk portworxVolume quobyte

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -73,6 +73,7 @@ from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.faults import note_disturbed_node
+from wavetank.stateful.execution.unsimulated_use import note_write
 from wavetank.stateful.kubectl_apply import (
     AppliedManifest,
     grant_apply,
@@ -171,13 +172,14 @@ class Kubectl:
             warn_if_test_passes(self._execution.machine, cause)
         results = []
         first_error = None
+        before = self._plane
         for each in manifests:
             results.append(self._apply(each, manifests))
             first_error = first_error or self._execution.kubectl_error
         self._execution.kubectl_error = first_error
         warn_of_assumptions(self._execution, objects)
         self._note_unmodelled(
-            m.obj for m, r in zip(manifests, results, strict=True) if r is not None
+            before, [m.obj for m, r in zip(manifests, results, strict=True) if r is not None]
         )
         return None not in results and any(results)
 
@@ -331,9 +333,10 @@ class Kubectl:
                 type,
                 edit.subresource,
             )
+        before = self._plane
         has_changed = self._patch(edit)
         if (patched := self._plane.stored_object(kind, key)) is not None:
-            self._note_unmodelled([patched])
+            self._note_unmodelled(before, [patched])
             warn_of_assumptions(self._execution, [patched])
         return has_changed
 
@@ -531,7 +534,11 @@ class Kubectl:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_names([obj], namespace)
 
-    def _note_unmodelled(self, written: Iterable[KubeObject]) -> None:
+    def _note_unmodelled(self, before: ControlPlane, written: Sequence[KubeObject]) -> None:
+        for obj in written:
+            old, new = (e.stored_object(obj.kind, key_of(obj)) for e in (before, self._plane))
+            if new is not None:
+                note_write(self._execution.gaps, old, new)
         found = find_unmodelled(written, self._plane.stored_objects("ConfigMap"))
         self._execution.kubectl_calls.unmodelled |= found
 

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests.field_table import ignored_fields_of
 from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.manifests.unsimulated import STORED_ONLY_KINDS
 from wavetank.model.api.meta import controller_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by, group_pairs
@@ -24,13 +25,14 @@ MAX_LISTED_OWNERS = 2
 class Topic(IntEnum):
     """What the model makes an assumption about, in the order of a report."""
 
+    KIND = auto()
     FIELD = auto()
     HOOK = auto()
     SIGTERM = auto()
 
 
 class Unmodelled(NamedTuple):
-    """A field, a part of a hook or a container, with the name of the object that has it."""
+    """A kind, a field, a part of a hook or a container, with the name of the object that has it."""
 
     topic: Topic
     name: str
@@ -57,6 +59,8 @@ def find_unmodelled(objects: Iterable[Any], context: Iterable[Any]) -> frozenset
 
 @lru_cache(maxsize=256)
 def _unmodelled_in(obj: Any, config_maps: ConfigMapData) -> tuple[Unmodelled, ...]:
+    if obj.kind in STORED_ONLY_KINDS:
+        return (Unmodelled(Topic.KIND, obj.kind, obj.metadata.name),)
     pod = representative_pod(obj)
     containers = (*pod.spec.init_containers, *pod.spec.containers) if pod else ()
     unsignalled = (each.name for each in containers if pod and ignores_sigterm(pod.spec, each))
@@ -77,6 +81,7 @@ def describe_unmodelled(found: Iterable[Unmodelled], hook_time: str) -> Iterator
     """Yield a label and a list for each topic. Unread hooks are assumed to ``hook_time``."""
     hooks = f"not read in hooks, and assumed to leave the server running and to {hook_time}"
     labels = {
+        Topic.KIND: "stored without effect",
         Topic.FIELD: "ignored fields",
         Topic.HOOK: hooks,
         Topic.SIGTERM: "assumed to serve until killed, because a shell keeps SIGTERM",

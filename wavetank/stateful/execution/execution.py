@@ -42,6 +42,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.execution.shown_state import show_states
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
 from wavetank.stateful.options.acknowledged_writes import WriteLedger
 from wavetank.stateful.options.claims import instance_claims
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
@@ -618,7 +619,7 @@ class Execution(Generic[W]):
             fair_time=self.fair_time,
             checks_model=self.checks_model,
             outages=self.outages,
-            refusal=self._refusal_behind_failure(),
+            refusal=self._refusal_behind_failure() or "; ".join(unsimulated_causes(self.gaps)),
         )
 
     def _refusal_behind_failure(self) -> str:

@@ -5,7 +5,7 @@ The state stays the value that the model made, and wavetank's own queries see wh
 
 from __future__ import annotations
 
-from functools import partial
+from functools import cache, partial
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 from weakref import ref
@@ -14,15 +14,25 @@ from wavetank.core.traces.objects_read import Query, present_queries_with
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.event import Event
 from wavetank.model.api.kind_names import kind_name
+from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.api.object_codec import decode_object
+from wavetank.model.api.queries import ClusterQueries, to_label_selector
+from wavetank.model.api.selectors import matches
+from wavetank.model.api.untyped_fields import with_untyped_field
 from wavetank.model.apiserver.kubelet_fields import node_address
 from wavetank.model.apiserver.shown_objects import as_shown
+from wavetank.model.assembled.served_cluster import bootstrap_objects
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.system_objects import without_system_objects
+from wavetank.model.evolve import evolve
+from wavetank.stateful.execution.unsimulated_use import note_read
+from wavetank.stateful.options.named_parts import names_in_code
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
+
+_BOOTSTRAP_KINDS = ("PriorityClass", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")
 
 
 class _Origin(NamedTuple):
@@ -55,23 +65,49 @@ def hand_out_state(execution: Execution[Any]) -> None:
 def _present(query: Query, caller: FrameType) -> Any:
     plane = control_plane_of(query.state)
     result = query.result
-    if query.name == "objects" and not (query.options.get("system") or query.options.get("labels")):
+    if _hides_system_objects(query):
         result = without_system_objects(plane.config, result)
     origin = _origins.get(id(plane))
     if origin is None or _is_called_by_model(caller):
         return result
-    execution = origin.execution()
-    if execution is not None and query.name in ("objects", "get"):
-        names = ("kind", "key" if query.name == "get" else "namespace")
-        given = dict(zip(names, query.args, strict=False), **query.options)
+    if query.name == "get":
+        result = () if result is None else (result,)
+    objects = tuple([as_shown(each, _node_address(plane, each)) for each in result])
+    if (execution := origin.execution()) is not None:
+        given = _arguments_of(query)
         kind = kind_name(given["kind"])
+        names = names_in_code(type(execution.machine))
+        if "resourceVersion" in names:  # otherwise objects are equal if their contents are
+            objects = tuple(_with_resource_version(plane, each) for each in objects)
         if kind == Event.kind:
-            return _with_events(
-                result, execution.events.objects(execution.run, origin.steps), given
+            objects = _with_unstored(
+                objects, execution.events.objects(execution.run, origin.steps), given
             )
-    if isinstance(result, tuple):
-        return tuple([as_shown(each, _node_address(plane, each)) for each in result])
-    return result and as_shown(result, _node_address(plane, result))
+        elif kind in _BOOTSTRAP_KINDS and not _hides_system_objects(query):
+            objects = _with_unstored(objects, _bootstrap_objects(kind), given)
+        note_read(execution.gaps, plane, kind, objects, names)
+    return next(iter(objects), None) if query.name == "get" else objects
+
+
+def _hides_system_objects(query: Query) -> bool:
+    return query.name == "objects" and not any(map(query.options.get, ("system", "labels")))
+
+
+def _arguments_of(query: Query) -> dict[str, Any]:
+    if query.name not in ("objects", "get"):
+        return {"kind": "Pod"}
+    parameters = ("kind", "key" if query.name == "get" else "namespace")
+    return dict(zip(parameters, query.args, strict=False), **query.options)
+
+
+def _with_resource_version(plane: ControlPlane, obj: Any) -> Any:
+    version = str(plane.store.keys[store_key_of(obj)].mod_revision)
+    return evolve(obj, metadata=with_untyped_field(obj.metadata, "resourceVersion", version))
+
+
+@cache
+def _bootstrap_objects(kind: str) -> tuple[Any, ...]:
+    return tuple(map(decode_object, bootstrap_objects(kind)))
 
 
 def _node_address(plane: ControlPlane, obj: Any) -> str:
@@ -96,13 +132,18 @@ def _is_called_by_model(frame: FrameType) -> bool:
     return str(module).startswith(("wavetank.invariants.", "wavetank.model.", "wavetank.core."))
 
 
-def _with_events(stored: Any, events: tuple[Event, ...], given: dict[str, Any]) -> Any:
-    """Add the components' Events to a query's result. They have no labels or owners."""
-    if namespace := given.get("namespace"):
-        events = tuple(each for each in events if each.metadata.namespace == namespace)
-    if "key" in given:
-        named = (each for each in events if given["key"] in (each.metadata.name, key_of(each)))
-        return stored or next(named, None)
-    if given.get("labels") or given.get("owner"):
-        return stored
-    return tuple(sorted((*stored, *events), key=key_of))
+def _with_unstored(
+    stored: tuple[Any, ...], others: tuple[Any, ...], given: dict[str, Any]
+) -> tuple[Any, ...]:
+    """Add to a query's result those of ``others``, which have no owners, that it selects."""
+    selector = to_label_selector(given.get("labels") or {})
+    selected = (
+        each
+        for each in others
+        if given.get("namespace") in (None, "", each.metadata.namespace)
+        and given.get("key") in (None, each.metadata.name, key_of(each))
+        and given.get("owner") is None
+        and matches(selector, each.metadata.labels)
+    )
+    by_key = {key_of(each): each for each in (*selected, *stored)}
+    return tuple(by_key[key] for key in sorted(by_key))

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import ast
 import re
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from attrs import evolve
 
@@ -18,26 +18,26 @@ from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE, is_plain_test
 from wavetank.stateful.support.side_effects import SharedState
-from wavetank.stateful.support.user_source import (
-    files_of,
-    is_library_class,
-    last_name,
-    parse_file,
-)
+
+_names: WeakKeyDictionary[type[Any], frozenset[str]] = WeakKeyDictionary()
 
 
-def names_in_code(machine: Any) -> set[str]:
-    """Return the identifiers and strings in a test's code. ``pvc/data`` also gives its kind."""
-    roots = getattr(machine, PLAIN_TEST_ATTRIBUTE, ())
-    code = SharedState(machine, (*user_invariants_for(model_named(machine.model)), *roots))
-    names = code.names | code.strings
-    if code.obstacle:  # it has not followed all references
-        for file in files_of([each for each in machine.__mro__ if not is_library_class(each)]):
-            for node in ast.walk(parse_file(file)):
-                names.add(str(node.value) if isinstance(node, ast.Constant) else last_name(node))
-    for match in filter(None, [re.fullmatch(r"([\w.-]*)/([\w.-]*)", each) for each in names]):
-        names.update((built_in_kind_for(match[1]) or "", match[2]))
-    return names
+def names_in_code(machine: Any) -> frozenset[str]:
+    """Return the identifiers and strings that a test's code reaches, and the parts of its paths.
+
+    A name as in kubectl, such as ``pvc/data``, also gives its kind.
+    """
+    if machine not in _names:
+        roots = getattr(machine, PLAIN_TEST_ATTRIBUTE, ())
+        code = SharedState(machine, (*user_invariants_for(model_named(machine.model)), *roots))
+        names = code.names | code.strings
+        for text in code.strings:
+            if match := re.fullmatch(r"([\w.-]*)/([\w.-]*)", text):
+                names.update((built_in_kind_for(match[1]) or "", match[2]))
+            elif text.startswith(("metadata.", "spec.")):
+                names.update(text.split("."))
+        _names[machine] = frozenset(names)
+    return _names[machine]
 
 
 def with_named_parts(machine: Any, cluster: KubeConfig, manifests: Manifests) -> KubeConfig:

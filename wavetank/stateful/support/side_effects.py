@@ -102,19 +102,18 @@ class SharedState:
         self.strings: set[str] = set()
         self.picks_items = False
         pending = [(each, True) for each in (machine, *roots)]
-        try:
-            while pending:
-                value, is_shared = pending.pop()
-                if type(value) is str and is_shared:
-                    self.strings.add(value)
-                elif (
-                    not issubclass(type(value), _CONSTANTS)
-                    and (id(value), is_shared) not in self._seen
-                ):
-                    self._seen[id(value), is_shared] = value
-                    pending += self._visit(value, is_shared)
-        except _Unwatchable as error:
-            self.obstacle = str(error)
+        while pending and len(self._watched) <= 2 * MAX_WATCHED_OBJECTS:
+            value, is_shared = pending.pop()
+            if type(value) is str and is_shared:
+                self.strings.add(value)
+            if issubclass(type(value), _CONSTANTS) or (id(value), is_shared) in self._seen:
+                continue
+            self._seen[id(value), is_shared] = value
+            try:
+                pending += self._visit(value, is_shared)
+            except _Unwatchable as error:  # the names in the rest of the code still count
+                self.obstacle = self.obstacle or str(error)
+        if self.obstacle:
             self._watched = []
         self._seen.clear()
         self._contents = self._read()
@@ -199,7 +198,7 @@ class SharedState:
         )
         self.picks_items = self.picks_items or any(map(_picks_items, codes))
         if external := names & _EXTERNAL_NAMES:
-            raise _Unwatchable(f"{function.__qualname__} uses {min(external)}")
+            self.obstacle = self.obstacle or f"{function.__qualname__} uses {min(external)}"
         yield from (function.__defaults__, function.__kwdefaults__, *(function.__closure__ or ()))
         self._watch(vars(function))
         yield from (each for name, each in vars(function).items() if "hypothesis" not in name)
@@ -216,8 +215,9 @@ class SharedState:
                 is_module = issubclass(type(value), ModuleType)
                 origin = value.__name__ if is_module else getattr(value, "__module__", None)
                 if type(origin) is str and _package(origin) in _EXTERNAL_PACKAGES:
-                    raise _Unwatchable(f"{function.__qualname__} uses {_package(origin)}")
-                if not is_module:
+                    obstacle = f"{function.__qualname__} uses {_package(origin)}"
+                    self.obstacle = self.obstacle or obstacle
+                elif not is_module:
                     yield value
                 elif self._is_users(value.__name__) and not any(vars(value) is s for s in spaces):
                     spaces.append(vars(value))

@@ -1,0 +1,81 @@
+"""A test is told when it reads or writes something that nothing simulates."""
+
+import pytest
+
+from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
+from wavetank import condition
+from wavetank.plugin.simulations import SimulationFactory
+from wavetank.stateful import WeakPassWarning
+from wavetank.stateful.options.mistakes import check_function
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
+
+DRIVER = manifest("CSIDriver", version="storage.k8s.io/v1", spec={})
+
+
+@pytest.fixture
+def factory(request):
+    with SimulationFactory(request.node, is_trial=True) as made:
+        yield made
+
+
+def assert_warns(factory, text):
+    with pytest.warns(WeakPassWarning, match=text):
+        factory.finish()
+
+
+def test_writing_a_kind_without_effect(factory, tmp_path):
+    assert factory(write(tmp_path, SERVICE)).kubectl.apply(DRIVER)
+    assert_warns(factory, "CSIDriver is not simulated")
+
+
+def test_an_initial_object_without_effect_is_in_the_summary(factory, tmp_path):
+    factory(write(tmp_path, SERVICE, DRIVER))
+    factory.finish()
+    assert "stored without effect: CSIDriver (web)" in factory.describe()[0]
+
+
+def test_reading_a_kind_that_nothing_creates(factory, tmp_path):
+    assert not factory(write(tmp_path, SERVICE)).state.objects("VolumeAttachment")
+    assert_warns(factory, "create VolumeAttachment objects are not simulated")
+
+
+def test_reading_a_status_field_is_named_by_a_pass_and_by_a_failure(factory, tmp_path):
+    (pod,) = factory(write(tmp_path, workload())).state.pods_of("web")
+    with pytest.raises(AssertionError) as raised:
+        assert pod.status.container_statuses[0].rest.get("containerID")
+    (trace,) = factory.traces_of(raised.value)
+    assert "containerID of a Pod is not simulated" in trace.evidence[-1]
+    assert_warns(factory, "containerID of a Pod is not simulated")
+
+
+def test_a_status_field_that_the_test_writes_gives_no_warning(factory, tmp_path):
+    balanced = SERVICE | {"spec": SERVICE["spec"] | {"type": "LoadBalancer"}}
+    cluster = factory(write(tmp_path, balanced))
+    status = {"loadBalancer": {"ingress": [{"hostname": "web.example"}]}}
+    service = cluster.state.get("Service", "web")
+    assert cluster.kubectl.patch(service, {"status": status}, subresource="status")
+    assert cluster.state.get("Service", "web").status.rest["loadBalancer"]
+    factory.finish()
+
+
+def test_expanding_a_claim(factory, tmp_path):
+    fields = {"provisioner": "disk.example.com", "allowVolumeExpansion": True}
+    storage_class = manifest("StorageClass", version="storage.k8s.io/v1", **fields)
+    claim = manifest("PersistentVolumeClaim", spec=STORAGE | {"storageClassName": "web"})
+    cluster = factory(write(tmp_path, SERVICE, storage_class, claim))
+    cluster.run_for(2)
+    larger = {"resources": {"requests": {"storage": "2Gi"}}}
+    assert cluster.kubectl.patch("pvc/web", {"spec": larger})
+    assert_warns(factory, "spec.resources of a PersistentVolumeClaim is not simulated")
+
+
+def test_a_guard_that_skips_a_false_condition_is_a_mistake():
+    def check(conditions):
+        found = condition(conditions, "Available")
+        assert not (found and found.status == "False")
+        assert found is None or found.status != "False"
+        return found and found.status == "True"
+
+    (cause,) = check_function(check)
+    assert "a false condition is falsy" in cause
