@@ -306,10 +306,13 @@ def _needs_informer(
     config: KubeConfig, registry: ControllerRegistry, kinds: Iterable[str], stream: str
 ) -> bool:
     """Return whether an optional stream matters in this configuration, and so needs informers."""
+    if stream == ALL_KINDS_STREAM:
+        # A collector of all kinds finds a custom owner only through its definition.
+        has_custom_kinds = any("." in each for each in registry.brought or ())
+        lacks_definitions = has_custom_kinds and "CustomResourceDefinition" not in kinds
+        return stream in config.extra_informers and not lacks_definitions
     if stream in config.extra_informers:
         return True
-    if stream == ALL_KINDS_STREAM:
-        return False
     if stream in VOLUME_KINDS:
         return is_pvc_binding_enabled(config)
     if stream in DRA_KINDS:

@@ -201,3 +201,41 @@ def test_the_resource_version_and_the_bootstrap_objects_can_be_read(start):
     )
     assert cluster.state.get("PriorityClass", "system-node-critical").value == 2_000_001_000
     assert not cluster.state.objects("PriorityClass")
+
+
+def test_a_budget_protects_a_replication_controller(start):
+    spec = {"maxUnavailable": 1, "selector": {"matchLabels": LABELS}}
+    cluster = start(CONTROLLER, manifest("PodDisruptionBudget", version="policy/v1", spec=spec))
+    assert cluster.state.get("PodDisruptionBudget", "web").status.expected_pods == 1
+    (old,) = cluster.state.ready_pods("web")
+    assert cluster.kubectl.drain(old.spec.node_name)
+    cluster.run_for(10)
+    (new,) = cluster.state.ready_pods("web")
+    assert new.spec.node_name != old.spec.node_name
+
+
+def exceeds_deadline(state):
+    conditions = state.get("Deployment", "web").status.conditions
+    return any(each.reason == "ProgressDeadlineExceeded" for each in conditions)
+
+
+def has_warning_event(state):
+    return any(each.type == "Warning" for each in state.objects("Event"))
+
+
+@pytest.mark.parametrize("is_broken", [exceeds_deadline, has_warning_event])
+def test_a_machine_sees_a_release_that_never_starts(tmp_path, is_broken):
+    class Release(KubeMachine):
+        manifests = write(tmp_path, workload())
+        start_converged = True
+
+        @invariant()
+        def is_healthy(self):
+            assert not is_broken(self.state), "stuck"
+
+    machine = Release()
+    machine.run_for(1)
+    spec = {"progressDeadlineSeconds": 10, "template": {"spec": NOWHERE}}
+    assert machine.kubectl.patch("deployment/web", {"spec": spec})
+    with pytest.raises(AssertionError, match="stuck"):
+        machine.run_for(20)

@@ -239,7 +239,8 @@ def test_a_run_without_claims_or_garbage_has_no_processes_for_them(start):
     cluster = start(workload())
     cluster.kubectl.set_image("web", "web:2")
     cluster.run_for(60)
-    assert not [name for name in cluster.state.names if re.search("volume|attach|pod-garb", name)]
+    found = [name for name in cluster.state.names if re.search("volume|attach|pod-garb", name)]
+    assert all("protection" in name for name in found)  # a plain test always has those
 
 
 def test_a_claim_without_an_ordinal_is_assumed_beside_those_of_a_stateful_set(start):

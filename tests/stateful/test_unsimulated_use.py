@@ -79,3 +79,10 @@ def test_a_guard_that_skips_a_false_condition_is_a_mistake():
 
     (cause,) = check_function(check)
     assert "a false condition is falsy" in cause
+
+
+def test_a_failure_says_that_a_secret_has_placeholders(factory, tmp_path):
+    cluster = factory(write(tmp_path, SERVICE, manifest("Secret", data={"key": "Zmlyc3Q="})))
+    with pytest.raises(AssertionError) as raised:
+        assert cluster.state.get("Secret", "web").data["key"] == "Zmlyc3Q="
+    assert "read as placeholders" in factory.traces_of(raised.value)[0].evidence[-1]

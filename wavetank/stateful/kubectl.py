@@ -662,7 +662,7 @@ class Kubectl:
         if kind == "Pod" and not keys:  # a rule may name a pod that is gone at the moment
             keys = {key for key in plane.pods if key == f"{namespace or 'default'}/{name}"}
         if len(keys) != 1:
-            choices = ", ".join(sorted(keys or set(map(key_of, known)))) or "none"
+            choices = ", ".join(sorted(keys or set(map(key_of, own)))) or "none"
             problem = "pass its namespace" if keys else "it does not exist"
             raise BadInput(f"{call}: {kind} {name!r}: {problem}; choose from: {choices}")
         return kind, keys.pop()

@@ -21,6 +21,9 @@ from wavetank.stateful.support.pass_warnings import Gaps, note_gap
 
 _KEY_PREFIX = "unsimulated: "
 
+_SECRET_VALUES = "the values of Secrets are not simulated, and read as placeholders"
+"""Only a failure says this, because a test that passes has probably read just the keys."""
+
 
 def note_write(gaps: Gaps, old: Any, new: Any) -> None:
     """Record a call that has changed the stored object ``old``, or None, to ``new``."""
@@ -35,6 +38,8 @@ def note_read(
     if cause := _why_not_created(plane, kind):
         is_given = any(each.kind == kind for each in (*plane.config.objects, *plane.config.edits))
         note_gap(gaps, _KEY_PREFIX + kind, "" if found or is_given else cause)
+    if kind == "Secret" and found and "data" in names:
+        note_gap(gaps, _SECRET_VALUES, "")
     for field in named_unwritten_fields(kind, names) if found else ():
         cause = f"the field {field} of a {kind} is not simulated, so it stays empty"
         is_set = any(_has_value(encode_object(each), field) for each in found)
@@ -43,7 +48,9 @@ def note_read(
 
 def unsimulated_causes(gaps: Gaps) -> Iterator[str]:
     """Yield what a run has used although nothing simulates it."""
-    return (cause for key, cause in gaps.items() if cause and key.startswith(_KEY_PREFIX))
+    if _SECRET_VALUES in gaps:
+        yield _SECRET_VALUES
+    yield from (cause for key, cause in gaps.items() if cause and key.startswith(_KEY_PREFIX))
 
 
 def _why_not_created(plane: ControlPlane, kind: str) -> str:

@@ -34,7 +34,7 @@ def names_in_code(machine: Any) -> frozenset[str]:
         for text in code.strings:
             if match := re.fullmatch(r"([\w.-]*)/([\w.-]*)", text):
                 names.update((built_in_kind_for(match[1]) or "", match[2]))
-            elif text.startswith(("metadata.", "spec.")):
+            elif text.startswith(("metadata.", "spec.", "data.")):
                 names.update(text.split("."))
         _names[machine] = frozenset(names)
     return _names[machine]
