@@ -66,7 +66,7 @@ examples:
   wavetank replay traces/FILE.json --rebase    find an equivalent trace after the model changed
 
 exit codes: 0 the invariant holds, 1 it is still violated, 2 invalid file,
-3 a step is no longer enabled, the trace no longer tests anything, or only a plain test can check it
+3 a step is no longer enabled, the trace no longer tests anything, or only its test can check it
 """
 
 
@@ -147,6 +147,7 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
                     "step": outcome.step,
                     "why": outcome.why,
                     "drifted": outcome.drifted,
+                    **({"warning": outcome.warning} if outcome.warning else {}),
                     **explanation_to_json(trace),
                 }
             )
@@ -154,7 +155,13 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
         return _exit_code(outcome)
     is_alone = len(options.files) == 1 and not is_quiet()
     if is_alone or options.step:
-        if outcome.outcome == "holds" and trace.verdict != "held":
+        if outcome.variant is not None:
+            print_line(
+                "The saved steps hold, but their disturbances fail as follows.", style="bold"
+            )
+        elif outcome.warning:
+            print_line(f"warning: {outcome.warning}", style="bold")
+        elif outcome.outcome == "holds" and trace.verdict != "held":
             print_line("This trace no longer fails. It was saved with these steps:", style="bold")
         failed = format_failed_check(trace) if outcome.outcome in ("same", "unchecked") else []
         for line in (*map(escape_output, failed), *format_explanation(trace)):
@@ -185,7 +192,7 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
             f"{trace.machine.name}, it took {outcome.step:,}"
         )
     is_repeated = outcome.outcome == "same" and (is_alone or options.step)
-    why = "" if is_repeated else f": {outcome.why}"
+    why = "" if is_repeated and outcome.variant is None else f": {outcome.why}"
     label = _OUTCOME_LABELS[outcome.outcome]
     if outcome.outcome == "not_enabled" and trace.machine is not None:
         label, why = "cannot be replayed", f"{why}. {STALE_TRACE_ADVICE}"

@@ -64,7 +64,7 @@ def _shrink_and_save(trace: Trace, options: argparse.Namespace) -> int:
             f"{options.file}: cannot shrink, because it no longer fails: "
             f"at step {outcome.step}: {outcome.why}"
         )
-    short, interrupted = _shrink_trace(trace)
+    short, interrupted = _shrink_trace(outcome.variant or trace)
     shorter = len(short.actions) < len(trace.actions)
     is_changed = trace_name(short) != trace_name(trace)
     kept = save_traces((short,), options.file.parent if is_changed else None)

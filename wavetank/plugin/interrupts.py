@@ -21,6 +21,7 @@ from wavetank.core.support.interrupts import (
     sigterm_as_interrupt,
 )
 from wavetank.plugin.progress import log_at_once
+from wavetank.plugin.trace_origins import expects_failure, note_machine
 
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
@@ -57,12 +58,15 @@ class _Listener:
         self._item = item
         self._shown: set[tuple[object, ...]] = set()
 
+    def on_machine(self, machine: type) -> None:
+        note_machine(self._item, machine)
+
     def on_failure(self, trace: Trace) -> None:
         from wavetank.plugin.violations import save_and_summarize
 
         # A function that runs a machine itself may expect the failure.
         is_final = _is_machine(self._item) or bool(trace.plain_test)
-        if is_final and not self._item.get_closest_marker("xfail"):
+        if is_final and not expects_failure(self._item):
             text = save_and_summarize(self._item, trace)
             if (identity := (trace.invariant, trace.actions)) not in self._shown:
                 self._shown.add(identity)

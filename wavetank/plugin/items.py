@@ -3,7 +3,7 @@
 A trace with a defect becomes two tests: it must violate its recorded invariant with the defect
 injected, and pass without it. A trace of a known anomaly must violate its invariant on the
 unmodified model. Any other trace of the unmodified model is an open counterexample, and fails until
-the invariant holds. That of a plain test is skipped: the test itself is the regression test.
+the invariant holds. One that needs its pytest test is skipped: that is the regression test.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from wavetank.core.traces.replay import (
     replay,
     replay_without_defect,
     run_enabled_steps,
+    why_unchecked,
 )
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
@@ -38,8 +39,9 @@ from wavetank.core.traces.trace_file import needed_extensions, read_trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
-from wavetank.plugin.project import import_project_tests
+from wavetank.plugin.project import find_test, import_project_tests
 from wavetank.plugin.real import format_real_confirmation
+from wavetank.plugin.trace_origins import expects_failure
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.hunt_summary import format_hunt_coverage, format_hunt_summary
 from wavetank.report.terminal import STALE_TRACE_ADVICE, format_counterexample, replay_command
@@ -81,9 +83,10 @@ class TraceFile(pytest.File):
             return
         invariant = released_name(trace.invariant)  # a saved file keeps its test ids
         invariant = invariant if invariant in self.path.name else trace.invariant
-        if trace.plain_test:
+        if trace.required_test:
             item = TraceItem.from_parent(self, name=f"{invariant}_holds_now", trace=trace)
-            reason = f"only {trace.plain_test} can check this trace; delete it once that passes"
+            reason = escape_output(why_unchecked(trace))
+            item.user_properties.append(("wavetank hunt", f"skipped {self.nodeid}: {reason}"))
             item.add_marker(pytest.mark.skip(reason=reason))
             yield item
         elif defect is None:
@@ -102,7 +105,7 @@ class TraceFile(pytest.File):
         load_extensions()
         with suppress(BadInput):
             trace = read_trace(self.path)
-            if trace.machine is None or trace.plain_test or find_machine(trace.machine):
+            if trace.machine is None or trace.required_test or find_machine(trace.machine):
                 return trace
         failed = import_project_tests(self.session)
         try:
@@ -140,6 +143,14 @@ class TraceItem(_Item):
         super().__init__(**kwargs)
         self.trace, self.clean, self.error = trace, clean, error
 
+    def setup(self) -> None:
+        """Expect a failure if the trace's test has since been marked as an expected failure."""
+        if self.trace is not None and self.trace.machine and self.trace.defect is None:
+            test = find_test(self.session, self.trace.machine.saved_by)
+            if test is not None and expects_failure(test):
+                reason = f"{test.nodeid} is expected to fail"
+                self.add_marker(pytest.mark.xfail(reason=reason, strict=False))
+
     def runtest(self) -> None:
         """Replay the trace and check the result."""
         if self.trace is None:
@@ -157,11 +168,14 @@ class TraceItem(_Item):
         outcome = replay(trace)
         trace = outcome.explained(trace)
         if defect is None:
-            _assert_counterexample_fixed(self.path, trace, outcome)
+            try:
+                _assert_counterexample_fixed(self.path, trace, outcome)
+            except UnexpectedResult as report:  # --pdb gets the frames of the failed check
+                raise report.with_traceback(getattr(outcome.error, "__traceback__", None)) from None
         elif outcome.outcome != "same":
             raise UnexpectedResult(_format_stale_trace(self.path, trace, outcome))
-        if outcome.is_partial:
-            self.warn(TraceDrift(f"{self.path.name}: {outcome.why}"))
+        if outcome.warning or outcome.is_partial:
+            self.warn(TraceDrift(f"{self.path.name}: {outcome.warning or outcome.why}"))
         if outcome.drifted is not None:
             self.warn(TraceDrift(_format_drift_warning(self.path, outcome.drifted)))
 
@@ -190,6 +204,8 @@ def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult
             f"{path.name} cannot be replayed: step {outcome.step}: {outcome.why}\n"
             f"{STALE_TRACE_ADVICE if trace.machine else advice}"
         )
+    if outcome.variant is not None:
+        raise UnexpectedResult("\n".join([outcome.why, *format_counterexample(trace)]))
     if outcome.outcome == "other":  # the saved report would blame the wrong invariant
         evidence = (line for each in outcome.findings for line in each.evidence)
         lines = [

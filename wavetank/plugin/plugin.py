@@ -44,6 +44,7 @@ from wavetank.plugin.progress import log_seconds, progress_of
 from wavetank.plugin.safe_reports import SafeReports
 from wavetank.plugin.settings import get_setting
 from wavetank.plugin.trace_files import is_trace_file, trace_folder_of
+from wavetank.plugin.trace_origins import expects_failure, record_machine_inputs
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
 
 if TYPE_CHECKING:
@@ -305,6 +306,12 @@ def pytest_collection_modifyitems(
     items[:0] = hunts
 
 
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Record the machines as their files define them."""
+    if "wavetank.stateful.base" in sys.modules:
+        record_machine_inputs(session)
+
+
 @pytest.fixture
 def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, None]:
     """Serve a simulated cluster over HTTP for one test, which fails if an invariant is violated.
@@ -317,7 +324,8 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     require_package("tank_cluster", "h11")
     from wavetank.programs.serve.cluster import serving
 
-    with serving(*getattr(request, "param", ()), save=trace_folder_of(request.config)) as cluster:
+    folder = None if expects_failure(request.node) else trace_folder_of(request.config)
+    with serving(*getattr(request, "param", ()), save=folder) as cluster:
         yield cluster
         cluster.rest()
         violations = [f"{each.words}\n  saved: {each.path}" for each in cluster.broken]
@@ -344,7 +352,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     """Apply the settings of machines. A test that is expected to fail tries no fix."""
     forced, configured = _fix_seconds(item.config)
     with (
-        fix_settings(0 if item.get_closest_marker("xfail") else forced, configured),
+        fix_settings(0 if expects_failure(item) else forced, configured),
         check_model_settings(
             forced=item.config.getoption("tank_check_model"),
             configured=item.config.getini("tank_check_model"),
@@ -400,6 +408,15 @@ def pytest_runtest_makereport(
     return report
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_exception_interact(node: pytest.Item | pytest.Collector, call: Any) -> None:
+    """Make ``--pdb`` stop in the user's code, if a check has failed inside wavetank."""
+    if node.config.getoption("usepdb", False) and "wavetank.stateful.base" in sys.modules:
+        from wavetank.plugin.violations import hide_inner_frames
+
+        hide_inner_frames(call.excinfo.value)
+
+
 def _group_by_assumptions(lines: list[str]) -> list[str]:
     """Merge the summary lines of plain tests that assume the same."""
     from wavetank.model.grouping import group_by
@@ -417,8 +434,8 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         (name, value)
         for reports in terminalreporter.stats.values()
         for report in reports
-        if getattr(report, "when", None) == "call"
-        for name, value in report.user_properties
+        if getattr(report, "when", None) == "call" or getattr(report, "skipped", False)
+        for name, value in getattr(report, "user_properties", ())
     ]
     lines = [value for name, value in properties if name == "wavetank hunt"]
     plain = [value for name, value in properties if name == "wavetank plain test"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator
+from traceback import walk_tb
 from typing import Any
 
 import pytest
@@ -24,15 +25,18 @@ from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.plugin.items import format_with_headline, report_deviation_impact, save_counterexample
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.trace_files import trace_folder_of
+from wavetank.plugin.trace_origins import with_origin
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.terminal import format_explanation, format_failed_check
 
 
 def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
     """Save the counterexamples attached to a test failure, and add their steps to the report."""
+    if hasattr(report, "wasxfail"):
+        return
     counterexamples = [_save_and_format(item, violation) for violation in _find_violations(error)]
     is_plain = not counterexamples and report.when != "teardown"
-    if is_plain and not item.get_closest_marker("xfail"):
+    if is_plain:
         counterexamples = _save_and_format_plain_test(item, error, report)
     report.user_properties = list(item.user_properties)
     text = "\n\n".join(counterexamples)
@@ -54,11 +58,25 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
 
 def save_and_summarize(item: pytest.Item, trace: Trace) -> str:
     """Save the counterexample of a test that is still running. Return its cause and its file."""
-    result = save_traces((trace,), trace_folder_of(item.config))
+    result = save_traces((with_origin(item, trace),), trace_folder_of(item.config))
     cause = [*format_failed_check(trace, "  "), *format_explanation(trace, "  ")]
     files = [f"  saved {os.path.relpath(path)}" for path in result.saved]
     files += [f"  {result.complaint}"] if result.complaint else []
     return "\n".join([f"{trace.invariant} fails; the full report follows", *cause, *files])
+
+
+def hide_inner_frames(error: BaseException) -> None:
+    """Let pytest's debugger skip wavetank's frames below the user's line. ``down`` enters them."""
+    from wavetank.stateful.support.user_source import is_users_module  # it imports Hypothesis
+
+    inner: list[Any] = []
+    for frame, _ in reversed(list(walk_tb(error.__traceback__))):
+        module = frame.f_globals.get("__name__", "")
+        if not module.startswith("wavetank."):
+            for each in inner if is_users_module(module) else ():
+                each.f_locals["__tracebackhide__"] = True
+            return
+        inner.append(frame)
 
 
 def _is_failed_check(error: BaseException) -> bool:
@@ -104,6 +122,7 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
 
 def _save_and_format_trace(item: pytest.Item, trace: Trace) -> str:
     folder = trace_folder_of(item.config)
+    trace = with_origin(item, trace)
     save_counterexample(item, trace, folder)
     impact_lines = (
         report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
@@ -115,7 +134,7 @@ def _save_and_format_trace(item: pytest.Item, trace: Trace) -> str:
 
 def _wants_impact_search(trace: Trace) -> bool:
     """Return whether the trace is of a machine that does not select its invariants by name."""
-    if trace.plain_test:
+    if trace.required_test:
         return False
     machine = trace.machine and find_machine(trace.machine)
     only = getattr(machine, "only_invariants", ())

@@ -182,9 +182,9 @@ def _build_drift_warning(trace: Trace, timeline: Timeline, outcome: ReplayResult
         if drifted is None:
             return ""
         return f"The model has changed: from step {drifted}, states differ from the saved ones."
-    if outcome.outcome == "same":
+    if outcome.outcome == "same" and outcome.variant is None:
         return ""
-    if trace.machine is not None and not trace.plain_test:
+    if trace.machine is not None and not trace.required_test:
         return (
             f"The page shows the run as it was saved. With the present {trace.machine.name} "
             f"and its manifests: {outcome.why}."

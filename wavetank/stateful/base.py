@@ -150,7 +150,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     # This signature is part of every machine's key in users' example databases.
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
         machine = super().__new__(cls)
-        machine._wavetank_factory = partial(cls, *args, **kwargs)
+        machine._wavetank_factory = partial(cls, *args, **kwargs) if args or kwargs else cls
         return machine
 
     def __init__(self) -> None:

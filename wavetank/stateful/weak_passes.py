@@ -43,7 +43,7 @@ from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.execution.execution import Execution, RunMode, RunPhase
-from wavetank.stateful.options.mistakes import option_names
+from wavetank.stateful.options.late_options import describe_late_options
 from wavetank.stateful.options.operation_claims import (
     Unfinished,
     targets_of_operation_claims,
@@ -53,7 +53,6 @@ from wavetank.stateful.options.request_claims import is_request_claim, reached_c
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.support.assertions import only_records
 from wavetank.stateful.support.pass_warnings import Gaps, is_plain_test, note_gap
-from wavetank.stateful.support.user_source import is_read_by_user
 
 MAX_PLAY_OUTS = 8
 """How often a copy of a run plays on, while its operations make progress."""
@@ -76,6 +75,7 @@ _TIMED_KINDS = ("Job", "CronJob")
 def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
     """Add the gaps of a run that is over to those of its test."""
     found = [*execution.gaps.items(), *_assertion_gaps(execution)]
+    found += ((cause, cause) for cause in describe_late_options(execution.machine))
     plane, setup = control_plane_of(execution.run.state), execution.setup
     if setup.generates is None:
         found += _disturbance_gaps(execution, gaps)
@@ -219,10 +219,6 @@ def _start_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
         and any(map(is_request_claim, invariants))
     ):
         yield "manifests", "its claim is about the built-in example cluster; set manifests"
-    options = option_names(machine)
-    for name in vars(execution.machine).keys() & options:
-        if not is_read_by_user(name, machine):
-            yield name, f"{name} is set on the instance, where it has no effect as an option"
     if is_plain_test(machine):
         for name in (each for each in _SEARCH_OPTIONS if vars(machine).get(each)):
             yield name, f"{name} is an option of the search, and a plain test makes only one run"

@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 class FailureListener(Protocol):
     """The test runner's side."""
 
+    def on_machine(self, machine: type) -> None:
+        """Note that the search of a machine class begins."""
+
     def on_failure(self, trace: Trace) -> None:
         """Save and show a counterexample. The same one comes again when its explanation grows."""
 
@@ -32,6 +35,12 @@ _LISTENER: ContextVar[FailureListener | None] = ContextVar("failure_listener", d
 def listening(listener: FailureListener) -> AbstractContextManager[None]:
     """Send the announcements of the block to ``listener``."""
     return setting(_LISTENER, listener)
+
+
+def announce_machine(machine: type) -> None:
+    """Tell the listener, if there is one, that the search of a machine class begins."""
+    if (listener := _LISTENER.get()) is not None:
+        listener.on_machine(machine)
 
 
 def announce_failure(trace: Trace | None) -> None:

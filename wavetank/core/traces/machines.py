@@ -41,6 +41,11 @@ def register_machine(machine: type[Any]) -> None:
         _machines[machine.__module__, machine.__qualname__] = machine
 
 
+def loaded_machines() -> list[type[Any]]:
+    """Return the classes that a trace can name."""
+    return list(_machines.values())
+
+
 def find_machine(record: MachineRecord) -> Any:
     """Return the loaded class that a record names, or None.
 

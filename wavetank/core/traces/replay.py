@@ -65,6 +65,9 @@ class ReplayResult:
     - ``drifted``: the first step whose digest differs (0 for the initial state), or None.
     - ``is_partial``: whether it holds although some of the trace's disturbances had no effect.
     - ``explanation``: that of the failure now, if a machine has replayed it; otherwise None.
+    - ``error``: what the machine has raised.
+    - ``variant``: the run that fails if the saved steps hold, but not under other assumptions.
+    - ``warning``: a description of that run, for a trace whose release did not try those.
     """
 
     outcome: str
@@ -74,9 +77,14 @@ class ReplayResult:
     drifted: int | None = None
     is_partial: bool = False
     explanation: tuple[Section, ...] | None = None
+    error: BaseException | None = attrs.field(default=None, eq=False)
+    variant: Trace | None = None
+    warning: str = ""
 
     def explained(self, trace: Trace) -> Trace:
         """Return the replayed trace with the explanation that applies to this result, if any."""
+        if self.variant is not None:
+            return self.variant
         if self.outcome not in ("same", "unchecked"):
             return attrs.evolve(trace, explanation=())
         saved = trace.explanation
@@ -131,7 +139,7 @@ def replay(trace: Trace) -> ReplayResult:
         put_back(defect_of(trace)),
         hang_watchdog(_watchdog_interval(trace)),
     ):
-        if trace.plain_test:
+        if trace.required_test:
             return _replay_plain_test(trace)
         if (machine := machine_of(trace)) is not None:
             result: ReplayResult = machine.replay_trace(trace)
@@ -147,15 +155,22 @@ def _replay_plain_test(trace: Trace) -> ReplayResult:
     result = _replay(trace, only=True)
     if result.outcome != "holds":
         return result
-    why = f"only the test can check its assertion; run: pytest {shlex.quote(trace.plain_test)}"
-    return ReplayResult("unchecked", result.step, why, drifted=result.drifted)
+    return ReplayResult("unchecked", result.step, why_unchecked(trace), drifted=result.drifted)
+
+
+def why_unchecked(trace: Trace) -> str:
+    """Return why a trace needs its pytest test, and the command that runs that."""
+    why = "only the test can check its assertion"
+    if trace.machine is not None and trace.machine.needs_test:
+        why += f", because it {trace.machine.needs_test}"
+    return f"{why}; run: pytest {shlex.quote(trace.required_test)}"
 
 
 def reject_plain_test_trace(trace: Trace) -> None:
-    """Raise ``BadInput`` if the trace is of a plain test, where its failure must be checked."""
-    if trace.plain_test:
+    """Raise ``BadInput`` if the trace needs its test, where its failure must be checked."""
+    if trace.required_test:
         raise BadInput(
-            f"only the test {trace.plain_test} can check the assertion of this trace; "
+            f"only the test {trace.required_test} can check the assertion of this trace; "
             "`wavetank replay` and `wavetank show` display its steps"
         )
 
@@ -184,7 +199,7 @@ def replay_without_defect(trace: Trace) -> ReplayResult | None:
     Steps that are not enabled are skipped, because the clean model may never have sent a message.
     """
     defect = defect_of(trace)
-    if defect is None or isinstance(defect, Anomaly) or trace.plain_test:
+    if defect is None or isinstance(defect, Anomaly) or trace.required_test:
         return None
     if trace.is_own_check:
         result: ReplayResult = machine_of(trace).replay_trace(trace)

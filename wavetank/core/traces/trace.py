@@ -71,6 +71,8 @@ class MachineRecord:
     - ``test``: the pytest ID of the plain test that drove the machine, if one did. Only that test
       can check the trace's assertion.
     - ``needs``: the ``needs`` of the failed claim about requests, as pairs.
+    - ``saved_by``: the pytest ID of the test that ran the machine's search.
+    - ``needs_test``: what that test does and a replay cannot, such as ``changes Shop.replicas``.
     """
 
     name: str
@@ -85,6 +87,8 @@ class MachineRecord:
     assumptions: tuple[str, ...] = ()
     test: str = ""
     needs: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    saved_by: str = ""
+    needs_test: str = ""
 
 
 CAUSE_TITLE = "Cause"
@@ -170,8 +174,15 @@ class Trace:
 
     @property
     def plain_test(self) -> str:
-        """The pytest ID of the plain test that failed, or "" if a replay can check the failure."""
+        """The pytest ID of the plain test that failed, or "" for any other trace."""
         return "" if self.machine is None else self.machine.test
+
+    @property
+    def required_test(self) -> str:
+        """The pytest ID of the test without which the failure cannot be checked, or ""."""
+        if self.machine is not None and self.machine.needs_test:
+            return self.machine.saved_by
+        return self.plain_test
 
     @property
     def has_real_components(self) -> bool:

@@ -370,6 +370,7 @@ def trace_name(trace: Trace) -> str:
             [[type(a).kind(), to_json_data(a)] for a in trace.actions],
             *([trace.machine.name, [c.text for c in calls]] if trace.machine else []),
             *(to_json_data(each.place) for call in calls for each in call.inside),
+            *([trace.required_test] if trace.machine and trace.machine.needs_test else []),
         ]
     )
     short_hash = blake2b(identity.encode(), digest_size=4).hexdigest()
@@ -439,7 +440,8 @@ def _reuse_file(path: Path, trace: Trace) -> bool:
         return False
     # A search may save a trace before it explains it. A machine's trace is always explained first.
     is_explained = bool(trace.explanation) or (trace.machine and other.machine) is not None
-    if is_explained and other.explanation != trace.explanation and other.version == trace.version:
+    differs = (other.explanation, other.machine) != (trace.explanation, trace.machine)
+    if is_explained and differs and other.version == trace.version:
         with suppress(BadInput):  # the counterexample is saved even if the file is read-only
             replace_file(path, encode_trace(trace))
     return True

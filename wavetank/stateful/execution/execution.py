@@ -593,6 +593,7 @@ class Execution(Generic[W]):
         ends = self.phase in (RunPhase.NOT_RECOVERED, RunPhase.TEARDOWN)
         if raised := invariant_that_raised(error, self.run.checker.invariants):
             name, ends = raised.name, ends or raised.kind is Kind.EVENTUALLY
+        factory: Callable[[], Any] = self.machine._wavetank_factory
         return MachineFailure(
             type(self.machine),
             name,
@@ -607,6 +608,7 @@ class Execution(Generic[W]):
             checks_model=self.checks_model,
             outages=self.outages,
             refusal=self._refusal_behind_failure(),
+            factory=None if factory is type(self.machine) else factory,
         )
 
     def _refusal_behind_failure(self) -> str:

@@ -52,7 +52,9 @@ def new_replay_machine(machine: M, script: MachineScript) -> M:
     """Return a new instance that Hypothesis does not drive, at the start of a script."""
     reset_hypothesis_targets()
     with script_replay_context(script):
-        return machine._wavetank_factory()
+        new = machine._wavetank_factory()
+    new._wavetank_factory = machine._wavetank_factory
+    return new
 
 
 def new_machine_of_class(machine: type[M], start: Any = None) -> M:

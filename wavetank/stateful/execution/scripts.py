@@ -17,6 +17,7 @@ from unittest import SkipTest
 from attrs import Factory, define, evolve, field, frozen
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
+from hypothesis.reporting import verbose_report
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.chunks import without_chunks
@@ -68,6 +69,8 @@ class _ReplayedData:
             raise InvalidScript("a recorded value is no longer among the choices")
         if getattr(strategy, "is_empty", False):
             raise InvalidScript("there is nothing to draw")
+        if label is not None:
+            verbose_report(f"Draw {self._count} ({label}): {value!r}")
         return copy_containers(value)
 
 
@@ -197,6 +200,7 @@ class MachineFailure:
     - ``spans``, ``ends``, ``start``, ``fair_time``, ``checks_model``: the script that was executed.
     - ``outages``: what names its failed requests as findings, if the machine can accept those.
     - ``refusal``: why a call of ``take`` or ``inject`` that may have caused it returned False.
+    - ``factory``: what constructs the machine, if calling its class without arguments does not.
     """
 
     machine: type[Any]
@@ -215,6 +219,7 @@ class MachineFailure:
     checks_model: bool = False
     outages: RunOutages | None = field(default=None, eq=False, repr=False, kw_only=True)
     refusal: str = field(default="", eq=False, kw_only=True)
+    factory: Callable[[], Any] | None = field(default=None, repr=False, kw_only=True)
 
     @property
     def script(self) -> MachineScript:

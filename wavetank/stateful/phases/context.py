@@ -16,6 +16,7 @@ from hypothesis.control import current_build_context, currently_in_test_context
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.failure_listener import announce_machine
 from wavetank.core.traces.trace import TRACE_VERSION, Trace
 from wavetank.core.variants.control_plane import has_failover
 from wavetank.core.variants.restrictions import cluster_config
@@ -223,6 +224,7 @@ _RUNNING_TEST: ContextVar[MachineTest | None] = ContextVar("running_test", defau
 @contextmanager
 def set_up_test(machine: type[ModelMachine[Any]]) -> Iterator[MachineTest]:
     """Begin the runner's test of a class. The instances that the block constructs belong to it."""
+    announce_machine(machine)
     definitions_of(machine)  # rejects invalid ones
     with running(MachineTest(machine)) as test, counting_totals(machine):
         yield test
@@ -274,7 +276,10 @@ def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:
     if (function := getattr(context, "wrapped_test", None)) is None:
         return MachineTest(machine)
     tests: dict[type, MachineTest] = vars(function).setdefault("wavetank_tests", {})
-    return tests.setdefault(machine, MachineTest(machine))
+    if machine not in tests:
+        announce_machine(machine)
+        tests[machine] = MachineTest(machine)
+    return tests[machine]
 
 
 @contextmanager

@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.defects.bank import defect_named
 from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.options.late_options import describe_late_options
 from wavetank.stateful.phases.context import CaseFailure
 from wavetank.stateful.phases.model_check import add_model_violation
 from wavetank.stateful.phases.shrinking import is_plain_run
-from wavetank.stateful.traces.machine_traces import attach_trace
+from wavetank.stateful.traces.machine_traces import add_section, attach_trace
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -21,6 +22,7 @@ def attach_counterexample(machine: ModelMachine[Any], failure: MachineFailure) -
     if not is_plain_run(failure):
         attach_trace(failure, None if machine.defect is None else defect_named(machine.defect).id)
         add_model_violation(machine._wavetank.setup, failure)
+        add_section(failure.error, "Ignored options", describe_late_options(machine))
 
 
 def error_to_report(error: BaseException, failures: Sequence[CaseFailure]) -> BaseException:

@@ -100,6 +100,15 @@ def is_library_class(cls: type) -> bool:
     )
 
 
+def is_users_module(module: str) -> bool:
+    """Return whether a module is loaded from the project, and not from a library."""
+    package = module.partition(".")[0]
+    if package == "wavetank" or package in sys.stdlib_module_names:
+        return False
+    file = file_of_module(module)
+    return bool(file) and "site-packages" not in file and "dist-packages" not in file
+
+
 def is_read_by_user(name: str, machine: type[Any]) -> bool:
     """Return whether a class's modules read an attribute of this name, or its body the name."""
     classes = [each for each in machine.__mro__ if not is_library_class(each)]

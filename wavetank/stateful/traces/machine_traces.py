@@ -11,6 +11,7 @@ import traceback
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
+from inspect import signature
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -58,6 +59,10 @@ from wavetank.report.explanation.failures import with_cause
 from wavetank.report.terminal import format_explanation
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.execution.script_replay import (
+    run_script_on_new_machine,
+    script_replay_context,
+)
 from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
     InvalidScript,
@@ -78,6 +83,8 @@ from wavetank.stateful.traces.injections import (
     replay_at_each_place,
     with_injections,
 )
+from wavetank.stateful.traces.notes import NOTES_TITLE, format_notes, recording_notes
+from wavetank.stateful.traces.other_corners import replay_in_each_corner
 from wavetank.stateful.traces.rule_arguments import (
     UnusableArguments,
     describe_argument,
@@ -97,6 +104,9 @@ MAX_EVIDENCE_LENGTH = 200
 FIRST_DEFERRING_VERSION = 7
 """The machines that saved traces of earlier formats checked the built-in invariants in all runs."""
 
+FIRST_VERSION_WITH_CORNERS = 12
+"""A trace of an earlier format has passed without the other corners, so they only warn."""
+
 _BARE_ASSERT = re.compile(
     r"^assert (?P<value>\(\)|\[\]|\{\}|set\(\)|False|None|0|'')$"
     r"(\n \+  where (?P=value) = (?P<expression>.*))?",
@@ -111,7 +121,7 @@ def attach_trace(failure: MachineFailure, defect: str | None) -> None:
     is_typo = not run.actions and isinstance(error, NameError | AttributeError | TypeError)
     with suppress(BadInput):  # a model that is not registered has no trace files
         if not is_typo and model_named(run.model.name).config is run.model.config:
-            trace = _build_trace(failure, defect, repeat_failure_with_reads(failure))
+            trace = _trace_with_notes(failure, defect)
             vars(error)["wavetank_trace"] = trace
             if trace.explanation:
                 error.add_note("\n".join(format_explanation(trace)))
@@ -120,6 +130,32 @@ def attach_trace(failure: MachineFailure, defect: str | None) -> None:
     steps = (f"  {number}. {action.sentence()}" for number, action in enumerate(run.actions, 1))
     headline = f"{failure.name} fails in {format_count(len(run.actions), 'step')}:"
     error.add_note(escape_output("\n".join([headline, *steps])))
+
+
+def _trace_with_notes(failure: MachineFailure, defect: str | None) -> Trace:
+    observed, notes = _observe(failure)
+    return with_section(_build_trace(failure, defect, observed), NOTES_TITLE, notes)
+
+
+def _observe(failure: MachineFailure) -> tuple[tuple[Run[Any], Reads] | None, list[str]]:
+    """Return the result of :func:`repeat_failure_with_reads`, and the notes of the failed run."""
+    own = definitions_of(failure.machine)
+    with recording_notes() as notes:
+        observed = repeat_failure_with_reads(failure)
+        if observed is None and not notes and (own.rules or own.invariants or own.has_teardown):
+            _repeat(failure)
+    return observed, list(map(_escape_and_truncate, format_notes(notes)))
+
+
+def _repeat(failure: MachineFailure) -> MachineFailure | None:
+    """Return the same failure on a new instance, or None if its run does not repeat."""
+    with suppress(Exception, InvalidScript):
+        with script_replay_context(failure.script):
+            machine = (failure.factory or failure.machine)()
+        again, _ = run_script_on_new_machine(machine, failure.script, is_regression_test=True)
+        if again is not None and again.is_like(failure):
+            return again
+    return None
 
 
 def add_section(error: BaseException, title: str, lines: Iterable[str]) -> None:
@@ -197,6 +233,7 @@ def _build_trace(
         assumptions=failure.start.words() if isinstance(failure.start, Assumptions) else (),
         test=test,
         needs=tuple(observed[1].needs().items()) if observed else (),
+        needs_test="constructs the machine" if failure.factory else "",
     )
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
@@ -241,12 +278,15 @@ def _present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section
     The saved margins and fixes remain only if the configuration and the cause are as they were.
     """
     bare = evolve(trace, explanation=(), evidence=failure_evidence(failure))
-    explained = _with_cause_of(failure, bare, repeat_failure_with_reads(failure))
+    observed, notes = _observe(failure)
+    explained = _with_cause_of(failure, bare, observed)
     cause = with_injections(explained, failure).explanation
     saved = tuple(each for each in trace.explanation if each.title in (CAUSE_TITLE, INSIDE_TITLE))
     compared = tuple(each for each in cause if each.title != OUTAGE_TITLE)
     now = _as_saved(evolve(trace, explanation=compared), failure.run.config)
-    return trace.explanation if (now.explanation, now.config) == (saved, trace.config) else cause
+    if (now.explanation, now.config) != (saved, trace.config):
+        trace = evolve(trace, explanation=cause)
+    return with_section(trace, NOTES_TITLE, notes).explanation
 
 
 def _as_saved(trace: Trace, config: Any) -> Trace:
@@ -262,15 +302,14 @@ def repeat_failure_with_reads(failure: MachineFailure) -> tuple[Run[Any], Reads]
         function and function.__module__.startswith("wavetank.")
     ):
         return None
-    # A class that needs arguments, or whose runs do not repeat, gets a trace without a cause.
+    # A class whose runs do not repeat gets a trace without a cause.
     check = function or getattr(failure.machine, failure.name, None)
     default = CLAIM_CODE_NAME if failure.name.startswith(INSTANCE_CLAIM_PREFIX) else failure.name
     with (
         recording_reads(code_name(check, default)) as reads,
         suppress(Exception, InvalidScript),
     ):
-        again = failure.machine.replay_script(failure.script)[0]
-        if again is not None and again.is_like(failure):
+        if (again := _repeat(failure)) is not None:
             reads.note_failure(again.traceback)
             return again.run, reads
     return None
@@ -379,6 +418,13 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
             "restore it, or delete the trace"
         )
     try:
+        signature(machine.__init__).bind(machine)
+    except TypeError:
+        raise BadInput(
+            f"{record.name} takes arguments, which the trace does not have; "
+            "delete the trace, and run its test again"
+        ) from None
+    try:
         script = script_from_trace(trace, record, machine)
         failure, run, skipped = _on_slice_or_whole(machine.replay_script, script)
         lost_place = ""
@@ -388,26 +434,56 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     except InvalidScript as error:
         return ReplayResult("not_enabled", 0, str(error))
     if failure is not None:
-        evidence = failure_evidence(failure)
-        found = (
-            run.findings
-            if failure.is_built_in
-            else (Finding(placeholder_invariant(failure.name), evidence),)
-        )
-        if failure.name == trace.invariant:
-            explanation = run_in_hypothesis_test(lambda: _present_explanation(failure, trace))
-            why = "; ".join(evidence)
-            return ReplayResult("same", len(run.actions), why, found, explanation=explanation)
-        return ReplayResult(
-            "other", len(run.actions), f"{failure.name}: {'; '.join(evidence)}", found
-        )
+        result = _verdict_for_failure(trace, failure)
+        if result.outcome == "other":
+            return result
+        explanation = run_in_hypothesis_test(lambda: _present_explanation(failure, trace))
+        return evolve(result, explanation=explanation)
     if lost := [each for each in record.calls if each.arguments is None or each.rule not in names]:
         why = "its arguments could not be saved" if lost[0].rule in names else "the rule is gone"
         return ReplayResult("not_enabled", lost[0].start, f"{lost[0].text} cannot be called: {why}")
     if lost_place:
         first = next(each for each in record.calls if each.inside)
         return ReplayResult("not_enabled", first.inside[0].step + 1, lost_place)
-    return _verdict_for_passing_replay(trace, script, run, skipped)
+    result = _verdict_for_passing_replay(trace, script, run, skipped)
+    if result.outcome != "holds" or trace.defect is not None:
+        return result
+    return _verdict_in_other_corners(machine, trace, script, result)
+
+
+def _verdict_for_failure(trace: Trace, failure: MachineFailure) -> ReplayResult:
+    evidence = failure_evidence(failure)
+    found = failure.run.findings
+    if not failure.is_built_in:
+        found = (Finding(placeholder_invariant(failure.name), evidence),)
+    steps = len(failure.run.actions)
+    why = "; ".join(evidence)
+    error = original_error(failure.error)
+    if failure.name == trace.invariant:
+        return ReplayResult("same", steps, why, found, error=error)
+    return ReplayResult("other", steps, f"{failure.name}: {why}", found, error=error)
+
+
+def _verdict_in_other_corners(
+    machine: Any, trace: Trace, script: MachineScript, held: ReplayResult
+) -> ReplayResult:
+    """Return the verdict of a trace whose saved steps have ``held``."""
+    only_warns = trace.version < FIRST_VERSION_WITH_CORNERS
+    try:
+        failure, assumed = _on_slice_or_whole(partial(replay_in_each_corner, machine), script)
+    except BadInput as error:
+        if not only_warns:
+            raise
+        return evolve(held, warning=f"its disturbances cannot be played out: {error}")
+    if failure is None:
+        return evolve(held, why=f"{held.why}; {assumed}") if assumed else held
+    why = f"the saved steps hold, but {failure.name} fails when the same disturbances play out"
+    if assumed:
+        why += f" with {assumed}"
+    if only_warns:
+        return evolve(held, why=why, warning=f"{why}; run the machine's test again")
+    variant = run_in_hypothesis_test(lambda: _trace_with_notes(failure, None))
+    return evolve(_verdict_for_failure(trace, failure), why=why, variant=variant)
 
 
 def shrink_on_machine(machine: Any, trace: Trace) -> Trace:

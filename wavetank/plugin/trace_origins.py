@@ -1,0 +1,72 @@
+"""Links a machine's trace to its pytest test, and decides whether a replay needs that test.
+
+A replay constructs the class as importing its file leaves it. If the test has run something else,
+the result of a replay would say nothing about the test.
+"""
+
+from __future__ import annotations
+
+from inspect import signature
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+if TYPE_CHECKING:
+    from wavetank.core.traces.trace import Trace
+    from wavetank.stateful.traces.machine_inputs import Input
+
+_OUTPUT_FIXTURES = ("capsys", "capfd", "caplog", "recwarn", "record_property")
+"""Fixtures that cannot configure a machine."""
+
+_INPUTS_KEY = pytest.StashKey[dict[type, list["Input"]]]()
+_REASONS_KEY = pytest.StashKey[dict[str, str]]()
+
+
+def record_machine_inputs(session: pytest.Session) -> None:
+    """Record the inputs of all machine classes, before any fixture or test has run."""
+    from wavetank.core.traces.machines import loaded_machines
+    from wavetank.stateful.traces.machine_inputs import inputs_of
+
+    session.stash[_INPUTS_KEY] = {each: inputs_of(each) for each in loaded_machines()}
+
+
+def note_machine(item: pytest.Item, machine: type[Any]) -> None:
+    """Record whether the class that a test is about to run depends on that test."""
+    reasons = item.stash.setdefault(_REASONS_KEY, {})
+    if not machine.__module__.startswith("wavetank."):
+        reasons[machine.__qualname__] = _why_test_is_needed(item, machine)
+
+
+def _why_test_is_needed(item: pytest.Item, machine: type[Any]) -> str:
+    from wavetank.stateful.traces.machine_inputs import changed_input, inputs_of
+
+    imported = item.session.stash.get(_INPUTS_KEY, {}).get(machine)
+    if imported is None:
+        return f"creates the class {machine.__name__}"
+    if name := changed_input(imported, inputs_of(machine)):
+        return f"changes {name}"
+    names = [name for mark in item.iter_markers("usefixtures") for name in mark.args]
+    if isinstance(item, pytest.Function):
+        arguments = signature(item.obj).parameters
+        names += (name for name in arguments if item.funcargs.get(name, machine) is not machine)
+    return next((f"uses {name}" for name in names if name not in _OUTPUT_FIXTURES), "")
+
+
+def with_origin(item: pytest.Item, trace: Trace) -> Trace:
+    """Return a machine's trace with the ID of its test, and the reason to need that, if any."""
+    from attrs import evolve
+
+    record = trace.machine
+    if record is None or trace.plain_test or not isinstance(item, pytest.Function):
+        return trace
+    reason = record.needs_test or item.stash.get(_REASONS_KEY, {}).get(record.name, "")
+    return evolve(trace, machine=evolve(record, saved_by=item.nodeid, needs_test=reason))
+
+
+def expects_failure(item: pytest.Item) -> bool:
+    """Return whether a test has ``expectedFailure``, or ``xfail`` without a false condition."""
+    for mark in item.iter_markers("xfail"):
+        if any(mark.args or [mark.kwargs.get("condition", True)]):
+            return True
+    owners = getattr(item, "cls", None), getattr(item, "function", None)
+    return any(getattr(each, "__unittest_expecting_failure__", False) for each in owners)

@@ -1,0 +1,74 @@
+"""Plays the disturbances of a trace that holds under the other assumptions of its test.
+
+A shrunk trace ends at its violation, and keeps only the slow durations that this needed. A change
+that merely postpones the violation, or that relies on a quick start, would pass its steps.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.variants.convergence import NotConverged
+from wavetank.search.assumptions.assumptions import (
+    DURATIONS,
+    LUCKIEST,
+    Assumptions,
+    AssumptionSpace,
+)
+from wavetank.search.assumptions.corners import MAX_CORNERS, further_corners
+from wavetank.stateful.execution.script_replay import (
+    run_script_on_new_machine,
+    script_replay_context,
+)
+from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
+from wavetank.stateful.options.assumptions import has_claims_to_vary
+
+
+def replay_in_each_corner(cls: Any, script: MachineScript) -> tuple[MachineFailure | None, str]:
+    """Return the first failure and what its run assumes, or None and what was covered."""
+    template = _new_machine(cls, script)._wavetank
+    template.clean_up()
+    if not has_claims_to_vary(cls, template.setup):
+        return None, ""
+    space = template.setup.assumptions
+    saved = script.start if isinstance(script.start, Assumptions) else LUCKIEST
+    corners = _corners(space, saved)
+    played = 0
+    for corner in corners[: 2 * MAX_CORNERS]:
+        varied = evolve(script, start=corner, fair_time=True, ends=True)
+        with suppress(NotConverged, InvalidScript):
+            machine = _new_machine(cls, varied)
+            failure, _ = run_script_on_new_machine(machine, varied, plays_out=True)
+            if failure is not None:
+                return failure, _describe(space, corner)
+            played += 1
+    return None, f"played out under {played} of {len(corners)} sets of assumptions"
+
+
+def _new_machine(cls: Any, script: MachineScript) -> Any:
+    with script_replay_context(script):
+        return cls()
+
+
+def _corners(space: AssumptionSpace, saved: Assumptions) -> list[Assumptions]:
+    """Return the corners, each with the saved placement and leaders unless it has its own."""
+    own = [saved] if DURATIONS in space.vary else []
+    corners = (
+        evolve(
+            each,
+            placement=each.placement or saved.placement,
+            leaders=each.leaders or saved.leaders,
+            slice=saved.slice,
+        )
+        for each in (*own, LUCKIEST, *space.alternatives(), *further_corners(space))
+    )
+    return list(dict.fromkeys(corners))
+
+
+def _describe(space: AssumptionSpace, corner: Assumptions) -> str:
+    placement = space.placement_under(corner)
+    places = Assumptions(placement=placement.label if placement else "", leaders=corner.leaders)
+    return ", ".join(filter(None, (space.describe_durations(corner), *places.words())))
