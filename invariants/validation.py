@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dis
 from collections.abc import Callable, Generator, Iterable
+from contextvars import ContextVar
 from functools import wraps
 from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction, signature, unwrap
 from traceback import extract_tb, walk_tb
@@ -17,6 +18,9 @@ R = TypeVar("R")
 
 MAX_EVIDENCE_MESSAGES = 10_000
 """Maximum number of messages per evaluation. An invariant that yields more is assumed to loop."""
+
+FAILED_ASSERTIONS: ContextVar[dict[str, AssertionError]] = ContextVar("failed_assertions")
+"""If a debugger sets it, it receives the last failed assertion of each invariant, by name."""
 
 
 class InvalidInvariantError(Exception):
@@ -118,6 +122,7 @@ def wrap_with_validation(
         except AssertionError as error:
             if _is_raised_by_wavetank(error, function):
                 raise
+            FAILED_ASSERTIONS.get({})[function.__name__] = error
             yield _assertion_message(error)
             return arguments[0] if is_monitor else None
         if not has_result and (value is False or (value and isinstance(value, str))):

@@ -166,6 +166,10 @@ def pytest_configure(config: pytest.Config) -> None:
         log_seconds()
         _job_settings(config)
     config.pluginmanager.register(SafeReports(config))
+    if config.getoption("usepdb", False):
+        from wavetank.plugin.debugger import UserFrames
+
+        config.pluginmanager.register(UserFrames())
     if not hasattr(config, "workerinput"):  # not a worker of pytest-xdist
         config.pluginmanager.register(PatchFile(config))
     configured = (*config.getini("tank_with"), *config.getini("tank_invariants"))
@@ -406,15 +410,6 @@ def pytest_runtest_makereport(
         setattr(report, FIXES_ATTRIBUTE, fixes)
     stop_if_interrupted(item, report)
     return report
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_exception_interact(node: pytest.Item | pytest.Collector, call: Any) -> None:
-    """Make ``--pdb`` stop in the user's code, if a check has failed inside wavetank."""
-    if node.config.getoption("usepdb", False) and "wavetank.stateful.base" in sys.modules:
-        from wavetank.plugin.violations import hide_inner_frames
-
-        hide_inner_frames(call.excinfo.value)
 
 
 def _group_by_assumptions(lines: list[str]) -> list[str]:

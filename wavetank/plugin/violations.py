@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator
-from traceback import walk_tb
 from typing import Any
 
 import pytest
@@ -63,20 +62,6 @@ def save_and_summarize(item: pytest.Item, trace: Trace) -> str:
     files = [f"  saved {os.path.relpath(path)}" for path in result.saved]
     files += [f"  {result.complaint}"] if result.complaint else []
     return "\n".join([f"{trace.invariant} fails; the full report follows", *cause, *files])
-
-
-def hide_inner_frames(error: BaseException) -> None:
-    """Let pytest's debugger skip wavetank's frames below the user's line. ``down`` enters them."""
-    from wavetank.stateful.support.user_source import is_users_module  # it imports Hypothesis
-
-    inner: list[Any] = []
-    for frame, _ in reversed(list(walk_tb(error.__traceback__))):
-        module = frame.f_globals.get("__name__", "")
-        if not module.startswith("wavetank."):
-            for each in inner if is_users_module(module) else ():
-                each.f_locals["__tracebackhide__"] = True
-            return
-        inner.append(frame)
 
 
 def _is_failed_check(error: BaseException) -> bool:

@@ -50,11 +50,16 @@ def script_replay_context(script: MachineScript) -> AbstractContextManager[None]
 
 def new_replay_machine(machine: M, script: MachineScript) -> M:
     """Return a new instance that Hypothesis does not drive, at the start of a script."""
+    return new_machine_from(machine._wavetank_factory, script)
+
+
+def new_machine_from(factory: Callable[[], M], script: MachineScript) -> M:
+    """Like :func:`new_replay_machine`, from a class or another function that makes instances."""
     reset_hypothesis_targets()
     with script_replay_context(script):
-        new = machine._wavetank_factory()
-    new._wavetank_factory = machine._wavetank_factory
-    return new
+        machine = factory()
+    machine._wavetank_factory = factory
+    return machine
 
 
 def new_machine_of_class(machine: type[M], start: Any = None) -> M:

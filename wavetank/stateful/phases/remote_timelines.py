@@ -30,7 +30,7 @@ from wavetank.stateful.workers.reports import PassReport
 def why_not_importable(machine: Any) -> str:
     """Return why another process cannot make instances like this one, or ""."""
     cls, factory = type(machine), machine._wavetank_factory
-    if getattr(factory, "func", None) is not cls or factory.args or factory.keywords:
+    if factory is not cls:
         return "its instances are made with arguments"
     with suppress(AttributeError, KeyError):
         if cls.__module__ != "__main__" and _find_class(cls.__module__, cls.__qualname__) is cls:

@@ -17,6 +17,7 @@ from types import FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, TypeAlias
 
 from wavetank.invariants.visibility import with_nested_code
+from wavetank.stateful.options.claims import ONE_LINE_CLAIM_ATTRIBUTE, Claim
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.support.user_source import is_users_module
 
@@ -81,10 +82,15 @@ def _parts_of(name: str, value: Any) -> Iterator[Input]:
 
 def _attributes_of(name: str, owner: object) -> Iterator[Input]:
     for key, value in getattr(owner, "__dict__", {}).items():
-        if type(value) is FunctionType:  # the first test of a class turns its claims into methods
-            value = vars(value).get("wavetank_declared", value)
-        if not key.startswith(_INTERNAL_PREFIXES):
+        if not key.startswith(_INTERNAL_PREFIXES) and not _may_be_claim(value):
             yield f"{name}.{key}", value
+
+
+def _may_be_claim(value: object) -> bool:
+    """The first test of a class turns its claims into methods, and sets inherited ones to None."""
+    if type(value) is FunctionType:
+        return ONE_LINE_CLAIM_ATTRIBUTE in vars(value)
+    return value is None or issubclass(type(value), Claim)
 
 
 def _named_by(function: FunctionType) -> Iterator[Input]:

@@ -60,8 +60,8 @@ from wavetank.report.terminal import format_explanation
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.script_replay import (
+    new_machine_from,
     run_script_on_new_machine,
-    script_replay_context,
 )
 from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
@@ -150,8 +150,7 @@ def _observe(failure: MachineFailure) -> tuple[tuple[Run[Any], Reads] | None, li
 def _repeat(failure: MachineFailure) -> MachineFailure | None:
     """Return the same failure on a new instance, or None if its run does not repeat."""
     with suppress(Exception, InvalidScript):
-        with script_replay_context(failure.script):
-            machine = (failure.factory or failure.machine)()
+        machine = new_machine_from(failure.factory or failure.machine, failure.script)
         again, _ = run_script_on_new_machine(machine, failure.script, is_regression_test=True)
         if again is not None and again.is_like(failure):
             return again

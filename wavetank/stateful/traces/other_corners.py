@@ -20,8 +20,8 @@ from wavetank.search.assumptions.assumptions import (
 )
 from wavetank.search.assumptions.corners import MAX_CORNERS, further_corners
 from wavetank.stateful.execution.script_replay import (
+    new_machine_from,
     run_script_on_new_machine,
-    script_replay_context,
 )
 from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
 from wavetank.stateful.options.assumptions import has_claims_to_vary
@@ -29,7 +29,7 @@ from wavetank.stateful.options.assumptions import has_claims_to_vary
 
 def replay_in_each_corner(cls: Any, script: MachineScript) -> tuple[MachineFailure | None, str]:
     """Return the first failure and what its run assumes, or None and what was covered."""
-    template = _new_machine(cls, script)._wavetank
+    template = new_machine_from(cls, script)._wavetank
     template.clean_up()
     if not has_claims_to_vary(cls, template.setup):
         return None, ""
@@ -40,17 +40,12 @@ def replay_in_each_corner(cls: Any, script: MachineScript) -> tuple[MachineFailu
     for corner in corners[: 2 * MAX_CORNERS]:
         varied = evolve(script, start=corner, fair_time=True, ends=True)
         with suppress(NotConverged, InvalidScript):
-            machine = _new_machine(cls, varied)
+            machine = new_machine_from(cls, varied)
             failure, _ = run_script_on_new_machine(machine, varied, plays_out=True)
             if failure is not None:
                 return failure, _describe(space, corner)
             played += 1
     return None, f"played out under {played} of {len(corners)} sets of assumptions"
-
-
-def _new_machine(cls: Any, script: MachineScript) -> Any:
-    with script_replay_context(script):
-        return cls()
 
 
 def _corners(space: AssumptionSpace, saved: Assumptions) -> list[Assumptions]:
