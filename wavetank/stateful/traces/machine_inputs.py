@@ -27,7 +27,14 @@ Input: TypeAlias = tuple[str, Any]
 MAX_INPUTS = 5_000
 """Limits the time for a class that reaches large data. The inputs nearest to it come first."""
 
-_INTERNAL_PREFIXES = ("_wavetank", "_hypothesis", "_abc_", "__annotat", "__slotnames__")
+_INTERNAL_PREFIXES = (
+    "_wavetank",
+    "_hypothesis",
+    "_test_case",
+    "_abc_",
+    "__annotat",
+    "__slotnames__",
+)
 """Attributes that running a machine adds to classes."""
 
 
