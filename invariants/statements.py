@@ -100,6 +100,23 @@ def facts_of(message: str) -> MessageFacts:
     return message.facts if isinstance(message, MessageWithFacts) else MessageFacts()
 
 
+class Overdue(NamedTuple):
+    """An invariant has been false for these ``seconds``, which is longer than its ``limit``."""
+
+    seconds: int
+    limit: int
+
+    def message(self) -> str:
+        """Return the message that says so, with this as its details."""
+        text = f"false for {self.seconds} s, and the limit is {self.limit} s"
+        return attach_facts(text, details=self)
+
+
+def with_facts_of_error(message: str, error: BaseException) -> str:
+    """Return the message with the facts of an exception's message."""
+    return copy_facts(message, error.args[0]) if error.args else message
+
+
 class Symptom(NamedTuple):
     """How an invariant is violated, without what varies between runs, such as names and counts.
 

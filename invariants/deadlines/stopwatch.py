@@ -20,6 +20,7 @@ from wavetank.invariants.evaluation import (
     unexcused_evidence,
 )
 from wavetank.invariants.invariant import Invariant, is_user_declared
+from wavetank.invariants.statements import Overdue
 from wavetank.model.interface import Action, Model
 from wavetank.model.values import frozen
 
@@ -110,7 +111,7 @@ class DeadlineTracker:
         seconds = timing.seconds + steady_seconds(before, evaluate, elapsed)
         if seconds <= self._limits[inv] or not unexcused_evidence(said := evaluate(before), ghosts):
             return []
-        return [*said, (inv, f"false for {seconds} s, and the limit is {self._limits[inv]} s")]
+        return [*said, (inv, Overdue(seconds, self._limits[inv]).message())]
 
     def _applies_to(self, state: Any) -> bool:
         return any(
@@ -164,8 +165,5 @@ class DeadlineTracker:
                 if elapsed:
                     monitors = monitors.set(inv.name, PendingViolation(timing.since, seconds))
                 if seconds > limit:
-                    evidence += [
-                        *own_evidence,
-                        (inv, f"false for {seconds} s, and the limit is {limit} s"),
-                    ]
+                    evidence += [*own_evidence, (inv, Overdue(seconds, limit).message())]
         return monitors

@@ -199,14 +199,14 @@ def _webhook_obstacle(
     trial = run_until_next_write(plane.store, cache, HandlerProgress(handler, plane.mint)).running
     if isinstance(trial, FinishedProgram) and webhook_named_in(str(trial.result.message)):
         text = f"{write} is rejected: {trial.result.message}"
-        return Obstacle(ObstacleKind.WEBHOOK, text)
+        return Obstacle(ObstacleKind.WEBHOOK, text, error=trial.result.message)
     if not is_timed(plane):
         return None
     seconds = admission_seconds(plane, cache, handler)
     if seconds < min(topology_of(plane).request_timeout, timeout):
         return None
     text = f"{write} times out, because its webhooks take {seconds} s"
-    return Obstacle(ObstacleKind.WEBHOOK, text)
+    return Obstacle(ObstacleKind.WEBHOOK, text, slow_kind=request.obj.kind)
 
 
 def event_obstacle(plane: ControlPlane, name: str) -> Obstacle | None:

@@ -123,7 +123,8 @@ class _Search:
         for choice in path.choices:
             nodes, found = (choice.node,) if choice.node else (), []
             if not choice.backends:
-                found.append(evolve(_failure(path, choice.reason, choice.message), nodes=nodes))
+                failure = _failure(path, choice.reason, choice.message)
+                found.append(evolve(failure, nodes=nodes, dropped_by=choice.dropped_by))
             for backend in choice.backends:
                 if backend not in results:
                     results[backend] = self._deliver(path, backend)

@@ -49,6 +49,7 @@ class Obstacle:
       fault, where there is one.
     - ``remedy``: what usually removes it, or "". Reports have their own for some kinds.
     - ``components``: the controllers that it stops, if it is an obstacle to reconciliation.
+    - ``error``, ``slow_kind``: the error of a webhook, or else the kind that webhooks delay.
     """
 
     kind: ObstacleKind
@@ -58,6 +59,8 @@ class Obstacle:
     member: MemberId | None = None
     remedy: str = ""
     components: tuple[str, ...] = ()
+    error: str = ""
+    slow_kind: str = ""
 
     def sentence(self) -> str:
         """Return the text, and the components that the obstacle stops."""

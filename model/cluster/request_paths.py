@@ -79,7 +79,7 @@ NOT_FOUND, NO_ENTRY, NO_ENDPOINTS = "not found", "no entry", "no endpoints"
 NODE_DOWN = "node down"
 ANY_ENTRY, SAME_ENTRY, SAME_BACKEND = "any entry", "same entry", "same backend"
 
-LATE_HEALTH_CHECKS = "the load balancer's health checks take"
+LATE_HEALTH_CHECKS = "health checks"
 
 _INTERNAL, _EXTERNAL = "internalTrafficPolicy", "externalTrafficPolicy"
 _ROUTING_KINDS = (Service.kind, EndpointSlice.kind)
@@ -90,13 +90,14 @@ _ANY_PORT = ServicePort(0)
 class Choice:
     """The ``backends`` among which a request is sent, from one entry ``node`` or from none ("").
 
-    ``reason`` and ``message`` describe the failure if there are no backends.
+    ``reason``, ``message`` and ``dropped_by`` describe the failure if there are no backends.
     """
 
     backends: tuple[Backend, ...] = ()
     node: NodeName = ""
     reason: str = NO_ENDPOINTS
     message: str = "no ready endpoints"
+    dropped_by: str = ""
 
 
 @frozen
@@ -231,16 +232,21 @@ class Router:
         if checks_local_endpoints(service):
             chains = {node: chain for node, chain in chains.items() if chain and chain.backends}
         choices = list(_choices(service, chains, _EXTERNAL, why))
+        if members and not chains:
+            choices = [evolve(each, dropped_by=_EXTERNAL) for each in choices]
         passed = plane.health_checks.get(key_of(service), FrozenMap())
-        late = f"{LATE_HEALTH_CHECKS} {most} s to notice"
+        late = f"the load balancer's health checks take {most} s to notice"
         for node in (each for each in self._load_balancer_members if each not in healthy):
             if node not in passed or plane.clock >= passed[node] + most:
                 continue
             if is_powered_off(plane, node):
-                choices.append(Choice((), node, NODE_DOWN, f"the node is down, and {late}"))
+                message = f"the node is down, and {late}"
+                choices.append(Choice((), node, NODE_DOWN, message, LATE_HEALTH_CHECKS))
             elif chain := self._chains(service, port, (node,), is_external=True).get(node):
                 message = f"the node has no endpoint left, and {late}"
-                choices.append(Choice(chain.backends, node, NO_ENDPOINTS, message))
+                choices.append(
+                    Choice(chain.backends, node, NO_ENDPOINTS, message, LATE_HEALTH_CHECKS)
+                )
         return tuple(choices)
 
     def _is_just_terminating(self, service: Service, node: NodeName, seconds: int) -> bool:
@@ -434,5 +440,7 @@ def _choices(
             message = f"no ready endpoint on the same node, and {policy} is Local"
         else:
             message = "no ready endpoints" + ("" if service.spec.selector else ", and no selector")
-        choices.append(Choice(chain.backends if chain else (), node, NO_ENDPOINTS, message))
+        dropped_by = policy if chain and chain.is_dropped else ""
+        backends = chain.backends if chain else ()
+        choices.append(Choice(backends, node, NO_ENDPOINTS, message, dropped_by))
     return tuple(choices) or (Choice(reason=NO_ENTRY, message=if_none),)

@@ -58,6 +58,8 @@ class FailingRequest:
     - ``message``: the reason in words.
     - ``pod``: the key of the pod that it is routed to, or "".
     - ``nodes``: the nodes whose kube-proxy routes it there; empty if the path bypasses kube-proxy.
+    - ``dropped_by``: ``internalTrafficPolicy`` or ``externalTrafficPolicy`` if that is ``Local``
+      and leaves it no endpoint, ``health checks`` if a load balancer's are late, or "".
     """
 
     path: str
@@ -67,6 +69,7 @@ class FailingRequest:
     message: str
     pod: ObjectKey = ""
     nodes: tuple[NodeName, ...] = ()
+    dropped_by: str = ""
 
     def __str__(self) -> str:
         service = f"Service {self.service}" + (f":{self.port}" if self.port else "")

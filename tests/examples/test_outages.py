@@ -7,6 +7,7 @@ import pytest
 
 from tests.docs.output import assert_documented
 from tests.docs.test_code_blocks import run
+from tests.examples.respelling import assert_same_cause_when_respelled
 from tests.support.paths import ROOT
 
 OUTAGES = sorted(ROOT.glob("examples/outages/*.py"))
@@ -28,6 +29,7 @@ def test_outage_fails_until_it_is_fixed(source, tmp_path):
         assert cause in "".join(output.splitlines(keepends=True)[:15])
     if name == "two_hosts":
         assert_documented(output)
+    assert_same_cause_when_respelled(tmp_path / source.name, output)
     code, output = run(f"patch -p0 < {name}.diff && {test}", tmp_path)
     assert code == 0, output
 

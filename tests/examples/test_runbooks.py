@@ -9,6 +9,7 @@ import pytest
 
 from tests.docs.output import assert_documented
 from tests.docs.test_code_blocks import run
+from tests.examples.respelling import assert_same_cause_when_respelled
 from tests.support.paths import ROOT
 
 FOLDER = ROOT / "examples" / "runbooks"
@@ -28,6 +29,7 @@ def test_runbook_fails_until_it_is_fixed(source, tmp_path):
     assert code == 1
     assert textwrap.indent(source.with_suffix(".txt").read_text(), "  ") in output
 
+    assert_same_cause_when_respelled(tmp_path / source.name, output)
     code, output = run(f"patch -p0 < {name}.diff && {test}", tmp_path)
     assert code == 0, output
     assert re.search(r"(?m)^  inside rules: all \d+ ", output), output

@@ -16,7 +16,8 @@ from wavetank.engine.question_conditions import Condition, Likelihood
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.services.outcome import FailingRequest
-from wavetank.report.explanation.failures import Explanation, explain_failing_request
+from wavetank.report.explanation.explanation import Explanation
+from wavetank.report.explanation.failures import explain_failing_request
 from wavetank.report.explanation.history import History
 from wavetank.search.assumptions.placement import Placement
 from wavetank.search.timelines.timeline import Timeline

@@ -60,7 +60,10 @@ class ApiCall:
             outcome = f"{received.response.code} after {received.at - self.sent} s{error}"
         text = f"{self._request.sentence()}, and gets {outcome}"
         ended = state.clock if received is None else received.at
-        report_failed_call(API_CALL, state, text, self._request.name, self.server, self.sent, ended)
+        message = "" if received is None else received.response.message
+        report_failed_call(
+            API_CALL, state, text, message, self._request.name, self.server, self.sent, ended
+        )
 
     @property
     def code(self) -> int | None:

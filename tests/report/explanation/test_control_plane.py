@@ -102,8 +102,7 @@ def fails(state):
 
 
 def has_quorum(state):
-    has_quorum = state is None
-    assert has_quorum
+    assert state.leader() == 0  # there is no such member
 
 
 def test_a_lost_quorum_is_the_cause_and_not_the_node(start):

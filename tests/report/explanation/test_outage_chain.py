@@ -51,7 +51,7 @@ def explain(cluster, function, play):
     with recording_reads(function) as reads, pytest.raises(AssertionError) as failure:
         play()
     reads.note_failure(failure.tb)
-    evidence = str(failure.value).splitlines()
+    evidence = failure.value.args
     found = explain_failure(cluster.current_run, reads, evidence)
     parts = parse_outage(found.outage)
     if parts and (overdue := re.search(r"false for (\d+) s", evidence[0])):

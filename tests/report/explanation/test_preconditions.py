@@ -12,7 +12,7 @@ from tests.report.explanation.scenarios import (
     workload,
 )
 from wavetank.model.cluster.failures import CrashNode
-from wavetank.report.explanation.failures import Explanation
+from wavetank.report.explanation.explanation import Explanation
 
 NODES = node("n1"), node("n2")
 TAINT = {"spec": {"taints": [{"key": "dedicated", "effect": "NoSchedule"}]}}

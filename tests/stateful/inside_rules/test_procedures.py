@@ -325,17 +325,17 @@ def test_a_short_poll_after_a_long_wait_is_no_endless_loop(base, tank_simulation
 @pytest.mark.parametrize(
     ("call_number", "calls"),
     [
-        (lambda n: ("run_for(1)", n), 1001),
-        (lambda n: ("run_for(100)", 100 * n), 51),
-        (lambda n: (f"run_for({2**n})", 2**n), 18),
-        (lambda n: (f"kubectl.delete('web-{n}')", 100 * n), 550),
-        (lambda n: (f"hosts.is_ready('cp{n // 40}')", 10 * n), None),
+        (lambda n: ((), n), 1001),
+        (lambda n: ((), 100 * n), 51),
+        (lambda n: ((), 2**n), 18),
+        (lambda n: ((f"web-{n}",), 100 * n), 550),
+        (lambda n: ((f"cp{n // 40}",), 10 * n), None),
     ],
 )
 def test_only_repetitions_without_a_new_target_are_an_endless_loop(call_number, calls):
     loops = LoopDetector(RuleOptions(is_procedure=True))
     made = enumerate(map(call_number, range(2000)), 1)
-    assert next((n for n, (name, at) in made if loops.note_call(name, (), at)), None) == calls
+    assert next((n for n, (names, at) in made if loops.note_call(names, (), at)), None) == calls
 
 
 def test_a_generator_is_no_procedure():

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import ast
-import linecache
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import lru_cache, wraps
 from inspect import unwrap
+from itertools import islice
 from traceback import walk_tb
-from types import FrameType, TracebackType
+from types import CodeType, FrameType, TracebackType
 from typing import Any, NamedTuple
 
+from wavetank.core.traces.check_inputs import CheckInputs, is_users_code
+from wavetank.core.traces.source_tree import source_tree_of
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.meta import key_of
@@ -38,7 +40,7 @@ WRITES_SUCCEED = "writes_succeed"
 CONTROLLERS_RECONCILE = "controllers_reconcile"
 NO_LOST_WRITE = "no_acknowledged_write_is_lost"
 CONTROL_PLANE_CLAIMS = (WRITES_SUCCEED, CONTROLLERS_RECONCILE, NO_LOST_WRITE)
-"""One of these that is false records a query of its own name, with its message as the argument."""
+"""One of these that is false records a query of its own name, with a headline as the argument."""
 
 FAILED_CALLS = (
     FAILED_WAIT,
@@ -67,6 +69,10 @@ class Query(NamedTuple):
     args: tuple[Any, ...]
     options: Mapping[str, Any]
     result: Any
+
+    def results(self) -> tuple[Any, ...]:
+        """Return the result as a tuple."""
+        return self.result if isinstance(self.result, tuple) else (self.result,)
 
     def subject(self) -> Any:
         """Return the workload or Service that was asked about, or None."""
@@ -156,14 +162,40 @@ def _watched(name: str) -> Callable[..., Any]:
     return notify
 
 
+class Site(NamedTuple):
+    """The position of a call in some code."""
+
+    code: CodeType
+    line: int
+    column: int
+
+    @property
+    def statement(self) -> Any:
+        """The statement that makes the call, or None if the source is unknown."""
+        return source_tree_of(self.code).statements.get(self.line)
+
+    @property
+    def is_in_message(self) -> bool:
+        """Whether the call only serves the message of an ``assert`` or a ``raise``."""
+        message = getattr(self.statement, "msg", None) or getattr(self.statement, "exc", None)
+        return message is not None and self[1:] >= (message.lineno, message.col_offset)
+
+
+@lru_cache(maxsize=1024)
+def _site_at(code: CodeType, _file: str, offset: int) -> Site:
+    """The file is part of the cache's key, because code of different files can be equal."""
+    line, _, column, _ = next(islice(code.co_positions(), offset // 2, None))
+    return Site(code, line or 0, column or 0)
+
+
 class Read(NamedTuple):
-    """A query that a check may have repeated, made while the check was at ``line``.
+    """A query that a check may have repeated. ``sites`` lead from the check through its helpers.
 
     ``latest`` is its last call, and ``lowest`` the last of those that returned the fewest objects,
     or in which a request failed.
     """
 
-    line: int
+    sites: tuple[Site, ...]
     latest: Query
     lowest: Query
 
@@ -174,7 +206,7 @@ class Reads:
     def __init__(self, function: str) -> None:
         self._function = function
         self._call: FrameType | None = None
-        self._failed_line = 0
+        self._failed_lines: list[tuple[FrameType, int]] = []
         self.last_state: Any = None
         self._reads: dict[tuple[object, ...], Read] = {}
 
@@ -186,75 +218,99 @@ class Reads:
 
         Return the depth of the call in the traceback, or -1 if the error did not pass through it.
         """
-        for depth, (frame, line) in enumerate(walk_tb(traceback)):
-            if frame is self._call:
-                self._failed_line = line
-                return depth
-        for frame, line in walk_tb(traceback) if self._call is None else ():
-            if frame.f_code.co_name == self._function:  # it has made no query
-                self._call = frame
-                self._failed_line = line
-        return -1
+        lines = list(walk_tb(traceback))
+        frames = [frame for frame, _ in lines]
+        has_queried = self._call is not None
+        self._call = self._call or self._call_among(frames)
+        if self._call is None or self._call not in frames:
+            return -1
+        depth = frames.index(self._call)
+        helpers = (each for each in lines[depth + 1 :] if is_users_code(each[0].f_globals))
+        self._failed_lines = [lines[depth], *helpers]
+        return depth if has_queried else -1
 
     def behind_last_statement(self) -> tuple[list[Read], list[Read]]:
-        """Return the queries of the statement that ended the call, and those of earlier ones.
+        """Return the queries that flow into the statement that ended the call, and the others.
 
-        Queries of earlier states are left out, and so are those of an ``assert`` that passed, and
-        waits and rejected calls whose result was discarded.
+        Queries of earlier states are left out, and so are those of a message, of an ``assert`` that
+        passed, and waits and rejected calls whose result was discarded.
         """
-        statements, last_line = self._source()
+        inputs = self.inputs()
+        asserted = CheckInputs()
+        ended = dict(self._last_statements())
+        for frame, last in ended.items():
+            tree = source_tree_of(frame.f_code)
+            for each in tree.nodes_in(tree.function_around(last), ast.Assert):
+                asserted.add_statement(frame, each)
+        codes = {frame.f_code for frame in ended}
         own, earlier = [], []
-        for read in (each for each in self if each.latest.state is self.last_state):
-            statement = statements.get(read.line)
+        for read in self:
+            if read.latest.state is not self.last_state or any(e.is_in_message for e in read.sites):
+                continue
+            statements = [each.statement for each in read.sites if each.code in codes]
+            last = statements[-1] if statements else None
             is_outcome = read.latest.name in (FAILED_WAIT, REJECTED_CALL, FAILED_ETCD_CALL)
-            if read.line == last_line or (statement and statement is statements.get(last_line)):
+            if is_outcome and isinstance(last, ast.Expr) and last not in ended.values():
+                continue
+            if statements and inputs.statements.issuperset(statements):
                 own.append(read)
-            elif not isinstance(statement, ast.Assert | ast.Expr if is_outcome else ast.Assert):
+            elif last not in asserted.statements:
                 earlier.append(read)
-        return own, earlier
+        return sorted(own, key=lambda each: _rank(each.latest, inputs.strings)), earlier
 
-    def last_statement_words(self) -> set[str]:
-        """Return the names, attributes and strings in the statement that ended the call.
+    def inputs(self) -> CheckInputs:
+        """Return what flows into the statement that ended the call."""
+        inputs = CheckInputs()
+        for frame, statement in self._last_statements():
+            inputs.add_statement(frame, statement)
+        return inputs
 
-        The message of an ``assert`` is left out.
-        """
-        statements, last_line = self._source()
-        statement = statements.get(last_line)
-        code = statement.test if isinstance(statement, ast.Assert) else statement
-        values = (
-            getattr(node, field, None)
-            for node in (ast.walk(code) if code else ())
-            for field in ("id", "attr", "value")
+    def is_checked_in_loop(self) -> bool:
+        """Return whether the last statement is in a loop, and so has accepted earlier results."""
+        return any(
+            isinstance(each, ast.For | ast.While)
+            for frame, statement in self._last_statements()
+            for each in source_tree_of(frame.f_code).ancestors(statement)
         )
-        return {each for each in values if isinstance(each, str)}
 
-    def _source(self) -> tuple[dict[int, ast.stmt], int]:
-        """Return the statements of the function's file by line, and the line that ended it."""
-        if self._call is None:
-            return {}, 0
-        source = "".join(linecache.getlines(self._call.f_code.co_filename))
-        return _simple_statements(source), self._failed_line or self._call.f_lineno
+    def _last_statements(self) -> Iterator[tuple[FrameType, Any]]:
+        """Yield the statement that ended the call, and those that ended its helpers."""
+        if self._call is not None:
+            for frame, line in self._failed_lines or [(self._call, self._call.f_lineno)]:
+                if statement := source_tree_of(frame.f_code).statements.get(line):
+                    yield frame, statement
+
+    def _call_among(self, frames: Sequence[FrameType]) -> FrameType | None:
+        """Return the function's frame, given the outermost first. A helper may have its name."""
+        named = [each for each in frames if each.f_code.co_name == self._function]
+        users = (each for each in named if is_users_code(each.f_globals))
+        return next(users, named[-1]) if named else None
 
     def record(self, query: Query, caller: FrameType) -> None:
         """Keep a query if the function made it, and not the simulator that the function drives."""
+        frames: list[FrameType] = []
         frame: FrameType | None = caller
-        while frame is not None and frame.f_code.co_name != self._function:
-            if frame.f_globals.get("__name__", "").startswith(_SIMULATOR_MODULES):
-                return
-            frame = frame.f_back
-        if frame is None:
+        while frame and not frame.f_globals.get("__name__", "").startswith(_SIMULATOR_MODULES):
+            frames.insert(0, frame)
+            frame = None if frame is self._call else frame.f_back
+        if (frame := self._call_among(frames)) is None:
             return
         if frame is not self._call:
             self._call, self._reads = frame, {}
+        sites = tuple(
+            _site_at(each.f_code, each.f_code.co_filename, each.f_lasti)
+            for each in frames[frames.index(frame) :]
+            if each is frame or is_users_code(each.f_globals)
+        )
         if query.name in FAILED_CALLS and control_plane_of(query.state) is self.last_state:
             query = query._replace(state=self.last_state)
         self.last_state = query.state
         arguments = map(_identify, (*query.args, *query.options.values()))
-        key = (frame.f_lineno, query.name, *arguments)
+        key = (sites, query.name, *arguments)
         earlier = self._reads.pop(key, None)
         is_lowest = earlier is None or _size(query) <= _size(earlier.lowest)
         lowest = query if earlier is None or is_lowest else earlier.lowest
-        self._reads[key] = Read(frame.f_lineno, query, lowest)
+        self._reads[key] = Read(sites, query, lowest)
         if len(self._reads) > MAX_OBJECTS_READ:
             del self._reads[next(iter(self._reads))]
 
@@ -291,19 +347,10 @@ def recording_reads(function: str) -> Iterator[Reads]:
         yield reads
 
 
-@lru_cache(maxsize=8)
-def _simple_statements(source: str) -> dict[int, ast.stmt]:
-    """Return the last statement without a body that covers each line of a source file."""
-    try:
-        nodes = ast.walk(ast.parse(source))
-    except (SyntaxError, ValueError, RecursionError):
-        return {}
-    return {
-        line: node
-        for node in nodes
-        if isinstance(node, ast.stmt) and not hasattr(node, "body")
-        for line in range(node.lineno, (node.end_lineno or node.lineno) + 1)
-    }
+def _rank(query: Query, strings: list[str]) -> int:
+    """Order queries as a statement names their subjects, whichever of them was made first."""
+    named = (strings.index(each) for each in query.args if each in strings)
+    return max(named, default=len(strings))
 
 
 def _identify(argument: Any) -> object:
@@ -330,7 +377,7 @@ def _objects_read(query: Query) -> Iterator[Any]:
         for key in dict.fromkeys(keys):
             yield from _service_and_backends(state, state.get("Service", key))
     elif subject is None:
-        yield from query.result if isinstance(query.result, tuple) else filter(None, [query.result])
+        yield from filter(None, query.results())
     elif query.name in WORKLOAD_QUERIES:
         yield from (subject, *state.pods_of(subject))
     else:

@@ -93,8 +93,8 @@ def _find_blockers(history: History, cause: Cause) -> Iterator[Cause]:
     elif cause.kind is CauseKind.REJECTED:
         yield from _with_growth(history, _explain_full_quota(plane, cause))
     elif pod and cause.kind is CauseKind.UNSCHEDULABLE:
-        yield from _explain_taken_nodes(history, pod, cause.text)
-    elif pod and cause.kind is CauseKind.WAITING and "still holds it" in cause.text:
+        yield from _explain_taken_nodes(history, pod, cause.message)
+    elif pod and cause.kind is CauseKind.WAITING and cause.volume_holder:
         yield from _explain_volume_users(plane, pod)
 
 
@@ -164,7 +164,7 @@ def _explain_volume_users(plane: ControlPlane, pod: Pod) -> Iterator[Cause]:
 
 def _explain_full_quota(plane: ControlPlane, cause: Cause) -> Iterator[Cause]:
     """Yield the other workload that uses the most of the first entry that a request exceeds."""
-    found = re.search(r"exceeded quota: .*?requested: ([^=]+)=", cause.text)
+    found = re.search(r"exceeded quota: .*?requested: ([^=]+)=", cause.message)
     quota = object_named(plane, cause.about)
     if found is None or quota is None:
         return
@@ -215,7 +215,7 @@ def _find_preconditions(history: History, cause: Cause) -> Iterator[Action]:
     plane = history.plane
     found: list[Action | None] = []
     pod = plane.stored_object(Pod.kind, cause.pod) if cause.pod else None
-    if missing := _MISSING_OBJECT.search(cause.text):
+    if missing := _MISSING_OBJECT.search(cause.message):
         found.append(_deletion_of(history, missing[1], missing[2]))
     elif pod and cause.kind is CauseKind.UNSCHEDULABLE:
         nodes = (

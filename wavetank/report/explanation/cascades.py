@@ -17,7 +17,6 @@ from wavetank.report.explanation.causes import (
     Cause,
     CauseKind,
     object_named,
-    seen_later,
     workload_of,
 )
 from wavetank.report.explanation.containers import sandbox_of
@@ -83,7 +82,7 @@ def _behind_need(history: History, cause: Cause, seen: frozenset[str]) -> Iterat
         names = [workload_of(history.plane, needed)]
         causes = explain_workload(then, names[0])
     elapsed = history.plane.clock - then.plane.clock
-    causes = tuple(_with_present_start(history, e, elapsed) for e in seen_later(elapsed, causes))
+    causes = tuple(_with_present_start(history, e, elapsed) for e in causes)
     if not seen.isdisjoint(names):
         text = f"the start waits for itself: {cause.needs} cannot answer until that probe passes"
         yield Cause(
@@ -100,7 +99,7 @@ def _with_present_start(history: History, cause: Cause, elapsed: int) -> Cause:
     if cause.kind is not CauseKind.STARTING or not elapsed:
         return cause
     present = (e for e in explain_workload(history, cause.workload) if e.identity == cause.identity)
-    return next(present, evolve(cause, text=f"{elapsed:,} s ago: {cause.text}"))
+    return next(present, evolve(cause, text=f"{elapsed + history.elapsed:,} s ago: {cause.text}"))
 
 
 def _behind_overload(history: History, cause: Cause, seen: frozenset[str]) -> Iterator[Cause]:
@@ -127,7 +126,7 @@ def _behind_overload(history: History, cause: Cause, seen: frozenset[str]) -> It
         trigger = (then if index is None else then.until(index)).last_disturbance(bool)
         first = [evolve(each, trigger=trigger) for each in first]
     yield from first
-    yield from seen_later(history.plane.clock - then.plane.clock, with_cascade(then, lost, seen))
+    yield from with_cascade(then, lost, seen)
     yield from explain_inactive_autoscaler(then.plane, workload)
 
 
@@ -155,7 +154,7 @@ def _onset(
                 onset = history.until(index)
             elif is_well(step.after):
                 break
-    return onset
+    return onset.seen_from(history)
 
 
 def _unreachable(history: History, cause: Cause) -> Iterator[Cause]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Any
@@ -126,6 +125,8 @@ class Cause:
     - ``advice``: a change that it calls for and that no remedy makes, such as more nodes, or "".
     - ``seconds``: how long a container has been starting.
     - ``shortage``, ``needs``: the overload of the pod, and the key of a Service that a probe lacks.
+    - ``message``: what the scheduler, the API server or the kubelet says, in Kubernetes' words.
+    - ``volume_holder``: the other node that has a volume for which the pod waits, or "".
     - ``details``: the causes in other objects that are behind this one, such as a neighbour's.
     - ``preconditions``: the other disturbances that it needs, such as the cordon of another node.
     """
@@ -142,6 +143,8 @@ class Cause:
     seconds: int = 0
     shortage: CpuShortage | None = None
     needs: str = ""
+    message: str = ""
+    volume_holder: str = ""
     details: tuple[Cause, ...] = ()
     preconditions: tuple[Action, ...] = ()
 
@@ -243,15 +246,6 @@ def control_plane_causes(
     """Return a cause that concerns no one workload, once for each of its triggers."""
     known: Sequence[Action | None] = [each for each in triggers if each is not None]
     return [Cause(kind=kind, text=text, advice=advice, trigger=each) for each in known or [None]]
-
-
-def seen_later(elapsed: int, causes: Sequence[Cause]) -> tuple[Cause, ...]:
-    """Return the causes of a state ``elapsed`` seconds ago, with ``20 s ago`` counted from now."""
-
-    def shift(match: re.Match[str]) -> str:
-        return f"{int(match[1].replace(',', '')) + elapsed:,} s ago"
-
-    return tuple(evolve(e, text=re.sub(r"(\d[\d,]*) s ago", shift, e.text)) for e in causes)
 
 
 def is_in_control_plane(causes: Sequence[Cause]) -> bool:

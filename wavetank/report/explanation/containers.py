@@ -103,8 +103,9 @@ class _ContainerExplainer:
         run = self._run
         if run.held_up_by:
             field = "image" if "Image" in run.held_up_by.partition(":")[0] else ""
-            text = f"cannot start: {run.held_up_by}{self._volume_holder()}"
-            cause = self._cause(CauseKind.WAITING, text, field)
+            holder, clause = self._volume_holder()
+            cause = self._cause(CauseKind.WAITING, f"cannot start: {run.held_up_by}{clause}", field)
+            cause = evolve(cause, message=run.held_up_by, volume_holder=holder)
             return evolve(cause, advice="an image that can be pulled") if field else cause
         if run.stopped_for:
             return self._failed_probe(run.stopped_for, run)
@@ -130,8 +131,8 @@ class _ContainerExplainer:
             return self._cause(CauseKind.NO_QUORUM, text)
         return self._running()
 
-    def _volume_holder(self) -> str:
-        """Name the other node that has the single-node volume for which the pod waits."""
+    def _volume_holder(self) -> tuple[str, str]:
+        """Return the other node that has the pod's single-node volume, and a clause about it."""
         plane, words = self._history.plane, self._run.held_up_by.split()
         for node in plane.stored_objects("Node"):
             name = node.metadata.name
@@ -143,8 +144,8 @@ class _ContainerExplainer:
                         "StorageClass", volume.spec.storage_class_name
                     )
                     assumed = _ASSUMED_ATTACHMENT if any(map(is_placeholder, (volume, of))) else ""
-                    return f"; node {name}{state} still holds it{assumed}"
-        return ""
+                    return name, f"; node {name}{state} still holds it{assumed}"
+        return "", ""
 
     def _bad_image(self) -> Cause:
         images = (each.image for each in (*self._pod.spec.containers, self._container))
@@ -178,8 +179,9 @@ class _ContainerExplainer:
             return self._cause(
                 CauseKind.STARTING, "is in its postStart hook", "lifecycle.postStart"
             )
+        started = f"started {age + self._history.elapsed} s ago"
         if age < behaviour.responds_after:
-            needs = f"it started {age} s ago and needs {behaviour.responds_after} s"
+            needs = f"it {started} and needs {behaviour.responds_after} s"
             if run.ready and probe and probe.rest.get("tcpSocket"):
                 text = f"passes its tcpSocket readiness probe before it serves: {needs}"
                 return self._cause(CauseKind.NO_READINESS_PROBE, text, "readinessProbe")
@@ -195,7 +197,7 @@ class _ContainerExplainer:
         if awaited is None or run.behaviour is None:
             return self._cause(CauseKind.STARTING, "has started, but is not Ready yet")
         text = (
-            f"started {age} s ago and waits for its {name} probe: initialDelaySeconds "
+            f"{started} and waits for its {name} probe: initialDelaySeconds "
             f"{awaited.initial_delay_seconds}, periodSeconds {awaited.period_seconds}"
         )
         return self._cause(CauseKind.STARTING, text, f"{name}Probe")

@@ -6,7 +6,6 @@ explains a failed check is decided in ``outages``.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from functools import partial
 
@@ -30,7 +29,7 @@ from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.explanation.causes import Cause, CauseKind, control_plane_causes
-from wavetank.report.explanation.history import History
+from wavetank.report.explanation.history import History, names_in
 from wavetank.report.explanation.webhooks import explain_blocked_lease
 from wavetank.report.model_views.hosts import describe_host
 from wavetank.report.model_views.kube_lanes import is_kubelet
@@ -71,7 +70,7 @@ def by_importance(components: Sequence[str]) -> tuple[str, ...]:
 def explain_by_sentence(history: History, obstacle: Obstacle) -> list[Cause]:
     """Return an obstacle as a cause, in its own words and with its own remedy."""
     text = describe_obstacle(history.plane, obstacle)
-    trigger = _last_disturbance_of(history, obstacle.text, obstacle.server, obstacle.host)
+    trigger = _last_disturbance_of(history, obstacle.server, obstacle.host)
     trigger = trigger or history.last_disturbance(bool)
     return control_plane_causes(CauseKind.OBSTACLE, text, obstacle.remedy, trigger)
 
@@ -97,19 +96,11 @@ def _describe_dropped_servers(plane: ControlPlane, servers: Sequence[str]) -> st
     return f"{subject} not yet back in the balancer's rotation"
 
 
-def _last_disturbance_of(history: History, text: str, *names: str) -> Action | None:
-    """Return the latest disturbance of these API servers or hosts, or of any that a text names.
-
-    For ``node n1 cannot reach api-2``, that may be ``API server api-2 crashes``.
-    """
+def _last_disturbance_of(history: History, server: str, host: str = "") -> Action | None:
+    """Return the latest disturbance of an API server, of its host, or of another ``host``."""
     plane = history.plane
-    mentioned = _words(text) & {*plane.servers, *plane.machines}
-    wanted = {*names, *mentioned, *map(plane.host_of, mentioned & plane.servers.keys())}
-    return history.last_disturbance(lambda each: wanted & _words(each.sentence()))
-
-
-def _words(text: str) -> set[str]:
-    return set(re.findall(r"\w[\w.-]*\w|\w", text))
+    wanted = {server, host, plane.host_of(server) if server in plane.servers else ""} - {""}
+    return history.last_disturbance(lambda each: wanted & names_in(each))
 
 
 def _unusual_obstacle(plane: ControlPlane, server: str) -> Obstacle | None:

@@ -31,11 +31,10 @@ from wavetank.report.explanation.lost_writes import (
     explain_rollback,
 )
 from wavetank.report.explanation.outages import (
-    asks_about_etcd_leader,
-    asks_about_leases,
     components_named_by,
     explain_latest_stall,
 )
+from wavetank.report.explanation.topics import Question, Topic
 from wavetank.report.explanation.webhooks import explain_blocking_webhook
 
 
@@ -45,8 +44,8 @@ def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
     There are no causes for another query, or if the control plane is not responsible.
     """
     if query.name in (WRITES_SUCCEED, CONTROLLERS_RECONCILE, NO_LOST_WRITE):
-        (message,) = query.args
-        return message.partition(":")[0], _explain_claim(history, query.name)
+        (headline,) = query.args
+        return headline, _explain_claim(history, query.name)
     if query.name == FAILED_ETCD_CALL:
         from wavetank.report.explanation.etcd import explain_etcd_error  # slow to import
 
@@ -58,8 +57,8 @@ def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
         text, host = query.args
         return text, explain_unready_host(history, host)
     if query.name == API_CALL:
-        text, name, server, sent, ended = query.args
-        causes = explain_blocking_webhook(history, text)
+        text, error, name, server, sent, ended = query.args
+        causes = explain_blocking_webhook(history, error)
         causes = causes or _explain_slow_call(history, server, sent, ended)
         return text, causes or explain_restore(history, {name})
     if query.name == REJECTED_CALL and history.plane.infrastructure is not None:
@@ -135,13 +134,13 @@ def _with_advice_to_retry(plane: ControlPlane, cause: Cause) -> Cause:
     return evolve(cause, advice=f"{retry}; or {cause.advice}" if cause.advice else retry)
 
 
-def explain_failover(history: History, words: set[str]) -> list[Cause]:
-    """Return the latest change of a Lease's holder or of etcd's leader, if these words ask that."""
+def explain_failover(history: History, question: Question) -> list[Cause]:
+    """Return the latest change of a Lease's holder or of etcd's leader, if a check asks that."""
     if history.plane.infrastructure is None:
         return []
-    if asks_about_leases(words):
-        return explain_latest_stall(history, prefixes=components_named_by(history.plane, words))
-    if history.plane.etcd is None or not asks_about_etcd_leader(words):
+    if question.is_about(Topic.LEASES):
+        return explain_latest_stall(history, prefixes=components_named_by(history.plane, question))
+    if history.plane.etcd is None or not question.is_about(Topic.ETCD_LEADER):
         return []
     from wavetank.report.explanation.etcd import explain_last_election  # slow to import
 

@@ -6,13 +6,11 @@ that the failing statement read, one without any pod up, or else the last one th
 
 from __future__ import annotations
 
-import re
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Anomaly, Defect
@@ -46,10 +44,7 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.control_plane_health import is_outage_response
 from wavetank.model.cluster.failing_requests import DENIED
-from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.restore import RestoreEtcd
-from wavetank.model.cluster.users import Drain
-from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Called, Continued, FailingRequest, Requested
 from wavetank.report.explanation.autoscalers import explain_inactive_autoscaler
 from wavetank.report.explanation.blockers import with_blockers
@@ -60,7 +55,6 @@ from wavetank.report.explanation.causes import (
     CauseKind,
     control_plane_causes,
     display_name,
-    is_in_control_plane,
     object_named,
     pod_cause,
     workload_of,
@@ -73,8 +67,9 @@ from wavetank.report.explanation.earlier_events import (
     explain_past_obstacles,
     surviving_disturbances,
 )
+from wavetank.report.explanation.explanation import Explanation
 from wavetank.report.explanation.history import History
-from wavetank.report.explanation.lost_writes import explain_lost_write, explain_restore
+from wavetank.report.explanation.lost_writes import explain_lost_write, explain_restore, has_lost
 from wavetank.report.explanation.outages import (
     explain_latest_stall,
     with_outage,
@@ -86,6 +81,7 @@ from wavetank.report.explanation.services import (
     explain_service,
     workloads_behind,
 )
+from wavetank.report.explanation.topics import Question, Topic
 from wavetank.report.explanation.workloads import (
     desired_pods,
     explain_workload,
@@ -94,13 +90,6 @@ from wavetank.report.explanation.workloads import (
 )
 from wavetank.report.relevance import EvidenceMatcher
 
-MAX_LINES = 5
-"""The most lines for the headline, the main causes and their triggers."""
-
-MAX_DETAILS = 3
-MAX_EFFECTS = 3
-MAX_TRIGGERS = 6
-MAX_LINE_LENGTH = 300
 MAX_SUBJECTS = 50
 
 _AVAILABILITY_QUERIES = ("serving_pods", "ready_pods", "serving_endpoints", "ready_endpoints")
@@ -119,138 +108,9 @@ _SIDE_EFFECTS_OF_DRAIN = (
 )
 """These say why other pods have left, and not why a drain is blocked."""
 
-_REFUSALS = {CauseKind.EVICTION_REFUSED, CauseKind.UNREADY_EVICTION_REFUSED, CauseKind.REJECTED}
-"""One of these gets a line even if it is not among the main causes, since it names an object."""
-
-_CONTROL_PLANE_WORD = re.compile(
-    r"leader|election|holder|(^|_)lease|quorum|reconcil|api_server|alarm|^term$", re.IGNORECASE
-)
-"""A statement with such a word asks whether the control plane works."""
-
-_REVISION_WORD = re.compile(r"revision|resource_version|cache")
-
-_STATUS_WORDS = frozenset({"status", "ready", "conditions", "taints", "deletion_timestamp"})
-"""A statement with one of these words reads what controllers write."""
-
-_COUNTING_WORDS = frozenset({"len", "sum", "replicas", "status"})
-"""A statement with one of these words may depend on how many pods there are, or are up."""
-
-_RESTART_WORD = re.compile(r"restart_?count|restarts|^last_state$", re.IGNORECASE)
-"""A statement with such a word asks whether containers were restarted, and not if they are up."""
-
 _AVAILABILITY_MODULE = "wavetank.invariants.full.availability"
 
 _POLICY_ADVICE = "a NetworkPolicy rule that allows this traffic"
-
-_NAMED_TRIGGERS = {CauseKind.EVICTED: Drain, CauseKind.NODE_DOWN: CrashNode}
-"""The trigger that the text of a kind of cause implies."""
-
-
-@frozen
-class Explanation:
-    """What a failed check saw, as a ``headline``, and its ``causes``, the main one first.
-
-    - ``advice``: like that of a cause, for a headline that says the cause itself.
-    - ``past``: the obstacles that have passed, but have prolonged the failure.
-    - ``outage``: the lines that divide a missed deadline into its parts.
-    """
-
-    headline: str
-    causes: tuple[Cause, ...] = ()
-    advice: str = ""
-    past: tuple[Cause, ...] = ()
-    outage: tuple[str, ...] = ()
-
-    def lines(
-        self,
-        disturbances: Sequence[Sequence[Action]] = (),
-        describe: Callable[[Action], str] = lambda action: "",
-    ) -> tuple[str, ...]:
-        """Return the headline, the main causes with their details, and what triggered them.
-
-        A group of ``disturbances`` that has triggered no cause gets the line that ``describe``
-        returns for one of them. A cause in the control plane ends with its usual remedy, since no
-        fix is searched for that.
-        """
-        rows = list(self._rows())
-        lines = [self.headline, *(text for _, text in rows)]
-        named = {cause.trigger for cause, _ in rows if _names_its_trigger(cause)}
-        causes = (*self.causes, *self.past, *(cause for cause, _ in rows))
-        triggers = [each.trigger for each in causes if each.trigger is not None]
-        unexplained = [tuple(group) for group in disturbances if set(triggers).isdisjoint(group)]
-        for index, group in enumerate(dict.fromkeys(unexplained)):
-            if index < MAX_EFFECTS and (effect := next(filter(None, map(describe, group)), "")):
-                lines.append(effect)
-                named.update(group)
-            elif len(set(group)) == 1:  # of several operations, any one may be harmless
-                triggers.append(group[0])
-        triggers += (action for each in causes for action in each.preconditions)
-        counts = Counter(action for group in disturbances for action in set(group))
-        sentences = [_with_count(e.sentence(), counts[e]) for e in triggers if e not in named]
-        if sentences := [*dict.fromkeys(sentences)]:
-            lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")
-        if remedy := self._remedy():
-            lines.append(f"usual remedy: {remedy}")
-        return tuple(re.sub(r"(?<=\S)\s+", " ", each).rstrip() for each in lines)
-
-    def _main_causes(self) -> list[Cause]:
-        details = {detail for each in self.causes for detail in each.details}
-        return [each for each in self.causes if each not in details]
-
-    def _rows(self) -> Iterator[tuple[Cause, str]]:
-        """Yield each cause that gets a line, with that line."""
-        causes = self._main_causes()
-        named = {each.trigger for each in causes if _names_its_trigger(each)}
-        has_trigger_line = any(each.trigger not in (None, *named) for each in causes)
-        room = MAX_LINES - (2 if has_trigger_line else 1)
-        rows = _merge_alike(causes, by_text=True)
-        if len(rows) > room:
-            rows = _merge_alike(causes, by_text=False)
-        slow = next((each for each in causes if each.seconds), None)
-        if slow and any(text.startswith(slow.text) for _, text in rows[room:]):
-            # It says why the outage lasts, and has no line of its own.
-            rows[0] = (rows[0][0], f"{rows[0][1]}; {slow}")
-        kinds = {cause.kind for cause, _ in rows[:room]}
-        refusals = [row for row in rows[room:] if row[0].kind in _REFUSALS - kinds]
-        for cause, text in (*rows[:room], *refusals[:1], *_merge_alike(self.past, by_text=True)):
-            yield cause, text
-            details = _merge_alike(cause.details, by_text=False)[:MAX_DETAILS]
-            yield from ((detail, f"  {line}") for detail, line in details)
-
-    def _remedy(self) -> str:
-        """Return the usual remedy for a cause in the control plane, or ""."""
-        remedies = [each.advice for each in (*self.past, *self._main_causes()) if each.advice]
-        return remedies[-1] if remedies and is_in_control_plane(self.causes) else ""
-
-
-def _with_count(sentence: str, count: int) -> str:
-    return f"{sentence}, {count} times" if count > 1 else sentence
-
-
-def _names_its_trigger(cause: Cause) -> bool:
-    return isinstance(cause.trigger, _NAMED_TRIGGERS.get(cause.kind, ()))
-
-
-def _merge_alike(causes: Iterable[Cause], *, by_text: bool) -> list[tuple[Cause, str]]:
-    """Return each cause with its line, in which pods with the same cause follow the first."""
-    groups: dict[object, list[Cause]] = {}
-    for each in causes:
-        text = each.text.replace(_pod_name(each), "") if each.pod else each.text
-        is_about_pod = each.pod and _pod_name(each) in each.text.split()
-        key = (each.kind, each.about, each.field, text if by_text or not is_about_pod else "")
-        groups.setdefault(key, []).append(each)
-    rows = []
-    for first, *others in groups.values():
-        names = [name for name in dict.fromkeys(map(_pod_name, others)) if name != _pod_name(first)]
-        if len(first.text) > MAX_LINE_LENGTH:
-            first = evolve(first, text=f"{first.text[: MAX_LINE_LENGTH - 3]}...")
-        also = names[0] if len(names) == 1 else format_count(len(names), "other pod")
-        rows.append((first, f"{first}; likewise {also}" if any(names) else str(first)))
-    return rows
-
-
-def _pod_name(cause: Cause) -> str:
-    return cause.pod.rpartition("/")[2]
 
 
 def explain_failure(
@@ -298,56 +158,51 @@ def explain_failure_in(
             headline, causes = explain_call(history, query)
             if causes:
                 return _with_blockers(history, Explanation(headline, tuple(causes)))
-    words = reads.last_statement_words()
-    names = words | {each for query in queries for each in query.args if isinstance(each, str)}
-    if found := _explain_check(history, reads, requests):
-        return _with_earlier_causes(history, found, names)
-    causes = list(with_outage(history, (), names))
-    is_affected = bool(causes) and _depends_on_control_plane(history, queries, words)
+    question = Question.of(reads.inputs(), queries)
+    if found := _explain_check(history, reads, question, requests):
+        return _with_earlier_causes(history, found, question)
+    causes = list(with_outage(history, (), question))
+    is_affected = bool(causes) and _depends_on_control_plane(history, queries, question)
     if causes and causes[0].kind in (CauseKind.RESTORE, CauseKind.LOST_WRITE):
-        if is_affected or _reads_lost_data(causes, names):
+        if is_affected or question.is_about(Topic.REVISIONS) or has_lost(history, question.names):
             return Explanation("etcd has lost writes", tuple(causes))
     elif is_affected:
         headline = _describe_unready_nodes(queries) or "the control plane does not work"
         return _with_blockers(history, Explanation(headline, tuple(causes)))
-    if causes := explain_failover(history, words):
+    if causes := explain_failover(history, question):
         return Explanation("the control plane has failed over", tuple(causes))
     return None
 
 
 def _describe_unready_nodes(queries: Sequence[Query]) -> str:
     """Return which of the Nodes that these queries have returned are not Ready, or ""."""
-    nodes = (o for each in queries for o in _objects_returned(each) if isinstance(o, Node))
+    nodes = (o for each in queries for o in each.results() if isinstance(o, Node))
     names = sorted({each.metadata.name for each in nodes if each.status.ready != "True"})
     if len(names) > 1:
         return f"nodes {join_first(names)} are NotReady"
     return f"node {names[0]} is NotReady" if names else ""
 
 
-def _depends_on_control_plane(history: History, queries: Sequence[Query], words: set[str]) -> bool:
+def _depends_on_control_plane(
+    history: History, queries: Sequence[Query], question: Question
+) -> bool:
     """Return whether a check has read something that an outage of the control plane can change.
 
     That is the control plane's own state, a status, or a workload that waits for a controller.
     """
-    if any(map(_CONTROL_PLANE_WORD.search, words)):
+    if question.is_about(Topic.CONTROL_PLANE, Topic.LEASES, Topic.ETCD_LEADER):
         return True
     if any(each.name in (*FAILED_CALLS, REQUEST_QUERY, *SERVICE_QUERIES) for each in queries):
         return True
-    if queries and not words.isdisjoint(_STATUS_WORDS):
+    if queries and question.is_about(Topic.STATUS):
         return True
     plane = history.plane
-    read = (o for each in queries for o in (each.subject(), *_objects_returned(each)) if o)
+    read = (o for each in queries for o in (each.subject(), *each.results()) if o)
     workloads = {workload_of(plane, e) for e in read if e.kind in (Pod.kind, *WORKLOAD_DEPENDENTS)}
     answers = (e.response for _, e in history.observations(Answered) if e.process == KUBECTL)
     if workloads and any(map(is_outage_response, answers)):  # the test's change was not stored
         return True
     return any(_awaits_controller(plane, each) for each in workloads)
-
-
-def _reads_lost_data(causes: Sequence[Cause], names: set[str]) -> bool:
-    """Return whether a check names a revision, or an object or kind that these causes name."""
-    named = {word for each in causes for word in re.findall(r"[\w.-]+", each.text)}
-    return any(_REVISION_WORD.search(e) or e.rpartition("/")[2] in named for e in names)
 
 
 def _awaits_controller(plane: ControlPlane, name: str) -> bool:
@@ -358,9 +213,10 @@ def _awaits_controller(plane: ControlPlane, name: str) -> bool:
     return bool(workload.status.observed_generation != workload.metadata.generation)
 
 
-def _explain_check(history: History, reads: Reads, requests: Sequence[Any]) -> Explanation | None:
-    words = reads.last_statement_words()
-    is_counting = not words.isdisjoint(_COUNTING_WORDS)
+def _explain_check(
+    history: History, reads: Reads, question: Question, requests: Sequence[Any]
+) -> Explanation | None:
+    is_counting = question.is_about(Topic.COUNTS)
     asserted, earlier = reads.behind_last_statement()
     if asserted or earlier:
         # A claim with a deadline may look at the last state with an earlier clock.
@@ -376,24 +232,26 @@ def _explain_check(history: History, reads: Reads, requests: Sequence[Any]) -> E
             return found
     queries = [e.latest for e in reversed(asserted or earlier) if e.latest.name != REQUEST_QUERY]
     if found := _explain_failed_call(
-        history, queries, words, is_alone=len(asserted or earlier) == 1
+        history, queries, question, is_alone=len(asserted or earlier) == 1
     ):
         return found
     queries = [each for each in queries if each.name not in FAILED_CALLS]
-    if not is_counting and not words.isdisjoint(("labels", "annotations")):
+    if not is_counting and question.is_about(Topic.LABELS):
         # The health of a workload has no effect on its metadata.
         queries = [each for each in queries if not _returns_only_workloads(each)]
-    if any(map(_RESTART_WORD.search, words)) and (found := _explain_restarts(history, queries)):
+    if question.is_about(Topic.RESTARTS) and (found := _explain_restarts(history, queries)):
         return found
     if found := _explain_queries(history, queries):
         return found
     if requests and not queries:
         return _explain_request(history, requests[-1])
     # A test may collect samples and assert on them afterwards.
-    for read in reversed([] if asserted else earlier):
+    has_waited = any(each.latest.name == FAILED_WAIT for each in asserted)
+    is_about_present = has_waited or (asserted and reads.is_checked_in_loop())
+    for read in reversed([] if is_about_present else asserted or earlier):
         if read.lowest is not read.latest and (found := _explain_earlier(history, read.lowest)):
             return found
-    if not queries or not (is_counting or words.isdisjoint(("metadata", "spec"))):
+    if not queries or (question.is_about(Topic.MANIFEST) and not is_counting):
         return None
     return _explain_replica_count(history, queries[0], is_counting=is_counting)
 
@@ -401,7 +259,7 @@ def _explain_check(history: History, reads: Reads, requests: Sequence[Any]) -> E
 def _explain_restarts(history: History, queries: Sequence[Query]) -> Explanation | None:
     """Explain the restarts of the pods that the first query with any has returned."""
     for query in queries[:MAX_SUBJECTS]:
-        pods = [each for each in _objects_returned(query) if isinstance(each, Pod)]
+        pods = [each for each in query.results() if isinstance(each, Pod)]
         restarted = (pod for pod in pods if any(explain_restarts(history, pod)))
         if (first := next(restarted, None)) is not None:
             name = workload_of(history.plane, first)
@@ -412,18 +270,14 @@ def _explain_restarts(history: History, queries: Sequence[Query]) -> Explanation
     return None
 
 
-def _objects_returned(query: Query) -> tuple[Any, ...]:
-    return query.result if isinstance(query.result, tuple) else (query.result,)
-
-
 def _returns_only_workloads(query: Query) -> bool:
     return query.name in ("get", "objects") and not any(
-        isinstance(each, Pod) for each in _objects_returned(query)
+        isinstance(each, Pod) for each in query.results()
     )
 
 
 def _explain_failed_call(
-    history: History, queries: Sequence[Query], words: set[str], *, is_alone: bool
+    history: History, queries: Sequence[Query], question: Question, *, is_alone: bool
 ) -> Explanation | None:
     """Explain a rejected call, a blocked drain, or a wait whose condition made no query."""
     for query in queries:
@@ -434,7 +288,7 @@ def _explain_failed_call(
         if query.name == BLOCKED_DRAIN:
             return _explain_blocked_drain(history, query.result)
         if query.name == FAILED_WAIT and is_alone:
-            named = _workloads(history.plane, lambda obj: obj.metadata.name in words)
+            named = _workloads(history.plane, lambda obj: obj.metadata.name in question.names)
             found = _explain_first_problem(history, named or _workloads(history.plane, bool))
             if found is None:
                 return None
@@ -487,7 +341,7 @@ def explain_no_convergence(run: Run[Any]) -> Explanation | None:
         return None
     history = History.of_run(run)
     found = _explain_first_problem(history, names)
-    return found and _with_earlier_causes(history, found, set())
+    return found and _with_earlier_causes(history, found, Question())
 
 
 def _explain_guarantee(run: Run[Any], defect: Defect | None) -> Explanation | None:
@@ -509,8 +363,8 @@ def _explain_guarantee(run: Run[Any], defect: Defect | None) -> Explanation | No
     return Explanation(finding.evidence[0], tuple(causes)) if causes else None
 
 
-def _with_earlier_causes(history: History, found: Explanation, names: set[str]) -> Explanation:
-    causes = tuple(with_outage(history, with_cascade(history, found.causes), names))
+def _with_earlier_causes(history: History, found: Explanation, question: Question) -> Explanation:
+    causes = tuple(with_outage(history, with_cascade(history, found.causes), question))
     past = tuple(explain_past_obstacles(history, causes))
     return _with_blockers(history, evolve(found, causes=causes, past=past))
 
@@ -545,7 +399,7 @@ def _explain_query(history: History, query: Query) -> Iterator[Explanation]:
         headline = f"{display_name(kind_and_key_of(subject))} has {count}"
         yield Explanation(headline, explain_service(history, subject, is_up))
         return
-    objects = (subject,) if subject is not None else tuple(filter(None, _objects_returned(query)))
+    objects = (subject,) if subject is not None else tuple(filter(None, query.results()))
     if query.name == "pods_on_node" and objects and objects[0].spec.node_name:
         count = format_count(sum(not is_terminal(each) for each in objects), "pod")
         refusals = tuple(c for pod in objects for c in explain_refused_eviction(history, pod))
@@ -644,7 +498,8 @@ def with_cause(trace: Trace, run: Run[Any], reads: Reads | None = None) -> Trace
     """
     try:
         if reads is not None:
-            found = explain_failure(run, reads, trace.evidence)
+            evidence = run.findings[0].evidence if run.findings else trace.evidence
+            found = explain_failure(run, reads, evidence)
         else:  # an injected defect is the cause, and not a workload
             found = explain_no_convergence(run) if trace.defect is None else None
             found = found or _explain_guarantee(run, defect_of(trace))

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import takewhile
 from typing import Any, NamedTuple, TypeVar
 
-from attrs import frozen
+from attrs import astuple, evolve, frozen
 
 from wavetank.core.runs.run import Run, initial_state
 from wavetank.core.runs.step_failures import STEP_ERRORS
@@ -32,10 +32,14 @@ class Step(NamedTuple):
 
 @frozen
 class History:
-    """A state, ``plane``, and the ``steps`` that led to it. There may be none, as for a dump."""
+    """A state, ``plane``, and the ``steps`` that led to it. There may be none, as for a dump.
+
+    ``elapsed`` is added to the age of each event, for a report that is written that much later.
+    """
 
     plane: ControlPlane
     steps: tuple[Step, ...] = ()
+    elapsed: int = 0
 
     @classmethod
     def of_state(cls, state: Any) -> History:
@@ -85,11 +89,15 @@ class History:
 
     def until(self, index: int) -> History:
         """Return the history up to and including a step."""
-        return History(self.steps[index].after, self.steps[: index + 1])
+        return History(self.steps[index].after, self.steps[: index + 1], self.elapsed)
 
     def before(self, index: int) -> History:
         """Return the history up to a step, without that step."""
-        return History(self.steps[index].before, self.steps[:index])
+        return History(self.steps[index].before, self.steps[:index], self.elapsed)
+
+    def seen_from(self, later: History) -> History:
+        """Return this history with the ages of its events counted from the end of a later one."""
+        return evolve(self, elapsed=later.elapsed + later.plane.clock - self.plane.clock)
 
     def observations(self, kind: type[T]) -> Iterator[tuple[int, T]]:
         """Yield the observations of a class, each with the index of its step, the latest first."""
@@ -137,9 +145,15 @@ class History:
             return self.steps[index].action
         if write.by != KUBECTL:
             return None
-        return self.until(index).last_disturbance(lambda each: write.key in each.sentence().split())
+        return self.until(index).last_disturbance(lambda each: write.key in names_in(each))
 
     def ago(self, index: int) -> str:
         """Return `` 20 s ago`` for a step, or "" if no time has passed since."""
         seconds = self.plane.clock - self.steps[index].after.clock
-        return f" {seconds:,} s ago" if seconds > 0 else ""
+        return f" {seconds + self.elapsed:,} s ago" if seconds > 0 else ""
+
+
+def names_in(action: Any) -> set[str]:
+    """Return the names and keys that are an action's arguments, also in ``Job default/a#2``."""
+    texts = (each for each in astuple(action, recurse=False) if isinstance(each, str))
+    return {each.rpartition(" ")[2].partition("#")[0] for each in texts}

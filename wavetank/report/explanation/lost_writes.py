@@ -69,6 +69,13 @@ def _reverted_by_name(step: Step, names: Collection[str]) -> list[str]:
     return [each for each in _reverted_objects(step) if each.rpartition("/")[2] in names]
 
 
+def has_lost(history: History, names: Collection[str]) -> bool:
+    """Return whether etcd has lost a write of an object with one of these names or kinds."""
+    wanted = {each.rpartition("/")[2] for each in names}
+    lost = (each.split(" ", 1) for step in history.steps for each in _reverted_objects(step))
+    return any(kind in wanted or key.rpartition("/")[2] in wanted for kind, key in lost)
+
+
 def explain_rollback(history: History, names: Collection[str] = ()) -> list[Cause]:
     """Return the latest restore, the writes that it has lost, and why its snapshot lacked them.
 

@@ -146,7 +146,7 @@ def explain_obstacles(history: History, obstacles: Sequence[Obstacle]) -> list[C
 def _find_roots(history: History, obstacle: Obstacle) -> list[Cause]:
     kind = obstacle.kind
     if kind is ObstacleKind.WEBHOOK:
-        return explain_blocking_webhook(history, obstacle.text)
+        return explain_blocking_webhook(history, obstacle.error, obstacle.slow_kind)
     if kind is ObstacleKind.STALE_CACHE:
         return explain_restore(history, set())
     if kind is ObstacleKind.PROCESS_DOWN:

@@ -7,7 +7,6 @@ workload only in the seconds in which that stage needs a component that cannot w
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -25,6 +24,7 @@ from wavetank.core.traces.objects_read import (
     Reads,
 )
 from wavetank.core.traces.outage_section import OutagePart, format_outage
+from wavetank.invariants.statements import Overdue, facts_of
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
@@ -60,8 +60,6 @@ from wavetank.report.explanation.waits import (
 )
 from wavetank.report.explanation.webhooks import explain_blocking_webhook
 from wavetank.report.explanation.workloads import PodTest, explain_workload, is_pod_ready
-
-_OVERDUE = re.compile(r"false for (\d+) s, and the limit is ")
 
 _UNKNOWN = Wait("no obstacle is known")
 
@@ -208,8 +206,9 @@ def find_outage_chain(history: History, reads: Reads, evidence: Sequence[str]) -
 
 def _outage_seconds(queries: Sequence[Query], evidence: Sequence[str]) -> int:
     """Return for how long an invariant with a deadline, or the condition of a wait, was false."""
-    if overdue := next(filter(None, map(_OVERDUE.match, evidence)), None):
-        return int(overdue[1])
+    for line in evidence:
+        if isinstance(overdue := facts_of(line).details, Overdue):
+            return overdue.seconds
     waits = (each.args for each in queries if each.name == FAILED_WAIT)
     return next((args[1] for args in waits if len(args) > 1), 0)
 
@@ -240,7 +239,7 @@ def _find_behind_webhook(
     obstacles = find(plane)
     if not obstacles or any(each.kind is not ObstacleKind.WEBHOOK for each in obstacles):
         return obstacles
-    for cause in explain_blocking_webhook(History(plane), obstacles[0].text):
+    for cause in explain_blocking_webhook(History(plane), obstacles[0].error):
         service = failing_webhook_service(plane, cause)
         if service is not None and not plane.serving_endpoints(service):
             return service_wait(plane, service, is_pod_answering, ()) or obstacles

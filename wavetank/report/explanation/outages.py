@@ -7,9 +7,8 @@ time since the disturbance.
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import accumulate
 
 from attrs import evolve
@@ -35,6 +34,7 @@ from wavetank.report.explanation.control_plane import (
 )
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.lost_writes import explain_lost_write, explain_restore
+from wavetank.report.explanation.topics import Question, Topic
 from wavetank.report.explanation.webhooks import explain_blocked_write
 from wavetank.report.explanation.workloads import desired_pods, is_pod_ready, pods_of_workload
 
@@ -81,22 +81,19 @@ _NODE_AGENTS = (KUBELET_PREFIX, KUBE_PROXY_PREFIX)
 
 _CONTROLLERS = tuple(each for each in WORKLOAD_COMPONENTS if each != "kubelet")
 
-_LEASE_WORD = re.compile(r"controller_leader|holder|(^|_)[Ll]ease")
-_LEADER_WORD = re.compile(r"leader|election|^term$")
-
 _SHARED_KINDS = ("Lease", "Node", "EndpointSlice")
 """Every workload depends on the writes of these kinds."""
 
 
-def with_outage(history: History, causes: Sequence[Cause], names: set[str]) -> Sequence[Cause]:
+def with_outage(history: History, causes: Sequence[Cause], question: Question) -> Sequence[Cause]:
     """Return the causes of a failure, preceded or replaced by those in the control plane.
 
-    ``causes`` are those found in workloads, if any. ``names`` are words of the failed check.
+    ``causes`` are those found in workloads, if any.
     """
     plane = history.plane
     workloads = {each.workload for each in causes}
     waits = all(_awaits_control_plane(plane, each) for each in causes)
-    names = names | {each.rpartition("/")[2] for each in workloads}
+    names = {each.rpartition("/")[2] for each in workloads} | question.names
     if waits and (chain := explain_lost_write(history)):
         return chain
     chain = []
@@ -104,7 +101,7 @@ def with_outage(history: History, causes: Sequence[Cause], names: set[str]) -> S
         if causes:
             chain = _explain_delay(history, causes) if waits else []
         else:
-            chain = explain_stall(history, components_named_by(plane, names))
+            chain = explain_stall(history, components_named_by(plane, question))
         if not chain and causes and (stall := explain_stall(history, WORKLOAD_COMPONENTS)):
             aside = evolve(stall[0], text=f"meanwhile, {stall[0].text}", advice="")
             return (*causes, aside)
@@ -115,31 +112,21 @@ def with_outage(history: History, causes: Sequence[Cause], names: set[str]) -> S
     return (*chain, *_explain_consequence(causes)) if chain else causes
 
 
-def asks_about_leases(words: Iterable[str]) -> bool:
-    """Return whether a statement with these words asks who holds a Lease."""
-    return any(map(_LEASE_WORD.search, words))
-
-
-def asks_about_etcd_leader(words: Iterable[str]) -> bool:
-    """Return whether a statement with these words asks who leads etcd."""
-    return any(map(_LEADER_WORD.search, words))
-
-
-def components_named_by(plane: ControlPlane, words: set[str]) -> Sequence[str]:
-    """Return the prefixes of the components that a statement with these words may depend on.
+def components_named_by(plane: ControlPlane, question: Question) -> Sequence[str]:
+    """Return the prefixes of the components that a check may depend on.
 
     Those that it names come first. No leadership depends on a kubelet.
     """
-    if not asks_about_leases(words) and not asks_about_etcd_leader(words):
+    if not question.is_about(Topic.LEASES, Topic.ETCD_LEADER):
         return ALL_COMPONENTS
     names = (each for each in plane.names if not each.startswith(_NODE_AGENTS))
     components = by_importance([*map(component_name_of, names)])
-    return sorted(components, key=lambda each: each not in words)
+    return sorted(components, key=lambda each: each not in question.names)
 
 
 def _awaits_control_plane(plane: ControlPlane, cause: Cause) -> bool:
     if cause.kind is CauseKind.REJECTED:
-        return "etcdserver:" in cause.text or "rpc error:" in cause.text
+        return "etcdserver:" in cause.message or "rpc error:" in cause.message
     if cause.kind is not CauseKind.SCALED:
         return cause.kind in _AWAITING_RECONCILIATION
     pods = [each for each in pods_of_workload(plane, cause.workload) if is_active(each)]

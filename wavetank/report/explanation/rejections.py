@@ -6,6 +6,8 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any, TypeAlias
 
+from attrs import evolve
+
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.untyped_fields import nested_object
@@ -95,8 +97,9 @@ def _explain(
     )
     kind, text = CauseKind.REJECTED, f"{start}: {why}"
     if obj is None:
-        return Cause(kind=kind, text=text, workload=workload, trigger=trigger)
-    return object_cause(kind, plane, obj, text, field, trigger, workload=workload)
+        return Cause(kind=kind, text=text, workload=workload, trigger=trigger, message=message)
+    cause = object_cause(kind, plane, obj, text, field, trigger, workload=workload)
+    return evolve(cause, message=message)
 
 
 _Rejecter: TypeAlias = tuple[Any, str, str] | None

@@ -10,7 +10,7 @@ from attrs import evolve
 from wavetank.model.api.codec import encode
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.report.explanation.causes import Cause, CauseKind, object_cause
-from wavetank.report.explanation.history import History
+from wavetank.report.explanation.history import History, names_in
 
 _CONTAINER_FAILURES = (
     CauseKind.EXITED,
@@ -47,7 +47,7 @@ def with_new_revision(history: History, workload: Any, causes: Sequence[Cause]) 
         delay, field = _describe_delay(write.obj)
         operation = history.operation_behind(index, write)
         found = [evolve(e, advice=advice) if e is failing[0] else e for e in causes]
-        is_named = images and operation and new[images[0]] in operation.sentence().split()
+        is_named = images and operation and new[images[0]] in names_in(operation)
         if delay or not is_named:
             text, then = f"{subject} {what}{delay}", history.steps[index].after
             cause = object_cause(CauseKind.NEW_REVISION, then, write.obj, text, field)

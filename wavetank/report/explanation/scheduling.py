@@ -86,9 +86,10 @@ def explain_pending(
     elif "untolerated taint" in message and not field and (taints := blocking_taints(plane, pod)):
         text, field = f"{text}; it does not tolerate {taints}", "spec.tolerations"
         advice = advice or f"a toleration for {taints}"
-    yield pod_cause(
+    cause = pod_cause(
         CauseKind.UNSCHEDULABLE, plane, pod, text, "" if volumes else field, advice=advice
     )
+    yield evolve(cause, message=message)
     yield from volumes
     yield from explain_node_supply(plane, pod)
     if short:

@@ -32,7 +32,7 @@ from wavetank.model.services.load_balancer import (
     checks_local_endpoints,
     is_load_balancer_member,
 )
-from wavetank.model.services.outcome import Called, Continued, FailingRequest, Requested
+from wavetank.model.services.outcome import LOST, Called, Continued, FailingRequest, Requested
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.report.explanation.causes import (
     Cause,
@@ -143,7 +143,7 @@ def explain_failed_request(
     service = plane.stored_object(Service.kind, request.service) if request.service else None
     checks = 0
     if isinstance(request, FailingRequest):
-        why, is_denied = request.message, request.reason == DENIED
+        is_denied = request.reason == DENIED
         entry = request.nodes[0] if request.nodes else ""
         pod = _find_pod(history, lambda each: key_of(each) == request.pod)
         port = find_service_port(service, request.port) if service else None
@@ -152,10 +152,10 @@ def explain_failed_request(
             return (unnamed,)
         if service and request.path == LOAD_BALANCER and plane.config.load_balancer_lag:
             checks = plane.config.load_balancer_lag[1] if checks_local_endpoints(service) else 0
-        if service and LATE_HEALTH_CHECKS in why:
+        if service and request.dropped_by == LATE_HEALTH_CHECKS:
             return tuple(_explain_late_health_checks(history, service, request, checks))
     else:
-        why, is_denied = request.outcome.why, request.outcome.is_denied
+        is_denied = request.outcome.is_denied
         entry, address = getattr(request, "entry", ""), request.outcome.address
         target = request.outcome.port
         pod = _find_pod(history, lambda each: bool(address) and _address_of(each) == address)
@@ -163,7 +163,7 @@ def explain_failed_request(
         return ()  # the failure itself names the NetworkPolicy
     if pod is None:
         causes = explain_service(history, service) if service else ()
-        return (*_explain_local_policy(history, service, why), *causes)
+        return (*_explain_local_policy(history, service, request), *causes)
     if isinstance(request, FailingRequest) and request.reason == CONNECTION_CUT:
         return explain_pod(history, pod)[:1]
     causes, sandbox = explain_pod(history, pod), sandbox_of(plane, pod)
@@ -339,13 +339,17 @@ def _is_proxy_up(plane: ControlPlane, node: str) -> bool:
     return proxy is None or bool(proxy.up)
 
 
-def _explain_local_policy(history: History, service: Any, why: str) -> Iterator[Cause]:
+def _explain_local_policy(history: History, service: Any, request: Any) -> Iterator[Cause]:
     """Yield the traffic policy for which a node without a pod of the Service drops a request."""
     plane, fields = history.plane, ("externalTrafficPolicy", "internalTrafficPolicy")
     local = [each for each in fields if service and service.spec.rest.get(each) == "Local"]
-    if "externalTrafficPolicy is Local" in why:
-        yield from _explain_excluded_nodes(history, service)
-    elif len(local) == 1 and "local endpoint" in why:
+    if isinstance(request, FailingRequest):
+        if request.dropped_by == "externalTrafficPolicy":
+            yield from _explain_excluded_nodes(history, service)
+        return
+    chains = (e for machine in plane.machines.values() for e in machine.forwarding.chains.values())
+    is_unrouted = request.outcome.fate == LOST and not request.outcome.address
+    if len(local) == 1 and is_unrouted and any(each.is_dropped for each in chains):
         text = f"with {local[0]} Local, a node that has no Ready pod of the Service drops requests"
         yield service_cause(CauseKind.NO_ENDPOINTS, plane, service, text, f"spec.{local[0]}")
 

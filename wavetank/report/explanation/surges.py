@@ -54,7 +54,7 @@ def _of_other_revisions(pod: Pod, pods: Sequence[Pod]) -> list[Pod]:
 def _waits_for_volume(plane: ControlPlane, cause: Cause, pods: Sequence[Pod]) -> bool:
     pod = plane.stored_object(Pod.kind, cause.pod) if cause.kind is CauseKind.WAITING else None
     return pod is not None and any(
-        f"node {each.spec.node_name} still holds it" in cause.text
+        each.spec.node_name == cause.volume_holder
         and not set(pod_claim_keys(each)).isdisjoint(pod_claim_keys(pod))
         for each in _of_other_revisions(pod, pods)
     )
@@ -62,14 +62,14 @@ def _waits_for_volume(plane: ControlPlane, cause: Cause, pods: Sequence[Pod]) ->
 
 def _waits_for_room(plane: ControlPlane, cause: Cause, pods: Sequence[Pod]) -> bool:
     if cause.kind is CauseKind.REJECTED:
-        return "exceeded quota" in cause.text
+        return "exceeded quota" in cause.message
     is_pending = cause.kind is CauseKind.UNSCHEDULABLE
     pod = plane.stored_object(Pod.kind, cause.pod) if is_pending else None
     if pod is None or not (others := _of_other_revisions(pod, pods)):
         return False
-    if any(each in cause.text for each in _EXCLUSIVE_REJECTIONS):
+    if any(each in cause.message for each in _EXCLUSIVE_REJECTIONS):
         return True
-    return "Insufficient" in cause.text and any(
+    return "Insufficient" in cause.message and any(
         all(amount <= pod_requests(each).get(name, 0) for name, amount in pod_requests(pod).items())
         for each in others
     )

@@ -20,7 +20,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.cluster.endpoint_lag import propagation_delays
 from wavetank.model.cluster.failing_requests import NOT_LISTENING, POD_STOPPED
-from wavetank.model.cluster.request_paths import NO_ENDPOINTS, NODE_DOWN
+from wavetank.model.cluster.request_paths import LATE_HEALTH_CHECKS, NO_ENDPOINTS, NODE_DOWN
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import ProcessName
@@ -238,7 +238,8 @@ def request_wait(plane: ControlPlane, request: FailingRequest, in_time: Collecti
         return stale
     if any(propagation_delays(plane)):
         return Wait("the change of endpoints is on its way to the proxies", workloads[0])
-    if request.reason == NO_ENDPOINTS and replacement and "Local" in request.message:
+    is_local = request.dropped_by not in ("", LATE_HEALTH_CHECKS)
+    if request.reason == NO_ENDPOINTS and replacement and is_local:
         return replacement
     proxies = tuple((ProcessName(KUBE_PROXY_PREFIX + each), each) for each in request.nodes)
     return evolve(failure, workload=workloads[0], agents=proxies)

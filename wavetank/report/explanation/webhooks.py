@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -52,11 +51,11 @@ def explain_blocked_write(history: History, is_relevant: Callable[[str, str], bo
     return []
 
 
-def explain_blocking_webhook(history: History, message: str) -> list[Cause]:
-    """Return the webhook that an error message names, or for which it says a write times out."""
+def explain_blocking_webhook(history: History, message: str, slow_kind: str = "") -> list[Cause]:
+    """Return the webhook that an API server's error names, or that delays writes of a kind."""
     found = find_webhook(history.plane, message, None)
-    if slow := re.search(r"a new (\w+) times out, because its webhooks", message):
-        found = _find_slow_webhook(history.plane, f"{slow[1].lower()}s")
+    if slow_kind:
+        found = _find_slow_webhook(history.plane, f"{slow_kind.lower()}s")
     if found is None:
         return []
     obj, field, why = found

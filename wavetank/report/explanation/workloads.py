@@ -28,7 +28,6 @@ from wavetank.report.explanation.causes import (
     object_cause,
     object_named,
     pod_cause,
-    seen_later,
     template_cause,
 )
 from wavetank.report.explanation.containers import explain_restarts, sandbox_of
@@ -220,7 +219,7 @@ def _find_lost_pods(
 def _explain_loss(history: History, pod: Pod, index: int) -> tuple[Cause, ...]:
     """Return why a pod went down in a step. Its later deletion is a consequence of that."""
     then = history.until(index)
-    first = seen_later(history.plane.clock - then.plane.clock, explain_pod(then, pod))
+    first = explain_pod(then.seen_from(history), pod)
     latest = explain_pod(history, pod)
     stored = object_named(history.plane, kind_and_key_of(pod))
     is_alive = stored is not None and stored.metadata.uid == pod.metadata.uid and is_active(stored)

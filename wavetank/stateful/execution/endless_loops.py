@@ -30,9 +30,8 @@ class LoopDetector:
         self._repeats: Counter[CallSite] = Counter()
         self._progress_at = 0
 
-    def note_call(self, name: str, site: CallSite, clock: int) -> str:
-        """Count a call such as ``kubectl.drain('n1')``. Return why it is one too many, or ""."""
-        targets = tuple(name.split("'")[1::2])
+    def note_call(self, targets: tuple[str, ...], site: CallSite, clock: int) -> str:
+        """Count a call with targets such as ``n1``. Return why it is one too many, or ""."""
         is_new = (site, targets) not in self._known and len(self._known) < MAX_DISTINCT_CALLS
         if is_new:
             self._known.add((site, targets))

@@ -166,13 +166,13 @@ class RuleRun:
         return self._call is None and self._execution.running == self._running
 
     @contextmanager
-    def making_call(self, name: str, caller: FrameType) -> Iterator[None]:
+    def making_call(self, name: str, targets: tuple[str, ...], caller: FrameType) -> Iterator[None]:
         """Run the block as one call of the rule, after what is planned before it."""
         __tracebackhide__ = True
         if self._unwind is not None:
             raise self._unwind
         site = call_site(caller, self._code)
-        self._check_progress(name, site)
+        self._check_progress(targets, site)
         try:
             with self._in_call(name, site) as call:
                 place = call.place(When.BEFORE)
@@ -318,13 +318,13 @@ class RuleRun:
         if limit is not None and seconds > limit:
             self._stop(AssertionError(f"it takes {seconds:,} s or more, and within={limit}"))
 
-    def _check_progress(self, name: str, site: CallSite) -> None:
+    def _check_progress(self, targets: tuple[str, ...], site: CallSite) -> None:
         """End a procedure that loops forever, or a plain rule that an injection makes do so."""
         __tracebackhide__ = True
         if not (self._options.is_procedure or self.log.injected):
             return
         self._check_deadline()
-        if problem := self._loops.note_call(name, site, self._execution.clock):
+        if problem := self._loops.note_call(targets, site, self._execution.clock):
             self._stop(AssertionError(f"it never finishes: {problem}"))
 
     def _is_violation(self, error: BaseException) -> bool:

@@ -107,17 +107,20 @@ class ControlPlaneClaim(Claim):
             if not isinstance(plane := control_plane_of(execution.run.state), ControlPlane):
                 raise InvalidDefinition(f"{self} needs KubeMachine, NetworkMachine or FullMachine")
             execution.needs_whole_cluster("has a claim about the control plane")
-            if message := self._violation(execution, name, plane):
-                report_failed_call(self.function, plane, message)
-                raise AssertionError(message)
+            if violation := self._violation(execution, name, plane):
+                headline, details = violation
+                report_failed_call(self.function, plane, headline)
+                raise AssertionError(f"{headline}:{details}")
 
         check.__code__ = check.__code__.replace(co_name=self.function)
         self._adopt(check, name, owner)
         setattr(check, _CLAIM_ATTRIBUTE, self)
         return invariant()(check if self.within is None else within_seconds(self.within)(check))
 
-    def _violation(self, execution: Execution[Any], name: str, plane: ControlPlane) -> str:
-        """Return why the claim is false now, or ""."""
+    def _violation(
+        self, execution: Execution[Any], name: str, plane: ControlPlane
+    ) -> tuple[str, str] | None:
+        """Return a headline and the text after its colon, if the claim is false now."""
         raise NotImplementedError
 
 
@@ -127,18 +130,20 @@ class _OutageClaim(ControlPlaneClaim):
     headline: ClassVar[str]
     obstacle: Callable[[ControlPlane], str]
 
-    def _violation(self, execution: Execution[Any], name: str, plane: ControlPlane) -> str:
+    def _violation(
+        self, execution: Execution[Any], name: str, plane: ControlPlane
+    ) -> tuple[str, str] | None:
         if (timer := execution.outage_timers.get(name)) is None:
             self._check_cluster(plane)
             timer = execution.outage_timers[name] = OutageTimer(self.obstacle)
         if timer.since is None:
             execution.own_invariants.false_since.pop(name, None)
-            return ""
+            return None
         # An outage that was overdue fails even if the last step of time has ended it.
         if plane.clock - timer.since <= (self.within or 0) and not self.obstacle(plane):
-            return ""
+            return None
         execution.own_invariants.false_since[name] = timer.since
-        return f"{self.headline}: {timer.reason}"
+        return self.headline, f" {timer.reason}"
 
     def _check_cluster(self, plane: ControlPlane) -> None:
         if plane.config.real_components:
@@ -164,15 +169,17 @@ class _ReconcileClaim(_OutageClaim):
 class _DurabilityClaim(ControlPlaneClaim):
     function = NO_LOST_WRITE
 
-    def _violation(self, execution: Execution[Any], name: str, plane: ControlPlane) -> str:
+    def _violation(
+        self, execution: Execution[Any], name: str, plane: ControlPlane
+    ) -> tuple[str, str] | None:
         if execution.write_ledger is None:
             execution.write_ledger = WriteLedger(execution.setup.unchecked)
         owner, lost = execution.write_ledger.lost_writes(execution.run)
         if not lost:
-            return ""
-        headline = f"{owner} has lost acknowledged writes of {format_count(len(lost), 'object')}:"
+            return None
+        headline = f"{owner} has lost acknowledged writes of {format_count(len(lost), 'object')}"
         lines = first_items([each.description for each in lost], MAX_LISTED_WRITES)
-        return "\n  ".join((headline, *lines))
+        return headline, "".join(f"\n  {each}" for each in lines)
 
 
 def control_plane_claim_of(function: Callable[..., Any]) -> ControlPlaneClaim | None:

@@ -19,6 +19,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.deadlines.watched_clock import steady_seconds
 from wavetank.invariants.feasibility.z3_checks import Z3Disagreement
 from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.statements import Overdue, copy_facts, with_facts_of_error
 from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.stateful.options.claims import ONE_LINE_CLAIM_ATTRIBUTE
@@ -395,7 +396,8 @@ class UserInvariantChecker:
         if seconds > limit:
             self.has_failed = True
             error = self._last_false[name][1]
-            overdue = AssertionError(f"false for {seconds} s, and the limit is {limit} s\n{error}")
+            message = Overdue(seconds, limit).message()
+            overdue = AssertionError(copy_facts(f"{message}\n{error}", message))
             raise overdue.with_traceback(error.__traceback__) from None
 
 
@@ -419,7 +421,9 @@ def _is_false(check: Callable[[], object]) -> bool:
 def _with_subject(error: BaseException, subjects: Subjects, subject: str) -> BaseException:
     """Return the error of one subject. A claim about requests has named it already."""
     if not subjects.needs_pods:
-        named = AssertionError(f"for {subjects.kind} {subject}:\n{error}")
+        named = AssertionError(
+            with_facts_of_error(f"for {subjects.kind} {subject}:\n{error}", error)
+        )
         error = named.with_traceback(error.__traceback__)
     setattr(error, _SUBJECT_ATTRIBUTE, subject)
     return error

@@ -1,6 +1,7 @@
 """Decides what a machine's verdict can depend on: the pods, the Leases, hosts and their boots.
 
-It reads the names that the user's code uses. In doubt, everything matters.
+It reads which of wavetank's attributes and functions the user's code uses. The names that the user
+has chosen do not count. In doubt, everything matters.
 """
 
 from __future__ import annotations
@@ -10,17 +11,22 @@ from typing import Any
 
 from wavetank.core.extensions import user_invariants_for
 from wavetank.core.traces.objects_read import CONTROLLERS_RECONCILE
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
 from wavetank.model.interface import Model
 from wavetank.search.assumptions.leaders import ETCD_LEADER, LEASE_HOLDER, LeaderSpace
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.support.side_effects import SharedState
+from wavetank.stateful.support.user_source import is_library_class
 
 _POD_NAMES = "pod|endpoints|object|requests|machine|^store$|kubectl|converge|claim|^take$"
 """Parts of the names by which code can read pods, or wait for them."""
 
-_HOST_NAMES = "host|etcd|member|leader|lease|server|process|plane|power|api_client|inject|^take$"
+_HOST_NAMES = (
+    "host|etcd|member|leader|lease|server|process|plane|infrastructure|power|api_client|inject"
+    "|^take$"
+)
 """Parts of the names by which code can single out a host, or something that runs on one."""
 
 _LEASE_NAMES = "controller|lease|process|inject"
@@ -35,10 +41,14 @@ class Relevance:
         self._cluster = cluster
         self._declared = user_invariants_for(model)
         self._code = SharedState(machine, self._declared)
+        entries = (ControlPlane, *filter(is_library_class, machine.__mro__))
+        chosen = self._code.defined_names.difference(*map(dir, entries))
+        # A declared invariant may be given the state of Raft or etcd, which has other attributes.
+        self._names = self._code.names if self._declared else self._code.names - chosen
 
     def _uses(self, pattern: str) -> bool:
         matches = re.compile(f"{pattern}|getattr", re.IGNORECASE).search
-        return bool(self._code.obstacle) or any(map(matches, self._code.names))
+        return bool(self._code.obstacle) or any(map(matches, self._names))
 
     @property
     def has_pods(self) -> bool:

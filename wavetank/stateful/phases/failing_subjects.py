@@ -20,7 +20,8 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import format_count, plural_of
 from wavetank.model.api.service import Service
 from wavetank.report.explanation.causes import CauseKind
-from wavetank.report.explanation.failures import Explanation, explain_failure_in
+from wavetank.report.explanation.explanation import Explanation
+from wavetank.report.explanation.failures import explain_failure_in
 from wavetank.report.explanation.history import History
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.leaders import describe_leaders

@@ -36,7 +36,11 @@ def rule_call(method: F, prefix: str = "", lost_reply: LostReply | None = None) 
         rule = execution.rule_run
         if rule is None or not rule.is_in_own_code:
             return method(self, *args, **kwargs)
-        with rule.making_call(_name_of_call(prefix + method.__name__, args), sys._getframe(1)):
+        # A name such as ``kubectl.scale('web', 3)`` has no manifest, and so no Secret.
+        named = tuple(takewhile(_is_number_or_name, args[:MAX_NAMED_ARGUMENTS]))
+        name = f"{prefix}{method.__name__}({', '.join(map(repr, named))})"
+        targets = tuple(each for each in (*args, *kwargs.values()) if isinstance(each, str))
+        with rule.making_call(name, targets, sys._getframe(1)):
             result = method(self, *args, **kwargs)
             is_lost = rule.note_result(result, has_reply=lost_reply is not None)
             return rule.noted(lost_reply(self, result)) if lost_reply and is_lost else result
@@ -58,12 +62,6 @@ def rule_calls(prefix: str, lost_reply: LostReply) -> Callable[[C], C]:
         return cls
 
     return decorate
-
-
-def _name_of_call(method: str, args: tuple[Any, ...]) -> str:
-    """Return a name such as ``kubectl.scale('web', 3)``. It has no manifest, and so no Secret."""
-    named = takewhile(_is_number_or_name, args[:MAX_NAMED_ARGUMENTS])
-    return f"{method}({', '.join(map(repr, named))})"
 
 
 def _is_number_or_name(value: object) -> bool:

@@ -7,10 +7,12 @@ sees the state inside an installed library.
 
 from __future__ import annotations
 
+import builtins
 import dis
 import gc
 import io
 import logging
+import os
 import sys
 import warnings
 from collections import OrderedDict, defaultdict, deque
@@ -20,6 +22,8 @@ from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
 from functools import partial
+from inspect import isroutine
+from itertools import pairwise
 from operator import is_
 from pathlib import PurePath
 from re import Pattern
@@ -88,7 +92,9 @@ class _Unwatchable(Exception):
 class SharedState:
     """The mutable objects that a ``machine`` class's code and the other ``roots`` can reach.
 
-    ``obstacle`` says why they cannot be watched, or is "". ``names`` are all that the code uses.
+    ``obstacle`` says why they cannot be watched, or is "". ``names`` are the attributes, and the
+    functions of libraries, that the code uses; the machine's own attributes are not among them.
+    ``defined_names`` are the attributes of the user's classes, objects and modules.
     ``picks_items`` says that it indexes, slices or unpacks something.
     """
 
@@ -98,6 +104,8 @@ class SharedState:
         self._seen: dict[tuple[int, bool], object] = {}
         self.obstacle = ""
         self.names: set[str] = set()
+        self.defined_names: set[str] = set()
+        self._classes = machine.__mro__
         self.picks_items = False
         pending = [(each, True) for each in (machine, *roots)]
         try:
@@ -178,17 +186,54 @@ class SharedState:
     def _visit_class(self, cls: type) -> Iterator[object]:
         if self._is_users(cls.__module__):
             self._watch(gc.get_referents(vars(cls))[0])
+            self.defined_names.update(vars(cls), getattr(cls, "__match_args__", ()))
             yield from cls.__bases__
             for name, member in vars(cls).items():
                 if not name.startswith(_FRAMEWORK_ATTRIBUTES) and name != "__annotations__":
                     yield member
 
+    def _library_name(self, value: Any) -> str:
+        """Return the name that a library gives to this function or class, or else ""."""
+        if value is os.environ:
+            return "environ"
+        is_named = isinstance(value, type) or isroutine(value)
+        if not is_named or self._is_users(getattr(value, "__module__", None) or "builtins"):
+            return ""
+        return getattr(value, "__name__", "")
+
+    def _names_used(self, function: FunctionType, code: CodeType) -> Iterator[str]:
+        """Yield the ``names`` in some code of a function, and note the attributes that it sets."""
+        owner = function.__qualname__.rpartition(".")[0]
+        is_method = any(
+            each.__qualname__ == owner
+            and type(vars(each).get(function.__name__)) is not staticmethod
+            for each in self._classes
+        )
+        receiver = function.__code__.co_varnames[:1] if is_method else ()
+        bases = [each for each in self._classes if not self._is_users(each.__module__)]
+        operations = (each for each in dis.get_instructions(code) if each.opname != "COPY")
+        for previous, operation in pairwise(operations):
+            name = operation.argval
+            if operation.opname == "LOAD_GLOBAL":
+                yield self._library_name(function.__globals__.get(name, vars(builtins).get(name)))
+            elif operation.opname == "STORE_ATTR":
+                self.defined_names.add(name)
+            elif operation.opcode in dis.hasname and operation.opname != "STORE_GLOBAL":
+                # From Python 3.13, one operation can load two variables.
+                loaded = (
+                    previous.argval[-1:] if type(previous.argval) is tuple else (previous.argval,)
+                )
+                is_own = is_method and loaded == receiver and not name.startswith("_wavetank")
+                if not is_own or any(hasattr(each, name) for each in bases):
+                    yield name
+
     def _visit_function(self, function: FunctionType) -> Iterator[object]:
         codes = list(with_nested_code(function.__code__))
         names = {name for each in codes for name in each.co_names}
-        self.names |= names
+        used = {name for each in codes for name in self._names_used(function, each)}
+        self.names |= used
         self.picks_items = self.picks_items or any(map(_picks_items, codes))
-        if external := names & _EXTERNAL_NAMES:
+        if external := used & _EXTERNAL_NAMES:
             raise _Unwatchable(f"{function.__qualname__} uses {min(external)}")
         yield from (function.__defaults__, function.__kwdefaults__, *(function.__closure__ or ()))
         self._watch(vars(function))
@@ -203,6 +248,8 @@ class SharedState:
                 self._watch(space)
             for name in sorted(names & space.keys()):
                 value = space[name]
+                if space is not function.__globals__ and not self._library_name(value):
+                    self.defined_names.add(name)
                 is_module = issubclass(type(value), ModuleType)
                 origin = value.__name__ if is_module else getattr(value, "__module__", None)
                 if type(origin) is str and _package(origin) in _EXTERNAL_PACKAGES:

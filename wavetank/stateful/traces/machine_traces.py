@@ -54,6 +54,7 @@ from wavetank.engine.metastability import RECOVERY_TITLE, describe_recovery
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import with_facts_of_error
 from wavetank.model.interface import Action
 from wavetank.report.explanation.failures import with_cause
 from wavetank.report.terminal import format_explanation
@@ -334,7 +335,7 @@ def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     lines = lines[:MAX_EVIDENCE_LINES] or [type(error).__name__]
     if failure.refusal:
         lines.append(failure.refusal)
-    return tuple(map(_escape_and_truncate, lines))
+    return tuple(with_facts_of_error(_escape_and_truncate(each), error) for each in lines)
 
 
 def _is_built_in_claim(frame: traceback.FrameSummary) -> bool:

@@ -1,0 +1,161 @@
+"""What the verdict of a user's check depends on: the backward slice of its failing statement.
+
+The user's variables, helper functions and attributes are followed to their definitions, so their
+names never count. Neither does the message of an assertion. No code of the user runs here.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import sys
+from collections.abc import Mapping
+from inspect import getattr_static, isclass, isfunction, isroutine, unwrap
+from types import FrameType
+from typing import Any, NamedTuple
+
+from wavetank.core.traces.source_tree import SourceTree, source_tree_of
+
+_LIBRARIES = {"wavetank", "hypothesis", "pytest", "_pytest", "pluggy", *sys.stdlib_module_names}
+
+
+def is_users_code(variables: Mapping[str, Any]) -> bool:
+    """Return whether the module with these global variables is the user's."""
+    return variables.get("__name__", "").partition(".")[0] not in _LIBRARIES
+
+
+class _Scope(NamedTuple):
+    """The ``tree`` of a function's file, and those ``values`` of its variables that are known."""
+
+    tree: SourceTree
+    values: Mapping[str, Any]
+
+    def value_of(self, node: ast.AST) -> Any:
+        """Return the value of ``a`` or ``a.b``, the class of ``A()``, or None if it is unknown."""
+        if isinstance(node, ast.Attribute):
+            return getattr_static(self.value_of(node.value), node.attr, None)
+        if isinstance(node, ast.Call) and isclass(made := self.value_of(node.func)):
+            return made  # it has the methods of its instance
+        if isinstance(node, ast.Name):
+            return self.values.get(node.id, vars(builtins).get(node.id))
+        return None
+
+
+class CheckInputs:
+    """What flows into some statements.
+
+    - ``fields``: the attributes of the cluster, and the functions of libraries, such as ``len``.
+    - ``strings``: the strings, in the order that they would have in a single expression.
+    - ``statements``: the statements that compute any of it.
+    """
+
+    def __init__(self) -> None:
+        self.fields: set[str] = set()
+        self.strings: list[str] = []
+        self.statements: set[ast.stmt] = set()
+        self._visited: set[ast.AST] = set()
+
+    def add_statement(self, frame: FrameType, statement: Any) -> None:
+        """Add what a statement tests. One that only reports a failure stands for its conditions."""
+        self.statements.add(statement)
+        if not is_users_code(frame.f_globals):
+            return
+        scope = _Scope(source_tree_of(frame.f_code), {**frame.f_globals, **frame.f_locals})
+        match statement:
+            case _ if frame.f_code.co_name == "<lambda>":
+                tested = [each.body for each in ast.walk(statement) if isinstance(each, ast.Lambda)]
+            case (
+                ast.Raise()
+                | ast.Assert(ast.Constant())
+                | ast.Expr(ast.Yield() | ast.Call(ast.Attribute(attr="fail")))
+                | ast.Return(ast.Constant() | ast.JoinedStr())
+            ):
+                tested = scope.tree.conditions_of(statement)
+            case ast.Assert(test):
+                tested = [test]
+            case _:
+                tested = [e for e in ast.iter_child_nodes(statement) if isinstance(e, ast.expr)]
+        for each in tested:
+            self._visit(each, scope)
+        if not self.fields.isdisjoint(("getattr", "attrgetter", "rest")):
+            self.fields.update(name for each in self.strings for name in each.split("."))
+
+    def _visit(self, node: Any, scope: _Scope) -> None:
+        if node in self._visited or isinstance(node, ast.JoinedStr):
+            return
+        self._visited.add(node)
+        if isinstance(node, ast.expr):
+            self.statements.add(scope.tree.statements[node.lineno])
+        if isinstance(node, ast.FunctionDef):
+            for result in scope.tree.nodes_in(node, ast.Return | ast.Yield | ast.YieldFrom):
+                self._follow(result, node, scope)
+            return
+        if (
+            isinstance(node, ast.Call)
+            and isinstance(node.func, ast.Name)
+            and not any(scope.tree.assignments_to(node.func))
+        ):
+            self._add_value(scope.value_of(node.func), *map(scope.value_of, node.args))
+        for child in ast.iter_child_nodes(node):
+            self._visit(child, scope)
+        if isinstance(node, ast.Constant):
+            self._add_value(node.value)
+        elif isinstance(node, ast.Attribute):
+            self._visit_attribute(node, scope)
+        elif isinstance(node, ast.Name) and not _is_machine(scope.value_of(node)):
+            assignments = list(scope.tree.assignments_to(node))
+            for each in assignments:
+                self._follow(each.value, node, scope)
+            if not assignments:
+                self._add_value(scope.value_of(node))
+
+    def _follow(self, source: ast.AST, use: ast.AST, scope: _Scope) -> None:
+        """Visit the source of a value, and the conditions under which that reaches its use."""
+        shared = scope.tree.conditions_of(use)
+        for each in (*scope.tree.conditions_of(source), source):
+            if each is source or each not in shared:
+                self._visit(each, scope)
+
+    def _visit_attribute(self, node: ast.Attribute, scope: _Scope) -> None:
+        owner = scope.value_of(node.value)
+        if not _is_users_attribute(owner, node.attr):
+            self.fields.add(node.attr)
+            return
+        self._add_value(scope.value_of(node), owner)
+        for each in scope.tree.assignments:
+            if getattr(each.target, "attr", "") == node.attr:
+                self._follow(each.value, node, scope)
+
+    def _add_value(self, value: Any, *arguments: Any) -> None:
+        """Add a string, or what a function reads if it is called with these arguments."""
+        if isinstance(value, property):
+            value = value.fget
+        if isinstance(value, str):
+            self.strings.append(value)
+        elif isroutine(value) or isclass(value):
+            function = unwrap(getattr(value, "__func__", value))
+            if _is_helper(function):
+                tree = source_tree_of(function.__code__)
+                given = dict(zip(function.__code__.co_varnames, arguments, strict=False))
+                if definition := tree.definition_of(function.__code__):
+                    self._visit(definition, _Scope(tree, function.__globals__ | given))
+            elif not isclass(value) or value.__module__ == "operator":
+                self.fields.add(getattr(value, "__name__", ""))
+
+
+def _is_helper(function: Any) -> bool:
+    """Return whether a function is the user's, and not of an installed package."""
+    is_python = isfunction(function) and is_users_code(function.__globals__)
+    return is_python and "-packages" not in function.__code__.co_filename
+
+
+def _is_machine(value: object) -> bool:
+    return getattr_static(value, "_wavetank", None) is not None
+
+
+def _is_users_attribute(owner: object, name: str) -> bool:
+    """Return whether the user has named this attribute. Of an unknown owner, that is not so."""
+    ours = [each for each in type(owner).__mro__ if each.__module__.startswith("wavetank.")]
+    if _is_machine(owner):
+        return not any(hasattr(each, name) for each in ours)
+    return not ours and getattr_static(owner, name, owner) is not owner

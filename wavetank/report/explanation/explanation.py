@@ -1,0 +1,140 @@
+"""The explanation of a failure as a value, and its layout in the few lines of a report."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+
+from attrs import evolve, frozen
+
+from wavetank.invariants.plurals import format_count, join_first
+from wavetank.model.cluster.failures import CrashNode
+from wavetank.model.cluster.users import Drain
+from wavetank.model.interface import Action
+from wavetank.report.explanation.causes import (
+    Cause,
+    CauseKind,
+    is_in_control_plane,
+)
+
+MAX_LINES = 5
+"""The most lines for the headline, the main causes and their triggers."""
+
+MAX_DETAILS = 3
+MAX_EFFECTS = 3
+MAX_TRIGGERS = 6
+MAX_LINE_LENGTH = 300
+
+_REFUSALS = {CauseKind.EVICTION_REFUSED, CauseKind.UNREADY_EVICTION_REFUSED, CauseKind.REJECTED}
+"""One of these gets a line even if it is not among the main causes, since it names an object."""
+
+_NAMED_TRIGGERS = {CauseKind.EVICTED: Drain, CauseKind.NODE_DOWN: CrashNode}
+"""The trigger that the text of a kind of cause implies."""
+
+
+@frozen
+class Explanation:
+    """What a failed check saw, as a ``headline``, and its ``causes``, the main one first.
+
+    - ``advice``: like that of a cause, for a headline that says the cause itself.
+    - ``past``: the obstacles that have passed, but have prolonged the failure.
+    - ``outage``: the lines that divide a missed deadline into its parts.
+    """
+
+    headline: str
+    causes: tuple[Cause, ...] = ()
+    advice: str = ""
+    past: tuple[Cause, ...] = ()
+    outage: tuple[str, ...] = ()
+
+    def lines(
+        self,
+        disturbances: Sequence[Sequence[Action]] = (),
+        describe: Callable[[Action], str] = lambda action: "",
+    ) -> tuple[str, ...]:
+        """Return the headline, the main causes with their details, and what triggered them.
+
+        A group of ``disturbances`` that has triggered no cause gets the line that ``describe``
+        returns for one of them. A cause in the control plane ends with its usual remedy, since no
+        fix is searched for that.
+        """
+        rows = list(self._rows())
+        lines = [self.headline, *(text for _, text in rows)]
+        named = {cause.trigger for cause, _ in rows if _names_its_trigger(cause)}
+        causes = (*self.causes, *self.past, *(cause for cause, _ in rows))
+        triggers = [each.trigger for each in causes if each.trigger is not None]
+        unexplained = [tuple(group) for group in disturbances if set(triggers).isdisjoint(group)]
+        for index, group in enumerate(dict.fromkeys(unexplained)):
+            if index < MAX_EFFECTS and (effect := next(filter(None, map(describe, group)), "")):
+                lines.append(effect)
+                named.update(group)
+            elif len(set(group)) == 1:  # of several operations, any one may be harmless
+                triggers.append(group[0])
+        triggers += (action for each in causes for action in each.preconditions)
+        counts = Counter(action for group in disturbances for action in set(group))
+        sentences = [_with_count(e.sentence(), counts[e]) for e in triggers if e not in named]
+        if sentences := [*dict.fromkeys(sentences)]:
+            lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")
+        if remedy := self._remedy():
+            lines.append(f"usual remedy: {remedy}")
+        return tuple(re.sub(r"(?<=\S)\s+", " ", each).rstrip() for each in lines)
+
+    def _main_causes(self) -> list[Cause]:
+        details = {detail for each in self.causes for detail in each.details}
+        return [each for each in self.causes if each not in details]
+
+    def _rows(self) -> Iterator[tuple[Cause, str]]:
+        """Yield each cause that gets a line, with that line."""
+        causes = self._main_causes()
+        named = {each.trigger for each in causes if _names_its_trigger(each)}
+        has_trigger_line = any(each.trigger not in (None, *named) for each in causes)
+        room = MAX_LINES - (2 if has_trigger_line else 1)
+        rows = _merge_alike(causes, by_text=True)
+        if len(rows) > room:
+            rows = _merge_alike(causes, by_text=False)
+        slow = next((each for each in causes if each.seconds), None)
+        if slow and any(cause == slow for cause, _ in rows[room:]):
+            # It says why the outage lasts, and has no line of its own.
+            rows[0] = (rows[0][0], f"{rows[0][1]}; {slow}")
+        kinds = {cause.kind for cause, _ in rows[:room]}
+        refusals = [row for row in rows[room:] if row[0].kind in _REFUSALS - kinds]
+        for cause, text in (*rows[:room], *refusals[:1], *_merge_alike(self.past, by_text=True)):
+            yield cause, text
+            details = _merge_alike(cause.details, by_text=False)[:MAX_DETAILS]
+            yield from ((detail, f"  {line}") for detail, line in details)
+
+    def _remedy(self) -> str:
+        """Return the usual remedy for a cause in the control plane, or ""."""
+        remedies = [each.advice for each in (*self.past, *self._main_causes()) if each.advice]
+        return remedies[-1] if remedies and is_in_control_plane(self.causes) else ""
+
+
+def _with_count(sentence: str, count: int) -> str:
+    return f"{sentence}, {count} times" if count > 1 else sentence
+
+
+def _names_its_trigger(cause: Cause) -> bool:
+    return isinstance(cause.trigger, _NAMED_TRIGGERS.get(cause.kind, ()))
+
+
+def _merge_alike(causes: Iterable[Cause], *, by_text: bool) -> list[tuple[Cause, str]]:
+    """Return each cause with its line, in which pods with the same cause follow the first."""
+    groups: dict[object, list[Cause]] = {}
+    for each in causes:
+        text = each.text.replace(_pod_name(each), "") if each.pod else each.text
+        is_about_pod = each.pod and _pod_name(each) in each.text.split()
+        key = (each.kind, each.about, each.field, text if by_text or not is_about_pod else "")
+        groups.setdefault(key, []).append(each)
+    rows = []
+    for first, *others in groups.values():
+        names = [name for name in dict.fromkeys(map(_pod_name, others)) if name != _pod_name(first)]
+        if len(first.text) > MAX_LINE_LENGTH:
+            first = evolve(first, text=f"{first.text[: MAX_LINE_LENGTH - 3]}...")
+        also = names[0] if len(names) == 1 else format_count(len(names), "other pod")
+        rows.append((first, f"{first}; likewise {also}" if any(names) else str(first)))
+    return rows
+
+
+def _pod_name(cause: Cause) -> str:
+    return cause.pod.rpartition("/")[2]

@@ -1,0 +1,44 @@
+"""What a failed check asks about, judged by the fields and the objects that it has read."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from enum import Enum
+
+from attrs import frozen
+
+from wavetank.core.traces.check_inputs import CheckInputs
+from wavetank.core.traces.objects_read import Query
+
+
+class Topic(Enum):
+    """Each value lists the fields, methods and kinds that belong to the topic."""
+
+    LEASES = "Lease controller_leader controller_leaders holder_identity lease_transitions"
+    ETCD_LEADER = "leader leaders move_leader term"
+    CONTROL_PLANE = "alarms alarm_disarm api_server api_server_of api_servers"
+    REVISIONS = "revision create_revision mod_revision resource_version cache cache_for caches"
+    STATUS = "status ready conditions taints deletion_timestamp"
+    COUNTS = "len sum replicas status"
+    RESTARTS = "restart_count restartCount restarts last_state"
+    LABELS = "labels annotations match_labels"
+    MANIFEST = "metadata spec"
+
+
+@frozen
+class Question:
+    """The ``fields`` and kinds that a check has read, and the ``names`` that it has given."""
+
+    fields: frozenset[str] = frozenset()
+    names: frozenset[str] = frozenset()
+
+    @classmethod
+    def of(cls, inputs: CheckInputs, queries: Sequence[Query]) -> Question:
+        """Return the question of a check with these inputs and queries."""
+        kinds = {getattr(obj, "kind", "") for each in queries for obj in each.results()}
+        names = {each for query in queries for each in query.args if isinstance(each, str)}
+        return cls(frozenset(inputs.fields | kinds), frozenset(names.union(inputs.strings)))
+
+    def is_about(self, *topics: Topic) -> bool:
+        """Return whether the check has read a field of one of these topics."""
+        return any(name in self.fields for each in topics for name in each.value.split())
