@@ -1,12 +1,13 @@
 """Checks that user-defined invariants follow the protocol, and turns their asserts into evidence.
 
-Built-in invariants are not wrapped, to avoid the overhead at every step.
+Built-in invariants that yield are not wrapped, to avoid the overhead at every step.
 """
 
 from __future__ import annotations
 
 import dis
 from collections.abc import Callable, Generator, Iterable
+from contextvars import ContextVar
 from functools import wraps
 from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction, signature, unwrap
 from traceback import extract_tb, walk_tb
@@ -17,6 +18,9 @@ R = TypeVar("R")
 
 MAX_EVIDENCE_MESSAGES = 10_000
 """Maximum number of messages per evaluation. An invariant that yields more is assumed to loop."""
+
+FAILED_ASSERTIONS: ContextVar[dict[str, AssertionError]] = ContextVar("failed_assertions")
+"""If a debugger sets it, it receives the last failed assertion of each invariant, by name."""
 
 
 class InvalidInvariantError(Exception):
@@ -116,8 +120,9 @@ def wrap_with_validation(
                     raise invalid(f"returns {_describe_type(result)}; {_REPORT_VIOLATION_HINT}")
             value = yield from validated_messages(result)
         except AssertionError as error:
-            if _is_raised_by_wavetank(error):
+            if _is_raised_by_wavetank(error, function):
                 raise
+            FAILED_ASSERTIONS.get({})[function.__name__] = error
             yield _assertion_message(error)
             return arguments[0] if is_monitor else None
         if not has_result and (value is False or (value and isinstance(value, str))):
@@ -160,10 +165,11 @@ def _has_assert(function: Callable[..., Any]) -> bool:
     )
 
 
-def _is_raised_by_wavetank(error: AssertionError) -> bool:
+def _is_raised_by_wavetank(error: AssertionError, invariant: Callable[..., Any]) -> bool:
     """Return whether an internal assertion failed, which says nothing about the user's property."""
     *_, (frame, _) = walk_tb(error.__traceback__)
-    return str(frame.f_globals.get("__name__")).startswith("wavetank.")
+    module = str(frame.f_globals.get("__name__"))
+    return module.startswith("wavetank.") and module != invariant.__module__
 
 
 def _assertion_message(error: AssertionError) -> str:

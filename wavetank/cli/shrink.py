@@ -67,7 +67,7 @@ def _shrink_and_save(trace: Trace, options: argparse.Namespace) -> int:
     if outcome.is_extended:
         advice = "run its test again" if trace.machine else "run `wavetank replay --rebase` on it"
         raise BadInput(f"{options.file}: cannot shrink, because it now needs more steps; {advice}")
-    short, interrupted = _shrink_trace(trace)
+    short, interrupted = _shrink_trace(outcome.variant or trace)
     shorter = len(short.actions) < len(trace.actions)
     is_changed = trace_name(short) != trace_name(trace)
     kept = save_traces((short,), options.file.parent if is_changed else None)

@@ -44,6 +44,7 @@ from wavetank.plugin.progress import log_seconds, progress_of
 from wavetank.plugin.safe_reports import SafeReports
 from wavetank.plugin.settings import get_setting
 from wavetank.plugin.trace_files import is_trace_file, trace_folder_of
+from wavetank.plugin.trace_origins import expects_failure, record_machine_inputs
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
 
 if TYPE_CHECKING:
@@ -165,6 +166,10 @@ def pytest_configure(config: pytest.Config) -> None:
         log_seconds()
         _job_settings(config)
     config.pluginmanager.register(SafeReports(config))
+    if config.getoption("usepdb", False):
+        from wavetank.plugin.debugger import UserFrames
+
+        config.pluginmanager.register(UserFrames())
     if not hasattr(config, "workerinput"):  # not a worker of pytest-xdist
         config.pluginmanager.register(PatchFile(config))
     configured = (*config.getini("tank_with"), *config.getini("tank_invariants"))
@@ -305,6 +310,12 @@ def pytest_collection_modifyitems(
     items[:0] = hunts
 
 
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Record the machines as their files define them."""
+    if "wavetank.stateful.base" in sys.modules:
+        record_machine_inputs(session)
+
+
 @pytest.fixture
 def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, None]:
     """Serve a simulated cluster over HTTP for one test, which fails if an invariant is violated.
@@ -317,7 +328,8 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     require_package("tank_cluster", "h11")
     from wavetank.programs.serve.cluster import serving
 
-    with serving(*getattr(request, "param", ()), save=trace_folder_of(request.config)) as cluster:
+    folder = None if expects_failure(request.node) else trace_folder_of(request.config)
+    with serving(*getattr(request, "param", ()), save=folder) as cluster:
         yield cluster
         cluster.rest()
         violations = [f"{each.words}\n  saved: {each.path}" for each in cluster.broken]
@@ -344,7 +356,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     """Apply the settings of machines. A test that is expected to fail tries no fix."""
     forced, configured = _fix_seconds(item.config)
     with (
-        fix_settings(0 if item.get_closest_marker("xfail") else forced, configured),
+        fix_settings(0 if expects_failure(item) else forced, configured),
         check_model_settings(
             forced=item.config.getoption("tank_check_model"),
             configured=item.config.getini("tank_check_model"),
@@ -417,8 +429,8 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         (name, value)
         for reports in terminalreporter.stats.values()
         for report in reports
-        if getattr(report, "when", None) == "call"
-        for name, value in report.user_properties
+        if getattr(report, "when", None) == "call" or getattr(report, "skipped", False)
+        for name, value in getattr(report, "user_properties", ())
     ]
     lines = [value for name, value in properties if name == "wavetank hunt"]
     plain = [value for name, value in properties if name == "wavetank plain test"]

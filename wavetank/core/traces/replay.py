@@ -75,6 +75,9 @@ class ReplayResult:
     - ``explanation``: that of the failure now, if a machine has replayed it; otherwise None.
     - ``skipped``: the numbers of the saved steps that were not possible.
     - ``is_extended``: whether the violation needed fault-free steps that the trace lacks.
+    - ``error``: what the machine has raised.
+    - ``variant``: the run that fails if the saved steps hold, but not under other assumptions.
+    - ``warning``: a description of that run, for a trace whose release did not try those.
     """
 
     outcome: str
@@ -86,9 +89,14 @@ class ReplayResult:
     explanation: tuple[Section, ...] | None = None
     skipped: tuple[int, ...] = ()
     is_extended: bool = False
+    error: BaseException | None = attrs.field(default=None, eq=False)
+    variant: Trace | None = None
+    warning: str = ""
 
     def explained(self, trace: Trace) -> Trace:
         """Return the replayed trace with the explanation that applies to this result, if any."""
+        if self.variant is not None:
+            return self.variant
         if self.outcome not in ("same", "unchecked"):
             return attrs.evolve(trace, explanation=())
         saved = trace.explanation
@@ -143,7 +151,7 @@ def replay(trace: Trace) -> ReplayResult:
         put_back(defect_of(trace)),
         hang_watchdog(_watchdog_interval(trace)),
     ):
-        if trace.plain_test:
+        if trace.required_test:
             return _replay_plain_test(trace)
         if (machine := machine_of(trace)) is not None:
             result: ReplayResult = machine.replay_trace(trace)
@@ -194,15 +202,22 @@ def _replay_plain_test(trace: Trace) -> ReplayResult:
     result = _replay(trace, only=True)
     if result.outcome != "holds":
         return result
-    why = f"only the test can check its assertion; run: pytest {shlex.quote(trace.plain_test)}"
-    return attrs.evolve(result, outcome="unchecked", why=why)
+    return attrs.evolve(result, outcome="unchecked", why=why_unchecked(trace))
+
+
+def why_unchecked(trace: Trace) -> str:
+    """Return why a trace needs its pytest test, and the command that runs that."""
+    why = "only the test can check its assertion"
+    if trace.machine is not None and trace.machine.needs_test:
+        why += f", because it {trace.machine.needs_test}"
+    return f"{why}; run: pytest {shlex.quote(trace.required_test)}"
 
 
 def reject_plain_test_trace(trace: Trace) -> None:
-    """Raise ``BadInput`` if the trace is of a plain test, where its failure must be checked."""
-    if trace.plain_test:
+    """Raise ``BadInput`` if the trace needs its test, where its failure must be checked."""
+    if trace.required_test:
         raise BadInput(
-            f"only the test {trace.plain_test} can check the assertion of this trace; "
+            f"only the test {trace.required_test} can check the assertion of this trace; "
             "`wavetank replay` and `wavetank show` display its steps"
         )
 
@@ -231,7 +246,7 @@ def replay_without_defect(trace: Trace) -> ReplayResult | None:
     Steps that are not enabled are skipped, because the clean model may never have sent a message.
     """
     defect = defect_of(trace)
-    if defect is None or isinstance(defect, Anomaly) or trace.plain_test:
+    if defect is None or isinstance(defect, Anomaly) or trace.required_test:
         return None
     if trace.is_own_check:
         result: ReplayResult = machine_of(trace).replay_trace(trace)

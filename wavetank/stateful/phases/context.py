@@ -16,6 +16,7 @@ from hypothesis.control import current_build_context, currently_in_test_context
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.failure_listener import announce_machine
 from wavetank.core.traces.trace import Trace
 from wavetank.engine.setups import Setups
 from wavetank.engine.slices import Reduction, Scope
@@ -81,6 +82,7 @@ class MachineTest:
     - ``timelines``: the outcome of their search, or None if it has not run.
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
     - ``last_failure``: the latest failure on the whole cluster, to report after an interrupt.
+    - ``shipped_failure``: the failure of a shipped trace, once it ``has_played_shipped_traces``.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
     - ``starts``: the source of generated clusters, if the machine has them.
@@ -114,6 +116,8 @@ class MachineTest:
         self.set_aside: set[tuple[str, str]] | None = None
         self.setups = Setups(self._given_setup)
         self.claim_state: ClaimState | None = None
+        self.has_played_shipped_traces = False
+        self.shipped_failure: MachineFailure | None = None
         self.random_share = 1.0
         self.random_slice = ""
         self.default_share = 1.0
@@ -201,6 +205,7 @@ _RUNNING_TEST: ContextVar[MachineTest | None] = ContextVar("running_test", defau
 @contextmanager
 def set_up_test(machine: type[ModelMachine[Any]]) -> Iterator[MachineTest]:
     """Begin the runner's test of a class. The instances that the block constructs belong to it."""
+    announce_machine(machine)
     definitions_of(machine)  # rejects invalid ones
     with running(MachineTest(machine)) as test, counting_totals(machine):
         yield test
@@ -232,7 +237,10 @@ def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:
     if (function := getattr(context, "wrapped_test", None)) is None:
         return MachineTest(machine)
     tests: dict[type, MachineTest] = vars(function).setdefault("wavetank_tests", {})
-    return tests.setdefault(machine, MachineTest(machine))
+    if machine not in tests:
+        announce_machine(machine)
+        tests[machine] = MachineTest(machine)
+    return tests[machine]
 
 
 @contextmanager

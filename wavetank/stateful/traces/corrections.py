@@ -17,9 +17,9 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.search.explore.user_code import find_imported_files
 from wavetank.stateful.execution.script_replay import (
+    new_machine_from,
     new_template_machine,
     run_script_on_new_machine,
-    script_replay_context,
 )
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE
@@ -53,8 +53,7 @@ def has_saved_configuration(trace: Trace, run: Run[Any]) -> bool:
 
 def play_out(machine: Any, script: MachineScript) -> MachineFailure | None:
     """Run a script and let its faults play out, since a correction may only delay the failure."""
-    with script_replay_context(script):
-        instance = machine()
+    instance = new_machine_from(machine, script)
     return run_script_on_new_machine(instance, script, plays_out=True)[0]
 
 
