@@ -20,7 +20,7 @@ setup(
         "wavetank.compat": ["aliases.txt", "members.txt"],
         "wavetank.core.defects": ["confirmations.csv"],
         "wavetank.examples": ["**/*.py", "**/*.yaml"],
-        "wavetank.invariants": ["renamed.txt"],
+        "wavetank.invariants": ["built_in.txt", "renamed.txt"],
         "wavetank.search.scenarios": ["seeds/*.jsonl", "seeds/real/*.jsonl"],
         "wavetank.saved": ["*.json"],
     },

@@ -37,7 +37,8 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from enum import Enum
 from functools import cache
-from inspect import unwrap
+from inspect import isgeneratorfunction, unwrap
+from pathlib import Path
 from typing import Any, TypeVar
 
 from attrs import evolve, field, frozen
@@ -354,10 +355,11 @@ def is_user_declared(invariant: Invariant) -> bool:
 
 
 def _is_same_function(left: Callable[..., Any], right: Callable[..., Any]) -> bool:
-    """Return whether both are the same function of one module, which may have been re-imported."""
-    if left.__module__ != right.__module__:
-        return False
+    """Return whether both are the same function of a file that has been imported again."""
     first, second = left.__code__, right.__code__
+    if left.__module__ != right.__module__:
+        is_same_file = Path(first.co_filename).resolve() == Path(second.co_filename).resolve()
+        return is_same_file and left.__module__.startswith(_BUILTIN_PACKAGE_PREFIX)
     return first.co_filename != second.co_filename or (
         first.co_firstlineno == second.co_firstlineno
     )
@@ -429,14 +431,16 @@ def _register_invariant(
         )
     _validate_within_seconds(name, component, options.get("within_seconds"))
     check: Callable[..., Any] = function
-    if not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
+    is_users = not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX)
+    if is_users:
         _validate_kind_filter(name, options.get("of", ()))
         if "only" in options:
             filters = (options[each] for each in ("sees", "by", "of", "only"))
             options["only"] = build_exact_filter(function, *filters, sees_all=kind is Kind.HISTORY)
-        if yields:
-            has_result, is_monitor = kind in (Kind.HISTORY, Kind.EVENTUALLY), kind is Kind.HISTORY
-            check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
+    if yields and (is_users or not isgeneratorfunction(function)):
+        is_monitor = kind is Kind.HISTORY
+        has_result = is_monitor or kind is Kind.EVENTUALLY
+        check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
     _declared[name] = Invariant(name, component, kind, source, check, doc, **options)
     return function
 

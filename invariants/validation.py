@@ -1,6 +1,6 @@
 """Checks that user-defined invariants follow the protocol, and turns their asserts into evidence.
 
-Built-in invariants are not wrapped, to avoid the overhead at every step.
+Built-in invariants that yield are not wrapped, to avoid the overhead at every step.
 """
 
 from __future__ import annotations
@@ -116,7 +116,7 @@ def wrap_with_validation(
                     raise invalid(f"returns {_describe_type(result)}; {_REPORT_VIOLATION_HINT}")
             value = yield from validated_messages(result)
         except AssertionError as error:
-            if _is_raised_by_wavetank(error):
+            if _is_raised_by_wavetank(error, function):
                 raise
             yield _assertion_message(error)
             return arguments[0] if is_monitor else None
@@ -160,10 +160,11 @@ def _has_assert(function: Callable[..., Any]) -> bool:
     )
 
 
-def _is_raised_by_wavetank(error: AssertionError) -> bool:
+def _is_raised_by_wavetank(error: AssertionError, invariant: Callable[..., Any]) -> bool:
     """Return whether an internal assertion failed, which says nothing about the user's property."""
     *_, (frame, _) = walk_tb(error.__traceback__)
-    return str(frame.f_globals.get("__name__")).startswith("wavetank.")
+    module = str(frame.f_globals.get("__name__"))
+    return module.startswith("wavetank.") and module != invariant.__module__
 
 
 def _assertion_message(error: AssertionError) -> str:

@@ -120,8 +120,8 @@ def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
 def test_the_first_change_works_in_a_copy_of_the_source(tmp_path: Path) -> None:
     for name in ("wavetank", "model", "invariants"):
         shutil.copytree(ROOT / name, tmp_path / name, symlinks=True)
-    (tmp_path / "tests").mkdir()
-    for path in (ROOT / "pyproject.toml", *ROOT.glob("tests/*.py")):
+    shutil.copytree(ROOT / "tests/support", tmp_path / "tests/support")
+    for path in (ROOT / "pyproject.toml", ROOT / "tests/conftest.py"):
         shutil.copy(path, tmp_path / path.relative_to(ROOT))
     steps = blocks(ROOT / "CONTRIBUTING.md")
     assert not [each for block in steps for each in problems_of(block, tmp_path)]

@@ -1,14 +1,20 @@
-"""New files under invariants/kube/ are checked without registration, and can be listed."""
+"""A new file under invariants/ is checked without registration, like one of ``--with``."""
 
 import json
+import re
+from importlib import import_module
 from pathlib import Path
 
 import pytest
 
-import wavetank.invariants.kube as kube_package
+import wavetank.invariants as package
 from tests.support.apart import ProcessResult, run_in_fork
+from tests.support.paths import ROOT
 from wavetank.cli import main
-from wavetank.core.support.discovery import invariant_modules
+from wavetank.core.models import all_models, invariant_modules_of
+from wavetank.core.registration import CUSTOM_CONTROLLER_INVARIANTS
+from wavetank.core.support.discovery import added_files
+from wavetank.stateful import KubeMachine
 
 pytestmark = pytest.mark.slow
 
@@ -24,21 +30,36 @@ def the_cluster_has_no_nodes(plane):
 '''
 
 
-def run_with_new_file(tmp_path: Path, file: str, *arguments: str) -> ProcessResult:
-    """Run a command in a fork in which ``file`` is part of invariants/kube/.
+ASSERTING = """
+from wavetank import always
+
+
+@always("raft")
+def nobody_leads(group):
+    assert not group.leaders(), "a leader"
+"""
+RAFT_HUNT = ("hunt", "--model", "raft", "--steps", "300", "--no-save")
+
+
+def call_with_new_file(tmp_path, file, text, function):
+    """Call a function in a fork in which ``file`` is part of invariants/.
 
     The file is in a temporary folder that extends the package's path.
     """
     extension = tmp_path / "extension"
     (extension / file).parent.mkdir(parents=True)
-    (extension / file).write_text(NEW_INVARIANT)
+    (extension / file).write_text(text)
 
     def run() -> int:
-        kube_package.__path__.append(str(extension))
-        invariant_modules.cache_clear()
-        return main(arguments)
+        package.__path__.append(str(extension))
+        added_files.cache_clear()
+        return function()
 
     return run_in_fork(run, tmp_path)
+
+
+def run_with_new_file(tmp_path: Path, file: str, *arguments: str) -> ProcessResult:
+    return call_with_new_file(tmp_path, f"kube/{file}", NEW_INVARIANT, lambda: main(arguments))
 
 
 def listed_subcomponents(done: ProcessResult) -> dict[str, str]:
@@ -86,3 +107,69 @@ def test_an_unknown_component_is_rejected(wavetank) -> None:
     assert (done.returncode, done.stdout) == (2, "")
     assert "unknown component 'schedular'" in done.stderr
     assert "scheduler" in done.stderr
+
+
+@pytest.mark.parametrize(
+    "file",
+    ["mine.py", "raft/mine.py", "kube/mine.py", "reference/mine.py", "new/__init__.py", "a b.c.py"],
+)
+def test_an_invariant_means_the_same_in_every_folder(tmp_path, wavetank, file):
+    (tmp_path / "given.py").write_text(ASSERTING)
+    given = wavetank(*RAFT_HUNT, "--with", "given.py")
+    added = call_with_new_file(tmp_path, file, ASSERTING, lambda: main(RAFT_HUNT))
+    assert added.returncode == given.returncode == 1, added.stderr
+    assert added.stdout.partition("FAILED")[0] == given.stdout.partition("FAILED")[0]
+
+
+@pytest.mark.parametrize(
+    ("right", "wrong", "line"),
+    [("(group):", "(group)", 6), ('"raft"', '"rafts"', 5), ("leaders()", "leadrs()", 7)],
+)
+def test_a_mistake_in_a_new_file_is_reported_with_its_line(tmp_path, right, wrong, line):
+    text = ASSERTING.replace(right, wrong)
+    done = call_with_new_file(tmp_path, "raft/mine.py", text, lambda: main(RAFT_HUNT))
+    assert done.returncode == 2
+    assert f"raft/mine.py:{line}" in done.stderr
+
+
+def test_a_new_file_can_import_its_neighbours(tmp_path):
+    text = f"from . import evidence{ASSERTING}"
+    done = call_with_new_file(tmp_path, "raft/mine.py", text, lambda: main(RAFT_HUNT))
+    assert done.returncode == 1, done.stderr
+
+
+@pytest.mark.parametrize("is_imported", [False, True])
+def test_a_machine_without_built_in_invariants_checks_a_new_file(tmp_path, is_imported):
+    def run():
+        if is_imported:
+            import_module("wavetank.invariants.mine")
+
+        class Web(KubeMachine):
+            start_converged = True
+            check_model = False
+
+        with pytest.raises(AssertionError, match="there is a node"):
+            Web.TestCase().runTest()
+        return 0
+
+    done = call_with_new_file(tmp_path, "mine.py", NEW_INVARIANT, run)
+    assert done.returncode == 0, done.stderr
+
+
+def test_an_assert_works_in_a_built_in_file(tmp_path):
+    def run():
+        exec(ASSERTING, {"__name__": "wavetank.invariants.raft.elections"})
+        return main(RAFT_HUNT)
+
+    done = run_in_fork(run, tmp_path)
+    assert done.returncode == 1, done.stderr
+    assert "a leader" in done.stdout
+
+
+def test_every_built_in_file_with_invariants_belongs_to_a_model():
+    loaded = {module for each in all_models() for module in invariant_modules_of(each.name)}
+    loaded.update(CUSTOM_CONTROLLER_INVARIANTS)
+    decorator = re.compile(r"^@(always|transition|history|eventually|sometimes)\(", re.MULTILINE)
+    for file in (ROOT / "invariants/built_in.txt").read_text().splitlines()[1:]:
+        if decorator.search((ROOT / "invariants" / file).read_text()):
+            assert f"wavetank.invariants.{file.removesuffix('.py').replace('/', '.')}" in loaded

@@ -1,9 +1,9 @@
 """Loads extensions: the user's own invariants, faults, controllers and models.
 
 A file or module is imported by name (``--with``, or the pytest plugin's options) or found through
-the entry point group ``wavetank.invariants``. Its invariants register themselves on import, and
-``wavetank`` is its API. A trace recognizes a file by its path, its name or its content, however it
-is spelled on the command line.
+the entry point group ``wavetank.invariants``, or in the folder ``invariants/``. Its invariants
+register themselves on import, and ``wavetank`` is its API. A trace recognizes a file by its path,
+its name or its content, however it is spelled on the command line.
 
 The modules of this package validate extensions. ``wavetank.core.registration`` registers them; it
 is outside because it needs the defects and the views, which this package may not import.
@@ -19,6 +19,7 @@ import warnings
 from collections.abc import Iterable
 from functools import cache
 from hashlib import blake2b
+from importlib.machinery import SourceFileLoader
 from pathlib import Path
 from traceback import extract_tb
 from types import ModuleType, TracebackType
@@ -40,12 +41,12 @@ from wavetank.core.models import (
     model_named,
     registered_extensions,
 )
-from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
+from wavetank.core.proofs.refinement import is_refinement, refinement_invariant, refinement_names
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.support.add_ons import LABORATORY, is_installed
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.deprecation import FORMER_TOP_LEVEL
-from wavetank.core.support.discovery import import_definitions
+from wavetank.core.support.discovery import added_files, import_definitions
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.input_warnings import report_warning
 from wavetank.invariants.invariant import (
@@ -137,11 +138,20 @@ def _installed_extensions() -> tuple[str, ...]:
 
 
 def load_extensions(names: Iterable[str] = ()) -> None:
-    """Import the installed extensions and the named files or modules.
+    """Import the files added to ``invariants/``, the installed extensions and the named ones.
 
     Raises ``BadInput`` with file and line if one cannot be imported or violates the contract.
     """
-    for name in (*_installed_extensions(), *names):
+    _load_added_files()
+    _load((*_installed_extensions(), *names))
+
+
+def _load_added_files() -> None:
+    _load(relative_filename(str(path)) for path in added_files() if path not in _module_names)
+
+
+def _load(names: Iterable[str]) -> None:
+    for name in names:
         before, registered = set(declared_invariants()), registered_extensions()
         _import_extension(name)
         built_in = _built_in_modules()
@@ -305,22 +315,27 @@ def _import_file(path: Path) -> None:
     if not sys.warnoptions and all(each[0] != "error" for each in warnings.filters):
         # Python shows deprecation warnings only in the main script, which this file stands in for.
         warnings.filterwarnings("default", category=DeprecationWarning, module=re.escape(name))
-    spec = importlib.util.spec_from_file_location(name, path)
-    assert spec is not None and spec.loader is not None
+    # A file in ``invariants/`` keeps its place in the package, for imports from and of it.
+    packaged_name = added_files().get(path.resolve(), name)
+    spec = importlib.util.spec_from_file_location(packaged_name, path)
+    assert spec is not None and spec.origin is not None
+    spec.loader = SourceFileLoader(name, spec.origin)
     module = importlib.util.module_from_spec(spec)
+    module.__name__ = name
     sys.modules[name] = module
+    _module_names[path.resolve()] = name
     # As under pytest, the file can import its neighbours and the project's packages.
     folders = [str(path.resolve().parent), str(Path.cwd())]
     sys.path += folders
     try:
         spec.loader.exec_module(module)
     except BaseException:
-        del sys.modules[name]
+        del sys.modules[name], _module_names[path.resolve()]
         raise
     finally:
         for folder in folders:
             del sys.path[max(n for n, each in enumerate(sys.path) if each == folder)]
-    _module_names[path.resolve()] = name
+    sys.modules.setdefault(packaged_name, module)
 
 
 @keyword_aliases(layer="model")
@@ -351,12 +366,19 @@ def invariants_named(model: Model[Any], name: str, defect: str | None) -> tuple[
     return tuple(each for each in known if each.name == name)
 
 
+def is_user_invariant(invariant: Invariant) -> bool:
+    """Return whether it is a user's own invariant, and not a coverage target."""
+    is_own = is_user_declared(invariant) and not is_refinement(invariant)
+    return is_own and invariant.kind is not Kind.SOMETIMES
+
+
 def user_invariants_for(model: Model[Any]) -> tuple[Invariant, ...]:
     """Return the user's among :func:`invariants_for`, without importing the built-in ones."""
     return tuple(filter(is_user_declared, _imported_invariants_for(model, "")))
 
 
 def _imported_invariants_for(model: Model[Any], anomaly: str | None) -> tuple[Invariant, ...]:
+    _load_added_files()
     parts = [component.name for component in model.components]
     declared = tuple(inv for inv in declared_invariants() if inv.component in parts)
     if anomaly is None:

@@ -29,6 +29,7 @@ from wavetank.core.runs.step_failures import (
     hang_watchdog,
     running_step,
 )
+from wavetank.core.support.discovery import added_files
 from wavetank.core.support.errors import (
     BadInput,
     did_you_mean,
@@ -63,7 +64,8 @@ PARAMETERS_BY_KIND: dict[Kind, tuple[str, ...]] = {
 def is_wavetank_file(filename: str) -> bool:
     """Return whether a file is part of wavetank."""
     path = Path(filename)
-    return any(path.is_relative_to(directory) for directory in _SOURCE_DIRS)
+    is_inside = any(path.is_relative_to(directory) for directory in _SOURCE_DIRS)
+    return is_inside and path.resolve() not in added_files()
 
 
 def caller_location() -> str:

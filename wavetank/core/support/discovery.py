@@ -1,10 +1,15 @@
-"""Discovery of the built-in invariants and checks by folder: a new file needs no registration."""
+"""Discovery of invariants and checks by folder: a new file needs no registration.
+
+A file of ``invariants/`` is built in if ``built_in.txt`` lists it. Any other is a user's extension.
+"""
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Iterable
 from functools import cache
+from glob import iglob
 from importlib import import_module
 from pathlib import Path
 
@@ -27,7 +32,23 @@ def invariant_modules(name: str) -> tuple[str, ...]:
     has_checks = is_installed(LABORATORY)
     checks = modules_below(f"{_BUILT_IN_PACKAGE_PREFIX}reference") if has_checks else ()
     mirrored = (each for each in checks if f"{guarantee_module_name(each)}.".startswith(f"{name}."))
-    return (name, *modules_below(name), *mirrored)
+    added = added_files().values()
+    return tuple(each for each in (name, *modules_below(name), *mirrored) if each not in added)
+
+
+@cache
+def added_files() -> dict[Path, str]:
+    """Return the Python files that a user has added to ``invariants/``, with their module names."""
+    listing = Path(invariants.__file__).with_name("built_in.txt")
+    built_in = set(listing.read_text(encoding="utf-8").splitlines())
+    added = {}
+    for folder in invariants.__path__:
+        # Unlike Path.glob, this skips hidden files and follows links.
+        files = iglob("**/*.py", root_dir=folder, recursive=True)  # noqa: PTH207
+        for file in sorted({each.replace(os.sep, "/") for each in files} - built_in):
+            module = file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+            added[Path(folder, file).resolve()] = _BUILT_IN_PACKAGE_PREFIX + module
+    return added
 
 
 def modules_below(name: str) -> tuple[str, ...]:
@@ -61,7 +82,8 @@ def _text_of(module: str) -> bytes:
 
 
 def subcomponent_of(invariant: Invariant) -> str:
-    """Return the subfolder that declares a built-in invariant (``scheduler``), or ""."""
-    module = guarantee_module_name(invariant.check.__module__)
+    """Return the subfolder that declares an invariant (``scheduler``), or ""."""
+    spec = getattr(sys.modules.get(invariant.module), "__spec__", None)
+    module = guarantee_module_name(invariant.module if spec is None else spec.name)
     parts = module.removeprefix(_BUILT_IN_PACKAGE_PREFIX).split(".")
     return parts[1] if module.startswith(_BUILT_IN_PACKAGE_PREFIX) and len(parts) > 2 else ""
