@@ -3,10 +3,12 @@
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import Bundle, consumes, initialize, invariant, rule
+from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, initialize, invariant, rule
 
+from wavetank import BadInput
 from wavetank.search.hunts.request import HuntRequest
-from wavetank.stateful import KubeMachine, RaftMachine
+from wavetank.stateful import KubeMachine, ModelMachine, RaftMachine
+from wavetank.stateful.support.hypothesis_overrides import OVERRIDDEN_METHODS
 
 MANIFEST = """
 apiVersion: apps/v1
@@ -119,3 +121,23 @@ def test_each_machine_has_its_own_default_number_of_runs():
 
     used = [each.TestCase.settings for each in (Short, Shorter)]
     assert [(each.max_examples, each.stateful_step_count) for each in used] == [(7, 8), (3, 8)]
+
+
+def test_every_undocumented_override_is_guarded():
+    inherited = {name for name in dir(RuleBasedStateMachine) if not name.startswith("__")}
+    overridden = {name for name in inherited & {*vars(ModelMachine)} if name != "_test_case"}
+    assert overridden == {*OVERRIDDEN_METHODS}
+
+
+@pytest.mark.parametrize("name", OVERRIDDEN_METHODS)
+def test_a_machine_is_rejected_if_an_overridden_method_is_gone(monkeypatch, name):
+    monkeypatch.delattr(RuleBasedStateMachine, name)
+    with pytest.raises(BadInput, match=f"does not call RuleBasedStateMachine.{name}"):
+        type("Mine", (RaftMachine,), {})
+
+
+@pytest.mark.slow
+def test_a_test_stops_if_hypothesis_bypasses_the_check_of_invariants(monkeypatch):
+    monkeypatch.delattr(ModelMachine, "check_invariants")
+    with pytest.raises(BadInput, match=r"does not call RuleBasedStateMachine\.check_invariants"):
+        run(type("Mine", (RaftMachine,), {}), 1)

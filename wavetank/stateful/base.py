@@ -51,6 +51,7 @@ from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, curr
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.support.example_database import read_former_database_keys
+from wavetank.stateful.support.hypothesis_overrides import require_overridden_methods
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_call
 from wavetank.stateful.support.user_source import is_result_used, users_frame
@@ -142,6 +143,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
+        require_overridden_methods()
         register_machine(cls)
         if "__init__" in vars(cls):
             cls.__init__ = _ending_construction(cls.__init__)  # type: ignore[method-assign]

@@ -46,6 +46,7 @@ from wavetank.stateful.options.setup import (
 from wavetank.stateful.phases.context import CaseSource, MachineTest, case_conditions
 from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 from wavetank.stateful.phases.injections import inject_inside_rules
+from wavetank.stateful.phases.shipped_traces import failure_in_shipped_traces
 from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
 from wavetank.stateful.phases.stored_timelines import (
     draw_case_key,
@@ -61,6 +62,7 @@ from wavetank.stateful.statistics import (
     runs_counted,
     totals_of,
 )
+from wavetank.stateful.support.hypothesis_overrides import reject_hypothesis
 from wavetank.stateful.support.overhead import exclude_from_deadline, skip_wavetank_constant_scan
 from wavetank.stateful.support.stored_draws import VARIED_HEADER, DrawFunction
 
@@ -213,6 +215,8 @@ def check_invariants(machine: ModelMachine[Any], *_args: Any, **_kwargs: Any) ->
     execution.begin_script()
     run_guarded(machine, execution.check_invariants)
     is_new_case = is_first and execution.mode is RunMode.LIVE and currently_in_test_context()
+    if is_new_case and (found := failure_in_shipped_traces(machine)) is not None:
+        _raise_failure(machine, found)
     if is_new_case and has_timelines(machine):
         draw = current_build_context().data.draw
         key, header = (execution.case_opening or (draw_case_key(draw), None))[:2]
@@ -265,8 +269,15 @@ def end_test_case(machine: ModelMachine[Any], outer_error: BaseException | None)
                 _repeat_with_built_in_invariants(machine)
             if execution.called_rules and currently_in_test_context():
                 _repeat_with_injections(machine)
+        elif current_exception() is outer_error and _is_driven_by_hypothesis(machine):
+            reject_hypothesis("check_invariants")  # its first call begins the script
     finally:
         execution.clean_up()
+
+
+def _is_driven_by_hypothesis(machine: ModelMachine[Any]) -> bool:
+    data = current_build_context().data if currently_in_test_context() else None
+    return getattr(data, "hypothesis_runner", None) is machine
 
 
 def _repeat_with_built_in_invariants(machine: ModelMachine[Any]) -> None:

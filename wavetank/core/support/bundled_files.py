@@ -58,6 +58,13 @@ def resolve_bundled(path: Path) -> Path:
     return path
 
 
+def catalogue_traces(model: str) -> list[Path]:
+    """Return the bundled traces of a model's catalogued bugs, whatever the working directory."""
+    folder = next(filter(Path.is_dir, _BUNDLED_DIRS["traces"]), None)
+    paths = () if folder is None else folder.glob(f"{model}-*.json")
+    return sorted(path for path in paths if _CATALOGUE_TRACE.fullmatch(path.name))
+
+
 def is_existing_path(name: str) -> bool:
     """Return whether ``name`` is an existing file or directory, local or bundled."""
     try:

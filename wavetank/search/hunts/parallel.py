@@ -178,6 +178,7 @@ def _run_request(
 ) -> TaskResult:
     budget, seed = Budget.parse(task.words["budget"]), task.words["seed"]
     order = evolve(order, budget=budget, seed=seed, but=task.but, corpus=task.ways)
+    order = evolve(order, is_first_task=task.number == 0)
     if order.scenarios is not None:
         plan = evolve(order.scenarios, part=task.number, hunt_seed=task.hunt_seed)
         if task.scenarios is not None:

@@ -12,7 +12,13 @@ from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
 from wavetank.core.defects.defect import Defect
-from wavetank.core.extensions import has_invariant, invariants_for, lookup_invariant, lookup_level
+from wavetank.core.extensions import (
+    has_invariant,
+    invariants_for,
+    is_user_invariant,
+    lookup_invariant,
+    lookup_level,
+)
 from wavetank.core.models import (
     DEFAULT_MODEL,
     MANIFESTS_MODEL,
@@ -41,6 +47,7 @@ from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.configurations import ConfigConstraints, load_manifests
 from wavetank.search.hunts.fault_filter import note_named_faults
 from wavetank.search.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
+from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
 from wavetank.search.walks.corpus import Corpus
 
 if TYPE_CHECKING:
@@ -71,6 +78,7 @@ class HuntRequest:
     - ``refine``: also check that every step refines the proofs.
     - ``driver``, ``polishes``, ``shrinks``, ``keeps_config``, ``scenarios``, ``coverage``: as in
       :class:`HuntOptions`.
+    - ``is_first_task``: False in the later tasks of a parallel hunt, which skip the shipped traces.
     """
 
     model: Model[Any]
@@ -98,6 +106,7 @@ class HuntRequest:
     coverage: bool = False
     named_faults: tuple[str, ...] = ()
     unused_settings: tuple[str, ...] = ()
+    is_first_task: bool = True
 
     @classmethod
     def of(
@@ -265,7 +274,6 @@ class HuntRequest:
         ):
             return None
         from wavetank.search.hunts.timeline_runs import TimelineRuns
-        from wavetank.search.timelines.target import is_user_invariant
 
         if not (self.manifests and not self.own) and not any(map(is_user_invariant, self.asked)):
             return None
@@ -349,10 +357,15 @@ class HuntRequest:
         )
 
     def _first(self, checker: Checker[Any]) -> Iterator[Run[Any]]:
-        """Yield the initial runs, each of which injects one fault into a user's controller.
+        """Yield the initial runs: shipped traces, or one fault each in a user's controller.
 
         Faults are injected in the first configuration only, because the second has too many edits.
         """
+        has_claims = any(map(is_user_invariant, checker.invariants))
+        if has_claims and self.is_first_task and self.model.name in TRACE_MODELS:
+            start = Run(self.model, self.config, checker)
+            for steps, _ in shipped_runs(start):
+                yield Run.resume(start).play(steps, recovers=True)
         if self.own:
             from wavetank.search.hunts.single_faults import generate_single_fault_runs
 

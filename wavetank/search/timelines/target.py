@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any
 
-from wavetank.core.proofs.refinement import is_refinement
+from wavetank.core.extensions import is_user_invariant
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
+from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ObjectKey
@@ -27,12 +27,6 @@ class Violated(Exception):
 
 class Unfinished(Exception):
     """Ends a timeline for which the budget is too small. It does not count as played."""
-
-
-def is_user_invariant(invariant: Invariant) -> bool:
-    """Return whether it is a user's own invariant, and not a coverage target."""
-    is_own = is_user_declared(invariant) and not is_refinement(invariant)
-    return is_own and invariant.kind is not Kind.SOMETIMES
 
 
 def user_invariant_checker(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.search.timelines.target import is_user_invariant
+from wavetank.core.extensions import is_user_invariant
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.setup import MachineSetup
 

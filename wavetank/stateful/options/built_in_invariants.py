@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from typing import Any
 
-from wavetank.core.extensions import invariants_for, user_invariants_for
+from wavetank.core.extensions import invariants_for, is_user_invariant, user_invariants_for
 from wavetank.core.models import has_user_extensions
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.core.support.errors import BadInput, did_you_mean
@@ -21,7 +21,6 @@ from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Model
-from wavetank.search.timelines.target import is_user_invariant
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.shadowed import read_option
 

@@ -81,6 +81,7 @@ class MachineTest:
     - ``timelines``: the outcome of their search, or None if it has not run.
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
     - ``last_failure``: the latest failure on the whole cluster, to report after an interrupt.
+    - ``shipped_failure``: the failure of a shipped trace, once it ``has_played_shipped_traces``.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
     - ``starts``: the source of generated clusters, if the machine has them.
@@ -114,6 +115,8 @@ class MachineTest:
         self.set_aside: set[tuple[str, str]] | None = None
         self.setups = Setups(self._given_setup)
         self.claim_state: ClaimState | None = None
+        self.has_played_shipped_traces = False
+        self.shipped_failure: MachineFailure | None = None
         self.random_share = 1.0
         self.random_slice = ""
         self.default_share = 1.0

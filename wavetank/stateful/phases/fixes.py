@@ -15,6 +15,7 @@ from hypothesis.database import ReadOnlyDatabase
 from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.reporting import with_reporter
 
+from wavetank.core.extensions import is_user_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.errors import BadInput
@@ -31,7 +32,6 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests.overlay import Overlay, reading_through
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.search.timelines.playback import play_timeline
-from wavetank.search.timelines.target import is_user_invariant
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.stateful.execution.script_replay import new_template_machine, rerun_script
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript

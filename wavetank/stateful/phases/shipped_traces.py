@@ -1,0 +1,68 @@
+"""Plays the shipped traces of ``raft`` and ``etcd`` under a machine's own invariants.
+
+This happens before the first draw of a test case, so it changes no stored example. If a trace
+fails, every case of the test fails with it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.extensions import is_user_invariant
+from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
+from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
+from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
+from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.statistics import count_timeline, totals_of
+from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+_STEPPING_RULES = ("take_steps", "inject_fault")
+"""A machine that replaces one of these built-in rules may not allow the steps of a trace."""
+
+
+def failure_in_shipped_traces(machine: ModelMachine[Any]) -> MachineFailure | None:
+    """Return the first failure of a shipped trace. A test plays them only once."""
+    test = machine._wavetank_test
+    if not test.has_played_shipped_traces and _has_claims_about_etcd(machine):
+        with exclude_from_deadline():
+            test.shipped_failure = _play_all(machine)
+            reset_hypothesis_targets()
+    test.has_played_shipped_traces = True
+    return test.shipped_failure
+
+
+def _has_claims_about_etcd(machine: ModelMachine[Any]) -> bool:
+    own = machine._wavetank.definitions
+    start = machine._wavetank.setup.start
+    if own.kind is not MachineKind.MODEL or start.model.name not in TRACE_MODELS:
+        return False
+    return bool(own.invariants) or any(map(is_user_invariant, start.checker.invariants))
+
+
+def _play_all(machine: ModelMachine[Any]) -> MachineFailure | None:
+    setup = machine._wavetank.setup
+    totals = totals_of(type(machine), setup)
+    for name in _STEPPING_RULES:
+        if sum(name in vars(each) for each in type(machine).__mro__) > 1:
+            totals.notes += (f"shipped traces: none played, because the machine replaces {name}",)
+            return None
+    outcomes: Counter[str] = Counter()
+    for steps, is_whole in shipped_runs(setup.start):
+        script = MachineScript(steps, ends=True)
+        instance = new_replay_machine(machine, script)
+        try:
+            failure, _ = run_script_on_new_machine(instance, script)
+        except InvalidScript as error:
+            outcomes[f"not played, because {error}"] += 1
+            continue
+        if failure is not None:
+            return failure
+        count_timeline(instance)
+        outcomes["played whole" if is_whole else "without the steps that are impossible here"] += 1
+    counts = (f"{count} {outcome}" for outcome, count in sorted(outcomes.items()))
+    totals.notes += (f"shipped traces: {'; '.join(counts)}",)
+    return None

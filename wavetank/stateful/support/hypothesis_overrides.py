@@ -1,0 +1,31 @@
+"""Stops a test if Hypothesis no longer calls an undocumented method that machines override.
+
+The override would be ignored, and a failing test could pass.
+"""
+
+from __future__ import annotations
+
+from typing import NoReturn
+
+import hypothesis
+from hypothesis.stateful import RuleBasedStateMachine
+
+from wavetank.core.support.errors import BadInput
+
+OVERRIDDEN_METHODS = ("setup_state", "_to_test_case", "check_invariants")
+
+
+def require_overridden_methods() -> None:
+    """Raise ``BadInput`` if Hypothesis's base class lacks one of them."""
+    for name in OVERRIDDEN_METHODS:
+        if not hasattr(RuleBasedStateMachine, name):
+            reject_hypothesis(name)
+
+
+def reject_hypothesis(method: str) -> NoReturn:
+    """Raise ``BadInput`` because Hypothesis does not call this method."""
+    raise BadInput(
+        f"Hypothesis {hypothesis.__version__} does not call RuleBasedStateMachine.{method}, "
+        "which wavetank overrides, so a failing test could pass; "
+        "upgrade wavetank, or install an earlier Hypothesis"
+    )
