@@ -1,6 +1,6 @@
 """The Hypothesis state machines of all five models, with every built-in invariant.
 
-The quick tests have one short machine of each model.
+The short machines of Raft, etcd, the scheduler and the controllers are at the top of ``tests/``.
 
 These are ordinary Hypothesis tests: try ``--hypothesis-profile soak`` or ``--hypothesis-seed``.
 """
@@ -8,7 +8,7 @@ These are ordinary Hypothesis tests: try ``--hypothesis-profile soak`` or ``--hy
 import pytest
 from hypothesis.stateful import initialize, invariant
 
-from wavetank import Deployment, FullConfig, KubeConfig
+from wavetank import Deployment, FullConfig
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.invariant import Kind
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
@@ -54,28 +54,11 @@ class Full(FullMachine):
         assert len(self.state.etcd.group.members) == 3
 
 
-class ShortRaft(RaftMachine):
-    default_examples = 10
-
-
-class ShortEtcd(EtcdMachine):
-    default_examples = 6
-
-
-class ShortKube(KubeMachine):
-    config = KubeConfig()
-    default_examples = 6
-    max_disturbances = 0
-
-
 class ShortNetwork(NetworkMachine):
     default_examples = 3
     max_disturbances = 0
 
 
-TestShortRaft = ShortRaft.TestCase
-TestShortEtcd = ShortEtcd.TestCase
-TestShortKube = ShortKube.TestCase
 TestShortNetwork = ShortNetwork.TestCase
 TestFull = Full.TestCase
 
