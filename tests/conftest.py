@@ -16,6 +16,7 @@ from hypothesis.internal.conjecture import providers
 from tests.support.apart import ProcessResult, run_in_fork
 from tests.support.cause_oracle import cause_complaints, causes_are_checked  # noqa: F401
 from tests.support.clock import HANG_SECONDS, ManualClock
+from tests.support.extras import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 from tests.support.real_programs import find_program, require_program
 from tests.support.registries import restored_registries
 from tests.support.selection import (  # noqa: F401

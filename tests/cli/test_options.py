@@ -136,6 +136,8 @@ def test_serve_takes_a_list_of_faults_and_a_seed():
     ],
 )
 def test_bad_input_is_one_line(arguments, message, capsys):
+    if arguments.startswith("serve"):
+        pytest.importorskip("h11")
     assert main(arguments.split()) == 2
     out, err = capsys.readouterr()
     assert (out, err.count("\n")) == ("", 1)

@@ -13,4 +13,4 @@ def require_package(feature: str, package: str, *also_needed: str) -> None:
         raise BadInput(
             f"{feature} needs {package}, which is not installed: "
             f"pip install {' '.join((package, *also_needed))}"
-        )
+        ) from ModuleNotFoundError(package, name=package)
