@@ -29,6 +29,7 @@ from wavetank.model.apiserver.admission.quota_usage import (
     format_quota_entries,
     has_active_deadline,
     matches_quota_scopes,
+    object_count_entry,
     parse_quota_entries,
     quota_usage_of,
 )
@@ -57,18 +58,26 @@ QUOTA_TRACKED_KINDS = (
 )
 
 
+def unwatched_counts(quota: ResourceQuota) -> list[str]:
+    """Return the quota's object counts that the controller never recalculates."""
+    kinds = (*RESOURCE_QUOTA_CONTROLLER.watches, *RESOURCE_QUOTA_CONTROLLER.may_watch)
+    watched = {object_count_entry(kind_by_name(kind)) for kind in kinds}
+    hard = nested_object(quota.spec.rest, "hard")
+    return [name for name in hard if name.startswith("count/") and name not in watched]
+
+
 def compute_quota_usage(view: View, quota: ResourceQuota) -> QuotaUsage:
     """Compute a quota's usage from the informer caches."""
     hard = nested_object(quota.spec.rest, "hard")
     used = parse_quota_entries(nested_object(quota.status.rest, "used"))
     totals = {name: used.get(name, 0) for name in hard}
-    for cls in (*QUOTA_TRACKED_KINDS, ResourceQuota):
-        row = kind_by_name(cls.kind)
+    for kind in view.kinds:
+        row = kind_by_name(kind)
         names = [name for name in hard if entry_applies_to_kind(name, row)]
         if not names:
             continue
         totals.update(dict.fromkeys(names, 0))
-        for obj in view.list(cls, quota.metadata.namespace):
+        for obj in view.list(kind, quota.metadata.namespace):
             if matches_quota_scopes(quota, obj):
                 usage = quota_usage_of(obj, row)
                 totals.update({name: totals[name] + usage.get(name, 0) for name in names})
@@ -133,4 +142,5 @@ RESOURCE_QUOTA_CONTROLLER = Controller(
     reconcile=reconcile,
     keys=_keys_for_event,
     for_kinds=(ResourceQuota.kind,),
+    may_watch=("ReplicationController",),
 )

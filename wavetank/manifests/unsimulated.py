@@ -8,6 +8,7 @@ from typing import Any
 
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.schema.openapi import struct_fields
+from wavetank.model.controllers.resource_quota import unwatched_counts
 
 STORED_ONLY_KINDS = frozenset(
     {
@@ -80,6 +81,9 @@ def describe_unsimulated_write(old: Any, new: Any) -> Iterator[str]:
         yield f"{new.kind} is not simulated, so the object is stored and has no effect"
     if new.kind == "Secret" and new.type == "kubernetes.io/service-account-token":
         yield "the token controller is not simulated, so this type of Secret gets no token"
+    if new.kind == "ResourceQuota":
+        for entry in unwatched_counts(new):
+            yield f"the recount of {entry} is not simulated, so a quota counts only creations"
     if old is not None and new.kind in LIVE_FIELDS:
         before, after = (encode_object(each)["spec"] for each in (old, new))
         for field in sorted({*before, *after}.difference(LIVE_FIELDS[new.kind])):
