@@ -164,6 +164,12 @@ def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> 
         ready = (
             unready_reason or ({"reason": _GATES_NOT_READY} if "readinessGates" in spec else {})
         ) | ready
+    containers_ready = _build_condition(
+        "ContainersReady", not unready_reason, ready["lastTransitionTime"] or start_time
+    )
+    written = reported.get("ContainersReady", {})
+    if written.get("status") == "False":  # by a client, until the kubelet's next report
+        containers_ready |= written
     derived = [
         _build_condition(
             "PodReadyToStartContainers",
@@ -172,10 +178,7 @@ def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> 
         ),
         initialized,
         ready,
-        _build_condition(
-            "ContainersReady", not unready_reason, ready["lastTransitionTime"] or start_time
-        )
-        | unready_reason,
+        containers_ready | unready_reason,
         reported.get("PodScheduled", _build_condition("PodScheduled", True, start_time)),
     ]
     derived_types = {each["type"] for each in derived}

@@ -16,7 +16,7 @@ from wavetank.model.api.container_status import (
     Waiting,
 )
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
-from wavetank.model.api.meta import Condition
+from wavetank.model.api.meta import Condition, condition, with_condition
 from wavetank.model.api.pod import (
     READY,
     TERMINAL_PHASES,
@@ -100,6 +100,10 @@ def generate_api_pod_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
         phase = "Pending" if any(map(_has_never_run, runs.values())) else "Running"
     ready = sandbox.ready and not sandbox.gated and not sandbox.overdue
     status = with_ready_condition(pod.status, ready, sandbox.ready_since)
+    written = condition(status.conditions, "ContainersReady")  # by a client, or in a dump
+    if sandbox.ready and written is not None and written.status != "True":
+        updated = with_condition(status.conditions, "ContainersReady", "True", sandbox.ready_since)
+        status = evolve(status, conditions=updated)
     if sandbox.overdue:
         conditions = (
             evolve(c, reason="PodFailed") if c.type == READY else c for c in status.conditions
