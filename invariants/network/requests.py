@@ -117,17 +117,22 @@ def service_local_traffic_policy_stays_on_node(
         if not request.entry or not backend_node or backend_node == request.entry:
             continue
         policy = "internalTrafficPolicy" if request.client else "externalTrafficPolicy"
-        versions = [
-            each
-            for each in (*after.config.objects, *after.config.edits)
-            if isinstance(each, Service) and key_of(each) == request.service
-        ]
+        versions = _service_versions(after, request.service, policy)
         if versions and all(each.spec.rest.get(policy) == "Local" for each in versions):
             yield (
                 f"{request.sentence()}; the request entered "
                 f"at node {request.entry} and went to node "
                 f"{backend_node}, although {policy} is Local"
             )
+
+
+def _service_versions(plane: ControlPlane, key: str, field: str) -> list[Service]:
+    """Return the manifests of a Service, or none if a patch may give this field another value."""
+    config = plane.config
+    if any((p.kind, p.name) == (Service.kind, key) and p.mentions(field) for p in config.patches):
+        return []
+    manifests = (*config.objects, *config.edits)
+    return [each for each in manifests if isinstance(each, Service) and key_of(each) == key]
 
 
 LatestRequests = FrozenMap[str, Requested]
@@ -157,6 +162,7 @@ def service_with_ready_pod_eventually_responds(
         service = plane.object(Service.kind, request.service)
         if (
             service is None
+            or service.spec.type == "ExternalName"
             or request.outcome.fate == ANSWERED
             or request.outcome.is_denied
             or has_restricted_backends(service, request)
@@ -237,13 +243,12 @@ def _affinity_timeout(plane: ControlPlane, request: Requested) -> int:
     0 means no affinity.
     """
     timeouts = []
-    for each in (*plane.config.objects, *plane.config.edits):
-        if isinstance(each, Service) and key_of(each) == request.service:
-            fields: Any = each.spec.rest
-            # The API's default timeout is three hours.
-            config = fields.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
-            has_affinity = fields.get("sessionAffinity") == "ClientIP" and bool(request.entry)
-            timeouts.append(config["clientIP"]["timeoutSeconds"] if has_affinity else 0)
+    for each in _service_versions(plane, request.service, "sessionAffinity"):
+        fields: Any = each.spec.rest
+        # The API's default timeout is three hours.
+        config = fields.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
+        has_affinity = fields.get("sessionAffinity") == "ClientIP" and bool(request.entry)
+        timeouts.append(config["clientIP"]["timeoutSeconds"] if has_affinity else 0)
     return min(timeouts, default=0)
 
 

@@ -200,7 +200,7 @@ def lookup_service_port(plane: ControlPlane, to: str) -> tuple[Service, ServiceP
     """Return the currently stored Service and port for a name, or None if either is gone."""
     target = _service_targets(IdentityKey(plane.config)).get(to)
     service: Service | None = None if target is None else plane.object(Service.kind, target.key)
-    if target is None or service is None:
+    if target is None or service is None or service.spec.type == "ExternalName":
         return None
     port = {(p.port, p.protocol): p for p in service.spec.ports}.get((target.port, target.protocol))
     return None if port is None else (service, port)

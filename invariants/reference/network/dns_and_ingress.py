@@ -60,6 +60,8 @@ def dns_resolves_service_to_cluster_ip_or_pods(
 def _expected_addresses(plane: ControlPlane, service: Service, host: list[str]) -> set[str]:
     """Return the addresses for the pod name ``host``, or for the Service itself if it is empty."""
     meta, spec = service.metadata, service.spec
+    if spec.type == "ExternalName":
+        return set()
     if spec.cluster_ip != "None":
         return set() if host else {spec.cluster_ip or f"{meta.namespace}/{meta.name}"}
     return {
