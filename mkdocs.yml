@@ -66,6 +66,7 @@ nav:
       - docs/reference/faults.md
       - docs/reference/findings.md
       - docs/reference/fields.md
+      - docs/reference/conformance-list.md
       - docs/reference/invariants.md
       - docs/reference/guarantees.md
       - docs/reference/bugs.md

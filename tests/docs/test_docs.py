@@ -35,7 +35,14 @@ def test_raft_faults_are_listed_with_their_default_limits():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "tool", ["fault_reference", "field_reference", "outage_reference", "state_reference"]
+    "tool",
+    [
+        "conformance_list_reference",
+        "fault_reference",
+        "field_reference",
+        "outage_reference",
+        "state_reference",
+    ],
 )
 def test_generated_page_is_current(tool):
     command = [sys.executable, ROOT / "tools" / f"{tool}.py", "--check"]
