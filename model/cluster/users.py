@@ -11,11 +11,12 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any
 
 from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
-from wavetank.model.apiserver.requests import Get
+from wavetank.model.apiserver.requests import Get, Patch
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.cluster.choices import node_choices
 from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
@@ -32,6 +33,7 @@ from wavetank.model.cluster.kubectl import (
     merge_applied_manifest,
     parse_workload_name,
     scale,
+    send_request,
     set_image,
     start_drain,
     with_container_image,
@@ -233,10 +235,22 @@ class KubectlOperation:
     key: Hashable
 
 
+_KINDS_THAT_MATCH_SUBRESOURCES = (
+    "MutatingWebhookConfiguration",
+    "ValidatingWebhookConfiguration",
+    "ValidatingAdmissionPolicy",
+)
+"""Only these can tell kubectl's patch of ``scale`` from an update, which is faster to simulate."""
+
+
 def _scale_operation(plane: ControlPlane, action: Scale) -> KubectlOperation | None:
     workload = plane.stored_object(*parse_workload_name(action.deployment))
     if with_replica_count(workload, action.replicas) is None:
         return None
+    if any(map(plane.stored_objects, _KINDS_THAT_MATCH_SUBRESOURCES)):
+        body = freeze({"spec": {"replicas": action.replicas}})
+        request = Patch(workload.kind, key_of(workload), body, subresource="scale")
+        return KubectlOperation(send_request, (request,), action.deployment)
     return KubectlOperation(scale, (action.deployment, action.replicas), action.deployment)
 
 

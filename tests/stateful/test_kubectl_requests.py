@@ -1,0 +1,281 @@
+"""A test's requests get the admission, allocation and conflicts of an HTTP client."""
+
+import pytest
+from hypothesis.stateful import invariant, rule
+
+from tests.stateful.apps import run_test
+from tests.stateful.traffic_apps import app, manifest, write
+from wavetank import BadInput, condition, encode_object
+from wavetank.stateful import FullMachine, KubeMachine, WeakPassWarning, procedure
+
+pytestmark = pytest.mark.slow
+
+ADMISSION = "admissionregistration.k8s.io/v1"
+DEPLOYMENT, SERVICE = app(replicas=1, sleep=0)
+
+
+@pytest.fixture(params=[KubeMachine, FullMachine], ids=["atomic", "replicated"])
+def start_on_either_store(request, tank_simulation, tmp_path):
+    return lambda *objects: tank_simulation(write(tmp_path, objects), machine=request.param)
+
+
+@pytest.fixture
+def start(tank_simulation, tmp_path):
+    return lambda *objects: tank_simulation(write(tmp_path, [DEPLOYMENT, *objects]))
+
+
+def named(kind, name, **metadata):
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, **metadata}}
+
+
+def pod(name="p", resources=None, **spec):
+    container = {"name": "main", "image": "app:1", "resources": resources or {}}
+    return manifest("v1", "Pod", name, {"containers": [container], **spec})
+
+
+def service(name, node_port=None, **spec):
+    ports = [{"port": 80, "nodePort": node_port} if node_port else {"port": 80}]
+    return manifest("v1", "Service", name, {"type": "NodePort", "ports": ports, **spec})
+
+
+def quota(**hard):
+    return manifest("v1", "ResourceQuota", "q", {"hard": hard})
+
+
+def rules_for(resource):
+    operations = ["CREATE", "UPDATE"]
+    return [
+        {
+            "apiGroups": ["*"],
+            "apiVersions": ["*"],
+            "operations": operations,
+            "resources": [resource],
+        }
+    ]
+
+
+def policy(resource, expression):
+    spec = {
+        "matchConstraints": {"resourceRules": rules_for(resource)},
+        "validations": [{"expression": expression}],
+    }
+    binding = {"policyName": "p", "validationActions": ["Deny"]}
+    return (
+        manifest(ADMISSION, "ValidatingAdmissionPolicy", "p", spec),
+        manifest(ADMISSION, "ValidatingAdmissionPolicyBinding", "p", binding),
+    )
+
+
+def spec_of(cluster, kind, name):
+    return encode_object(cluster.state.get(kind, name))["spec"]
+
+
+def assert_rejected(cluster, document, message):
+    with cluster.kubectl.expect_rejection(message):
+        assert cluster.kubectl.apply(document) is False
+
+
+def test_a_job_can_ignore_a_drain(tank_simulation, tmp_path):
+    ignore = {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}
+    template = {"spec": pod(restartPolicy="Never")["spec"]}
+    spec = {"backoffLimit": 0, "podFailurePolicy": {"rules": [ignore]}, "template": template}
+    cluster = tank_simulation(write(tmp_path, [DEPLOYMENT]), durations={"run": 40})
+    cluster.kubectl.apply(manifest("batch/v1", "Job", "report", spec))
+    cluster.run_for(10)
+    cluster.kubectl.drain(cluster.state.pods_of("report")[0].spec.node_name)
+    cluster.run_for(120)
+    assert condition(cluster.state.get("Job", "report").status.conditions, "Complete")
+
+
+def test_services_get_distinct_addresses_and_ports_and_keep_the_stated_ones(start_on_either_store):
+    stated = service("b", 30086, clusterIP="10.0.0.17"), service("c", 8443, clusterIP="10.96.0.10")
+    cluster = start_on_either_store(DEPLOYMENT, service("a"), *stated)
+    assert cluster.kubectl.apply(service("d")) is True
+    specs = [spec_of(cluster, "Service", name) for name in "abcd"]
+    assert [(each["clusterIP"], each["ports"][0]["nodePort"]) for each in specs] == [
+        ("10.0.0.18", 30087),
+        ("10.0.0.17", 30086),
+        ("10.96.0.10", 8443),
+        ("10.0.0.19", 30088),
+    ]
+    assert_rejected(cluster, service("e", 30087), "already allocated")
+    assert_rejected(cluster, service("e", clusterIP="10.96.0.10"), "it is taken")
+    assert cluster.kubectl.delete("service/a")
+    assert cluster.kubectl.apply(service("e", 30087, clusterIP="10.96.0.11"))
+
+
+def test_a_service_keeps_its_address_until_its_type_needs_none(start):
+    cluster = start(SERVICE)
+    address = spec_of(cluster, "Service", "web")["clusterIP"]
+    assert_rejected(cluster, app(clusterIP="None")[1], "clusterIP")
+    assert cluster.kubectl.apply(app(type="NodePort")[1])
+    assert spec_of(cluster, "Service", "web")["clusterIP"] == address
+    assert cluster.kubectl.apply(app(type="ExternalName", externalName="example.com")[1])
+    assert "clusterIP" not in spec_of(cluster, "Service", "web")
+
+
+def test_a_new_limit_range_applies_to_the_next_call(start_on_either_store):
+    cluster = start_on_either_store(DEPLOYMENT)
+    limits = [{"type": "Container", "max": {"cpu": "500m"}}]
+    cluster.kubectl.apply(manifest("v1", "LimitRange", "l", {"limits": limits}))
+    assert_rejected(cluster, pod(resources={"limits": {"cpu": "2"}}), "maximum cpu")
+
+
+def test_a_call_under_a_quota_returns_with_its_response(start_on_either_store):
+    cluster = start_on_either_store(DEPLOYMENT)
+    cluster.kubectl.apply(quota(secrets="1", resourcequotas="1"))
+    assert cluster.kubectl.apply(named("Secret", "a")) is True
+    assert cluster.state.get("Secret", "a") is not None
+    assert_rejected(cluster, named("Secret", "b"), "exceeded quota")
+    used = encode_object(cluster.state.get("ResourceQuota", "q"))["status"]["used"]
+    assert used == {"secrets": "1", "resourcequotas": "1"}
+
+
+def test_a_stale_patch_conflicts(start_on_either_store):
+    kubectl = start_on_either_store(DEPLOYMENT).kubectl
+    stale = {"metadata": {"resourceVersion": "1"}, "spec": {"replicas": 3}}
+    assert kubectl.patch("deployment/web", stale) is False
+    assert (kubectl.last_error.code, kubectl.last_error.reason) == (409, "Conflict")
+    assert kubectl.scale("web", 1) is False
+    assert kubectl.last_error is None
+
+
+def test_a_policy_judges_a_users_update_but_not_the_scale_subresource(start):
+    cluster = start(*policy("deployments", "object.spec.replicas < 3"))
+    assert_rejected(cluster, app(replicas=3)[0], "ValidatingAdmissionPolicy 'p'")
+    assert cluster.kubectl.scale("web", 3)
+
+
+def test_a_policy_judges_the_pods_of_a_controller(start):
+    cluster = start(*policy("pods", "object.spec.containers[0].image != 'web:latest'"))
+    cluster.kubectl.set_image("web", "web:latest")
+    cluster.run_for(10)
+    assert [each.spec.containers[0].image for each in cluster.state.pods_of("web")] == ["web:1"]
+
+
+def test_a_policy_that_cannot_be_evaluated_warns(start):
+    cluster = start(*policy("configmaps", "url('https://a').getHost() == 'b'"))
+    with pytest.warns(WeakPassWarning, match="is not evaluated"):
+        cluster.kubectl.apply(named("ConfigMap", "x"))
+
+
+def test_an_applied_webhook_fails_closed_until_its_service_has_pods(start):
+    hook = {
+        "name": "gate.example.com",
+        "rules": rules_for("configmaps"),
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+        "clientConfig": {"service": {"namespace": "default", "name": "web", "port": 80}},
+    }
+    cluster = start()
+    configuration = named("ValidatingWebhookConfiguration", "gate")
+    cluster.kubectl.apply(configuration | {"apiVersion": ADMISSION, "webhooks": [hook]})
+    assert_rejected(cluster, named("ConfigMap", "x"), 'service "web" not found')
+    cluster.kubectl.apply(SERVICE)
+    cluster.run_for(5)
+    assert cluster.kubectl.apply(named("ConfigMap", "x"))
+
+
+REFERENCES = pytest.mark.parametrize(
+    ("kind", "user"),
+    [
+        ("Namespace", lambda name: named("ConfigMap", name, namespace="shop")),
+        ("ServiceAccount", lambda name: pod(name, serviceAccountName="shop")),
+    ],
+    ids=["namespace", "account"],
+)
+
+
+@REFERENCES
+@pytest.mark.filterwarnings("error")
+def test_what_the_manifests_name_is_assumed_without_a_warning(start, kind, user):
+    assert start(user("a")).kubectl.apply(user("b"))
+
+
+@REFERENCES
+def test_what_only_a_call_names_is_assumed_with_a_warning(start, kind, user):
+    cluster = start()
+    with pytest.warns(WeakPassWarning, match=f"{kind} .*shop, which is not in the manifests"):
+        assert cluster.kubectl.apply(user("a"))
+
+
+@REFERENCES
+def test_what_a_test_has_deleted_is_missing_until_it_is_applied_again(start, kind, user):
+    cluster = start()
+    cluster.kubectl.apply(named(kind, "shop"))
+    cluster.kubectl.delete(f"{kind}/shop")
+    cluster.run_for(30)
+    assert_rejected(cluster, user("a"), '"shop" not found')
+    cluster.kubectl.apply(named(kind, "shop"))
+    assert cluster.kubectl.apply(user("a"))
+
+
+def test_a_pod_gets_the_defaults_of_admission(start):
+    cluster = start(named("ServiceAccount", "shop") | {"imagePullSecrets": [{"name": "key"}]})
+    cluster.kubectl.apply(pod(serviceAccountName="shop"))
+    spec = spec_of(cluster, "Pod", "p")
+    assert spec["imagePullSecrets"] == [{"name": "key"}]
+    assert [each["tolerationSeconds"] for each in spec["tolerations"]] == [300, 300]
+
+
+def test_a_deleted_definition_waits_for_the_finalizers_of_its_objects(start):
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    spec = {
+        "group": "example.com",
+        "scope": "Namespaced",
+        "names": {"kind": "Widget", "plural": "widgets"},
+        "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
+    }
+    kind = "CustomResourceDefinition"
+    cluster = start()
+    cluster.kubectl.apply(manifest("apiextensions.k8s.io/v1", kind, "widgets.example.com", spec))
+    cluster.kubectl.apply(manifest("example.com/v1", "Widget", "a", {}))
+    cluster.kubectl.patch("widget/a", {"metadata": {"finalizers": ["example.com/keep"]}})
+    cluster.kubectl.delete("crd/widgets.example.com")
+    assert cluster.state.objects(kind)
+    cluster.kubectl.patch("widget/a", {"metadata": {"finalizers": None}})
+    assert not cluster.state.objects(kind)
+
+
+def test_a_table_needs_a_namespace_and_not_a_workload(start):
+    with pytest.raises(BadInput, match=r"no namespace 'web'.*pods_of"):
+        start().kubectl.get_pods("web")
+
+
+def test_a_rule_can_update_its_records_after_a_call_of_several_steps(tmp_path):
+    class Recorded(KubeMachine):
+        manifests = write(tmp_path, [DEPLOYMENT, quota(secrets="1")])
+        start_converged = True
+        faults = {}
+        user_operations = []
+        max_disturbances = 1
+        expected = 0
+
+        @rule()
+        def add(self):
+            self.kubectl.apply(named("ServiceAccount", "shop"))
+            self.expected = 1
+
+        @invariant()
+        def agrees(self):
+            assert (self.state.get("ServiceAccount", "shop") is not None) == self.expected
+
+    run_test(Recorded, max_examples=2)
+
+
+@pytest.mark.filterwarnings("ignore:rejected")
+def test_a_fault_can_come_between_the_charge_of_a_quota_and_the_write(tmp_path, no_margins):
+    class Charged(KubeMachine):
+        manifests = write(tmp_path, [DEPLOYMENT, quota(secrets="1")])
+        start_converged = True
+        faults = {"crash_api_server": 1}
+        user_operations = []
+
+        @procedure()
+        def add(self):
+            self.kubectl.apply(named("Secret", "a"))
+            used = encode_object(self.state.get("ResourceQuota", "q"))["status"]["used"]
+            assert int(used["secrets"]) == len(self.state.objects("Secret")), "charged in vain"
+
+    with pytest.raises(AssertionError, match="charged in vain"):
+        run_test(Charged)
