@@ -112,7 +112,7 @@ def handle_with_field_manager(
 ) -> Handler:
     """Handle a write that is recorded under the field manager ``manager``.
 
-    It is used in a complete cluster, and without a manager in one that has admission policies.
+    It is used in a complete cluster, and elsewhere, without a manager, for policies and accounts.
     """
     options = HandlerOptions(admission=admission, now=now, manager=manager)
     request, options = yield from _apply_crd_schema(request, options)

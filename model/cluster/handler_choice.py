@@ -40,6 +40,7 @@ from wavetank.model.apiserver.server import (
 )
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
 from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUME_CONTROLLER
+from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER
 from wavetank.model.controllers.volume_protection import (
     PV_PROTECTION_CONTROLLER,
     PVC_PROTECTION_CONTROLLER,
@@ -102,7 +103,8 @@ def start_request_handler(
             request, plane.clock, cache, complete, process
         ):
             return running
-    if cache.objects.get(config.POLICY_BINDING_KIND) and not isinstance(request, Get | List | Bind):
+    has_policies = cache.objects.get(config.POLICY_BINDING_KIND)
+    if needs_account or (has_policies and not isinstance(request, Get | List | Bind)):
         admission = _admission_for(plane, process, request)
         return start_program(handle_with_field_manager, request, plane.clock, admission, "")
     return start_handler(
@@ -110,7 +112,7 @@ def start_request_handler(
         plane.clock,
         cache,
         admits_pods=plane.config.default_cluster,
-        needs_account=needs_account,
+        needs_account=False,
     )
 
 
@@ -128,6 +130,8 @@ def _skipped_plugins(plane: ControlPlane, process: ProcessName, request: Request
         yield from config.CLIENT_ONLY_PLUGINS
     if not _needs_account(plane, request):
         yield from _ACCOUNT_PLUGINS
+    if plane.admission is None and ROOT_CA_PUBLISHER.name not in plane.processes:
+        yield config.SERVICE_ACCOUNT_TOKEN_PLUGIN  # the volume has that controller's ConfigMap
     if _PROTECTION_CONTROLLERS.get(kind) not in plane.processes:
         yield config.STORAGE_PROTECTION_PLUGIN  # nothing would remove its finalizer
     stored = plane.stored_object(kind, key)

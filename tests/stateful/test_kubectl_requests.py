@@ -7,8 +7,9 @@ from tests.stateful.apps import run_test
 from tests.stateful.traffic_apps import app, manifest, write
 from wavetank import BadInput, condition, encode_object
 from wavetank.stateful import FullMachine, KubeMachine, WeakPassWarning, procedure
+from wavetank.stateful.statistics import describe_plain_run
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*nothing reads the cluster")]
 
 ADMISSION = "admissionregistration.k8s.io/v1"
 DEPLOYMENT, SERVICE = app(replicas=1, sleep=0)
@@ -189,7 +190,10 @@ REFERENCES = pytest.mark.parametrize(
 @REFERENCES
 @pytest.mark.filterwarnings("error")
 def test_what_the_manifests_name_is_assumed_without_a_warning(start, kind, user):
-    assert start(user("a")).kubectl.apply(user("b"))
+    cluster = start(user("a"))
+    assert cluster.kubectl.apply(user("b"))
+    assert len(cluster.state.objects(user("b")["kind"])) >= 2
+    assert f"assumed to exist: {kind} " in describe_plain_run("test", cluster)
 
 
 @REFERENCES
@@ -216,6 +220,24 @@ def test_a_pod_gets_the_defaults_of_admission(start):
     spec = spec_of(cluster, "Pod", "p")
     assert spec["imagePullSecrets"] == [{"name": "key"}]
     assert [each["tolerationSeconds"] for each in spec["tolerations"]] == [300, 300]
+
+
+def test_a_controllers_pod_gets_the_token_and_pull_secrets_of_the_default_account(start):
+    cluster = start(named("ServiceAccount", "default") | {"imagePullSecrets": [{"name": "key"}]})
+    spec = encode_object(cluster.state.pods_of("web")[0])["spec"]
+    assert spec["imagePullSecrets"] == [{"name": "key"}]
+    assert spec["volumes"][0]["name"].startswith("kube-api-access-")
+
+
+def test_an_applied_pod_keeps_its_node_and_its_scheduling_gates(start):
+    cluster = start()
+    cluster.kubectl.apply(pod("bound", nodeName="n3"))
+    assert spec_of(cluster, "Pod", "bound")["nodeName"] == "n3"
+    cluster.kubectl.apply(pod(schedulingGates=[{"name": "example.com/wait"}]))
+    cluster.run_for(10)
+    assert cluster.state.get("Pod", "p").status.phase == "Pending"
+    cluster.kubectl.apply(pod())
+    assert cluster.run_until(lambda state: state.get("Pod", "p").status.ready, within=30)
 
 
 def test_a_deleted_definition_waits_for_the_finalizers_of_its_objects(start):

@@ -78,6 +78,7 @@ from wavetank.stateful.kubectl_apply import (
     AppliedManifest,
     grant_apply,
     load_applied_manifests,
+    with_possible_placement,
     with_webhook_backends,
 )
 from wavetank.stateful.kubectl_assumptions import warn_of_assumptions
@@ -151,6 +152,7 @@ class Kubectl:
         The code is the HTTP status, or 0 for an error of kubectl itself. A call that had nothing to
         change has no error.
         """
+        self._execution.note_read()
         self._execution.kubectl_calls.has_read_error = True
         return self._execution.kubectl_error
 
@@ -513,6 +515,7 @@ class Kubectl:
             yield
         finally:
             rejections, execution.expected_rejections = execution.expected_rejections, outer
+        execution.note_read()
         if not any(message in each for each in rejections):
             found = "; ".join(rejections) or "the API server rejected nothing"
             raise AssertionError(f"expected a rejection{message and f' with {message!r}'}: {found}")
@@ -577,6 +580,8 @@ class Kubectl:
             self._perform(DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
         if obj.kind.endswith("WebhookConfiguration"):
             manifest = with_webhook_backends(self._execution, manifest)
+        if obj.kind == "Pod":
+            manifest = with_possible_placement(plane, manifest)
         if not isinstance(obj, Node):
             return self._take(*grant_apply(self._execution, manifest, batch))
         if (machine := plane.machines.get(obj.metadata.name)) is None:

@@ -30,6 +30,7 @@ from wavetank.model.apiserver.admission.simulated_webhooks import (
     BEHAVIOUR_ANNOTATION_PREFIX,
     IN_CLUSTER,
 )
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import WrittenManifest
 from wavetank.model.cluster.initial_state import needs_more_informers
@@ -74,7 +75,7 @@ def load_applied_manifests(
         return _read_objects(partial(read_manifests, [path]), crds, secrets, is_file=True)
     if not hasattr(manifest, "metadata"):
         raise BadInput(f"apply: expected YAML, a path, a dict or an object, found {manifest!r:.60}")
-    obj = as_initial_object(manifest)
+    obj = _as_applied_object(manifest)
     return (AppliedManifest(obj, written_json(obj)),)
 
 
@@ -111,13 +112,28 @@ def _read_objects(
             written_json(obj, source and source.plain()),
             kind_and_key_of(obj) in manifests.converted,
         )
-        for obj in map(as_initial_object, manifests.objects)
+        for obj in map(_as_applied_object, manifests.objects)
         if kind_and_key_of(obj) not in borrowed
         for source in (sources.get(kind_and_key_of(obj)),)
     )
     if is_file:
         record_origins((each.obj for each in applied), manifests)
     return applied
+
+
+def _as_applied_object(obj: Any) -> Any:
+    """Adapt an object like an initial one, but leave a new pod its node and scheduling gates."""
+    return obj if obj.kind == "Pod" and not obj.metadata.uid else as_initial_object(obj)
+
+
+def with_possible_placement(plane: ControlPlane, manifest: AppliedManifest) -> AppliedManifest:
+    """Drop a pod's node and gates if it has started without them, or if the node is unknown."""
+    pod = manifest.obj
+    is_initial = kind_and_key_of(pod) in map(kind_and_key_of, plane.config.objects)
+    if not is_initial and pod.spec.node_name in ("", *plane.nodes):
+        return manifest
+    pod = as_initial_object(pod)
+    return AppliedManifest(pod, written_json(pod, json.loads(manifest.json)))
 
 
 def with_webhook_backends(execution: Execution[Any], manifest: AppliedManifest) -> AppliedManifest:

@@ -25,6 +25,7 @@ from wavetank.invariants.feasibility.z3_checks import Z3Check, collect_questions
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.manifests.inventory.placeholders import assumed_to_exist
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.faults import fault_rule_label
@@ -508,7 +509,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     accepted = describe_accepted({*_acceptances_of(machine)})
     questions = describe_questions(totals_of(type(machine), setup).placement_questions)
     line = "; ".join((line, *accepted, *questions, *_describe_unmodelled(unmodelled)))
-    granted = cluster.granted if (cluster := cluster_config(run.config)) else ()
+    granted = assumed_to_exist(cluster) if (cluster := cluster_config(run.config)) else ()
     line = "; ".join((line, *(describe_assumed_storage(cluster) if cluster else ())))
     return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
 

@@ -173,8 +173,9 @@ def eviction_decrements_disruptions_allowed(
                 yield f"{event.sentence()}: the evicted pod {request.key} is not in disruptedPods"
             continue
         pod = event.before
-        # paid holds the pods whose eviction an earlier write has already charged.
-        if event.key in paid or event.verb != "updated":
+        # paid holds the pods whose eviction an earlier write has already charged, until they are
+        # removed. Without a grace period, that is in the same step.
+        if event.key in paid or after.object(Pod.kind, event.key) is None:
             continue
         # raced holds the pods whose labels or budgets changed during their eviction.
         if not isinstance(raced, bool) and event.key in raced:

@@ -43,9 +43,9 @@ SERVICE_ACCOUNT_TOKEN_PLUGIN = "ServiceAccountToken"
 EPHEMERAL_CLAIMS_PLUGIN = "EphemeralClaims"
 TOPOLOGY_LABELS_PLUGIN = "PodTopologyLabels"
 CEL_COMPILATION_PLUGIN = "RuleCompilation"
-"""These four steps have no flag. The first three run only in a complete cluster.
+"""These four steps have no flag, and do not run in every cluster.
 
-See ``apiserver/complete_cluster.py``.
+See ``apiserver/complete_cluster.py`` and ``cluster/handler_choice.py``.
 """
 
 ALL_ORDERED_PLUGINS = (
@@ -147,5 +147,10 @@ def default_cluster_admission() -> Admission:
     """Return the admission configuration of a cluster that has none of its own."""
     from wavetank.model.api.structural.cel_rules import load_cel_evaluator  # slow to import
 
-    enabled = (*ALL_ORDERED_PLUGINS, VALIDATING_POLICY_PLUGIN, CEL_COMPILATION_PLUGIN)
+    enabled = (
+        *ALL_ORDERED_PLUGINS,
+        SERVICE_ACCOUNT_TOKEN_PLUGIN,
+        VALIDATING_POLICY_PLUGIN,
+        CEL_COMPILATION_PLUGIN,
+    )
     return Admission(enabled, rules=load_cel_evaluator())

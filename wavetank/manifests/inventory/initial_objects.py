@@ -159,11 +159,10 @@ def _without_owners(obj: Any) -> Any:
 
 def is_initial_object(obj: Any) -> bool:
     """Return whether the object belongs in the initial state, and is not created by the cluster."""
-    if obj.kind in CLUSTER_MANAGED_KINDS or (obj.kind, obj.metadata.name) == (
-        "ServiceAccount",
-        "default",
-    ):
+    if obj.kind in CLUSTER_MANAGED_KINDS:
         return False
+    if (obj.kind, obj.metadata.name) == ("ServiceAccount", "default"):
+        return "imagePullSecrets" in obj.rest or "automountServiceAccountToken" in obj.rest
     if obj.kind == "Endpoints":
         return not obj.metadata.uid
     return obj.kind not in ("ReplicaSet", "Pod", "Job") or controller_of(obj) is None

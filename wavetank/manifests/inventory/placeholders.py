@@ -23,6 +23,7 @@ from wavetank.model.api.volume_binding import (
     is_default_class,
     storage_class_name_of,
 )
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import ConfigReference
 from wavetank.model.kubelet.references import config_references as config_references
@@ -123,6 +124,12 @@ def namespaces_and_accounts_of(objects: Sequence[Any]) -> set[tuple[str, str]]:
         if (account := pod.spec.rest.get("serviceAccountName") or "default") != "default":
             named.add(("ServiceAccount", f"{pod.metadata.namespace}/{account}"))
     return named
+
+
+def assumed_to_exist(config: KubeConfig) -> tuple[str, ...]:
+    """Return what the initial objects need and do not define, as in ``Namespace shop``."""
+    named = set(map(" ".join, namespaces_and_accounts_of(config.objects)))
+    return (*config.granted, *sorted(named - set(map(kind_and_key_of, config.objects))))
 
 
 RequiredEntries = dict[tuple[str, str], set[str]]

@@ -52,7 +52,9 @@ def explain_deletion(history: History, pod: Pod) -> Iterator[Cause]:
     decisions = (e for _, e in then.observations(MakesRoom) if write.key in e.victims)
     if isinstance(write.request, Evict):
         drain = drain_of(then, node) if write.by == KUBECTL else None
-        who = f"the drain of {node}" if write.by == KUBECTL else _name_writer(write)
+        host = plane.stored_object("Node", node) if write.by == KUBECTL and node else None
+        is_drain = drain is not None or (host is not None and host.spec.unschedulable)
+        who = f"the drain of {node}" if is_drain else _name_writer(write)
         text = f"was evicted by {who}{ago}"
         trigger = drain or history.operation_behind(index, write)
         yield pod_cause(CauseKind.EVICTED, plane, pod, text, trigger=trigger)

@@ -49,6 +49,7 @@ from wavetank.manifests.inventory.cascades import (
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import resolve_quorums
+from wavetank.manifests.inventory.placeholders import assumed_to_exist
 from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
 from wavetank.manifests.inventory.zone_nodes import (
@@ -531,7 +532,7 @@ def _with_manifests(
     fields["extra_controllers"] = tuple(dict.fromkeys(controllers))
     return (
         with_cluster_config(config, **fields),
-        (*loaded.made_up, *_describe_granted(loaded.config.granted), *loaded.left_out),
+        (*loaded.made_up, *_describe_granted(assumed_to_exist(loaded.config)), *loaded.left_out),
         loaded,
     )
 
