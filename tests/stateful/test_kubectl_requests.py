@@ -229,6 +229,13 @@ def test_a_controllers_pod_gets_the_token_and_pull_secrets_of_the_default_accoun
     assert spec["volumes"][0]["name"].startswith("kube-api-access-")
 
 
+def test_a_new_namespace_has_its_default_account_for_the_next_call(start):
+    cluster = start()
+    cluster.kubectl.apply(named("Namespace", "shop"))
+    cluster.kubectl.apply(pod() | named("Pod", "p", namespace="shop"))
+    assert spec_of(cluster, "Pod", "shop/p")["serviceAccountName"] == "default"
+
+
 def test_an_applied_pod_keeps_its_node_and_its_scheduling_gates(start):
     cluster = start()
     cluster.kubectl.apply(pod("bound", nodeName="n3"))

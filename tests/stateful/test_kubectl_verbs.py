@@ -104,6 +104,12 @@ def test_a_cascade_decides_what_happens_to_the_pods(start, cascade, at_removal, 
     assert len(cluster.state.objects("Pod")) == later
 
 
+def test_a_cascade_ends_for_a_kind_that_usually_owns_nothing(start):
+    cluster = start({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x"}})
+    cluster.kubectl.delete("configmap/x", cascade="foreground")
+    assert cluster.run_until(lambda state: state.get("ConfigMap", "x") is None, within=10)
+
+
 def test_a_patch_reaches_a_subresource(start):
     cluster = start()
     pod = cluster.state.pods_of("web")[0]

@@ -561,7 +561,7 @@ class Kubectl:
         """
         result = perform_operation(self._execution, granted, action)
         if result is False and target and self._plane.stored_object(*target) is None:
-            fail_call(self._execution, not_found(*target))
+            self._execution.kubectl_error = not_found(*target)
         return result
 
     def _delete(self, edit: ObjectDeletion) -> bool:
@@ -570,7 +570,11 @@ class Kubectl:
         if edit not in deletions:
             deletions += (edit,)
         action = DeleteMatching(deletions.index(edit), edit.name, edit.summary())
-        grant = partial(allow_extra_operation, execution.run, action.kind(), deletions=deletions)
+
+        def grant() -> Run[Any]:
+            granted = allow_extra_operation(execution.run, action.kind(), deletions=deletions)
+            return with_parts_for_edits(granted, is_new=False)
+
         granted = execution.with_raised_limit(edit, grant)
         return bool(self._take(granted, action, edit.kind, edit.name))
 

@@ -18,8 +18,9 @@ from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.cluster.process_actions import Send
 from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
+from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLLER
 from wavetank.model.interface import Action, Observation
-from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.execution import Execution, Refusal
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.user_source import users_frame
@@ -41,6 +42,12 @@ _ADMISSION_KINDS = frozenset(
     }
 )
 """The kinds that admission reads from the watch cache. A policy's parameters can be of any kind."""
+
+_ADMISSION_CONTROLLERS = {
+    "ResourceQuota": RESOURCE_QUOTA_CONTROLLER,
+    "Namespace": SERVICE_ACCOUNT_CONTROLLER,
+}
+"""They write what admission reads: a quota's status, and a namespace's ``default`` account."""
 
 
 class RejectedRequestWarning(UserWarning):
@@ -77,7 +84,8 @@ def fail_call(execution: Execution[Any], error: Response) -> bool:
     if execution.expected_rejections is not None:
         execution.expected_rejections.append(error.message)
     else:
-        note_call(execution.gaps, error.message)
+        is_ignored = note_call(execution.gaps, error.message)
+        execution.refusal = Refusal(error.message, len(execution.run.actions), is_ignored)
     return False
 
 
@@ -171,10 +179,10 @@ def _inform_admission(execution: Execution[Any], kind: str) -> None:
     plane = control_plane_of(execution.run.state)
     if kind not in _ADMISSION_KINDS and not plane.stored_objects("ValidatingAdmissionPolicy"):
         return
+    if kind in _ADMISSION_CONTROLLERS:
+        turn = execution.schedule.turn_of(_ADMISSION_CONTROLLERS[kind].name)
+        if why_not_enabled(execution.run.model, execution.run.state, turn) is None:
+            execution.advance_within_call(turn)
     server = plane.connections[KUBECTL]
     while step := next(etcd_catch_up_actions(control_plane_of(execution.run.state), server), None):
         execution.advance_within_call(step)
-    if kind == "ResourceQuota":  # admission reads the status that this controller writes
-        turn = execution.schedule.turn_of(RESOURCE_QUOTA_CONTROLLER.name)
-        if why_not_enabled(execution.run.model, execution.run.state, turn) is None:
-            execution.advance_within_call(turn)

@@ -121,7 +121,7 @@ def test_rejected_call_points_at_the_quota(tank_simulation, trace_of):
     assert cluster.kubectl.scale("web", 2)
     with pytest.raises(AssertionError) as caught:
         assert cluster.kubectl.apply(service("web"))
-    headline, line, _ = trace_of(caught).explanation[0].lines
+    headline, line, *_ = trace_of(caught).explanation[0].lines
     number = Path("app.yaml").read_text().splitlines().index("    services: '0'") + 1
     assert headline == "a request fails with 403 Forbidden"
     assert line.startswith("the API server rejects Service web: ")

@@ -82,6 +82,7 @@ def complete_fields(
         _CONTROLLERS_OF_RARE_DEPENDENTS.intersection(controllers)
         or any(each.metadata.owner_references for each in objects)
         or _is_patched(config, "ownerReferences")
+        or any(each.propagation in ("Foreground", "Orphan") for each in config.deletions)
     ):
         informers.append(ALL_KINDS_STREAM)
     added: dict[str, Sequence[Any]] = {

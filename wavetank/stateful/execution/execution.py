@@ -156,7 +156,7 @@ class KubectlCallStats:
 
 @frozen
 class Refusal:
-    """Why ``take`` or ``inject`` returned False, when the run had that many ``steps``.
+    """Why ``take``, ``inject`` or ``kubectl`` returned False, when the run had that many ``steps``.
 
     ``is_ignored`` says that the user's code has discarded the result.
     """
@@ -182,7 +182,7 @@ class Execution(Generic[W]):
     - ``case_opening``: the key and header of its test case, if it has drawn them at its start.
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``raft_schedule``: that of a machine of ``raft`` or ``etcd``.
-    - ``refusal``: the last call of ``take`` or ``inject`` that returned False.
+    - ``refusal``: the last call of ``take``, ``inject`` or ``kubectl`` that returned False.
     - ``kubectl_error``: why the last call of ``kubectl`` has failed, or None.
     - ``rule_run``: the user's rule that is running, unless it is atomic.
     - ``called_rules``: the names of the user's rules that have been called.
