@@ -29,7 +29,10 @@ def test_192_kubernetes_service(cluster):
 
 
 def test_223_service_change_type_clusterip_to_externalname(start):
-    """A Service that becomes an ExternalName loses its cluster IP, and still resolves."""
+    """A Service that becomes an ExternalName loses its cluster IP, and still resolves.
+
+    A test cannot follow the CNAME record.
+    """
     cluster = start_service(start)
     assert cluster.get(WEB)["spec.clusterIP"]
     cluster.patch(WEB, {"spec": EXTERNAL_NAME})
@@ -57,7 +60,10 @@ def test_225_service_change_type_externalname_to_nodeport(start):
 
 
 def test_226_service_change_type_nodeport_to_externalname(start):
-    """A Service that becomes an ExternalName frees its node port."""
+    """A Service that becomes an ExternalName frees its node port.
+
+    A test cannot follow the CNAME record.
+    """
     cluster = start_service(start, type="NodePort")
     second = service("second", type="NodePort", ports=cluster.get(WEB)["spec.ports"])
     cluster.assert_rejected(second, "already allocated")
