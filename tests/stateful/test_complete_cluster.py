@@ -5,7 +5,7 @@ import json
 import pytest
 from hypothesis.stateful import invariant
 
-from wavetank import condition, encode_object
+from wavetank import Endpoints, condition, encode_object
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine, requests_succeed
 from wavetank.stateful.options.setup import load_machine_setup
 
@@ -171,7 +171,7 @@ def test_an_ephemeral_volume_has_a_claim_as_long_as_its_pod(start):
 
 def test_a_machine_gets_only_the_controllers_that_its_code_names(tmp_path):
     def read(state):
-        return state.objects("Endpoints")
+        return state.objects(Endpoints) + state.objects("Node")[0].spec.taints
 
     class Lean(KubeMachine):
         manifests = write(tmp_path, workload(), SERVICE)
@@ -187,7 +187,7 @@ def test_a_machine_gets_only_the_controllers_that_its_code_names(tmp_path):
 
     lean, reader = (load_machine_setup(each).start.config for each in (Lean, Reader))
     assert lean.extra_controllers == lean.assumed_objects == lean.extra_informers == ()
-    assert reader.extra_controllers == ("endpoint-controller",)
+    assert reader.extra_controllers == ("endpoint-controller", "cordon-taint-controller")
 
 
 def test_the_resource_version_and_the_bootstrap_objects_can_be_read(start):

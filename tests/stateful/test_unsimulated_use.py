@@ -1,4 +1,4 @@
-"""A test is told when it reads or writes something that nothing simulates."""
+"""A test is warned when it reads or writes something that nothing simulates."""
 
 import pytest
 

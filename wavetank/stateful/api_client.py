@@ -18,6 +18,7 @@ from wavetank.model.cluster.client_requests import (
 )
 from wavetank.model.cluster.failures import LoseAnswer
 from wavetank.model.cluster.hosts import topology_of
+from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.rule_calls import rule_call, rule_calls
@@ -84,7 +85,7 @@ class ApiCall:
     def names(self) -> tuple[str, ...]:
         """The names of the ConfigMaps that a list has returned."""
         items = self._received.response.obj if self._received else None
-        return tuple(each.value.metadata.name for each in items) if type(items) is tuple else ()
+        return _names_of(self._execution, [e.value for e in items]) if type(items) is tuple else ()
 
     @rule_call
     def wait(self) -> ApiCall:
@@ -101,6 +102,13 @@ class ApiCall:
             return f"<pending at {self.server}>"
         error = self.message and f": {self.message}"
         return f"<{self.code} from {self.server} after {self.seconds} s{error}>"
+
+
+def _names_of(execution: Execution[Any], config_maps: list[Any]) -> tuple[str, ...]:
+    """Return the names of those in the client's namespace, without the system's own."""
+    config = control_plane_of(execution.run.state).config
+    metadata = (each.metadata for each in without_system_objects(config, tuple(config_maps)))
+    return tuple(each.name for each in metadata if each.namespace == CLIENT_NAMESPACE)
 
 
 def _lost_reply(_: ApiClient, call: ApiCall) -> ApiCall:
@@ -163,8 +171,7 @@ class ApiClient:
         informers = self._plane.informers.get(ConfigMap.kind)
         informer = None if informers is None else informers.get(client)
         objects = () if informer is None else informer.objects.objects.values()
-        metadata = (each.obj.metadata for each in objects)
-        return tuple(each.name for each in metadata if each.namespace == CLIENT_NAMESPACE)
+        return _names_of(self._execution, [each.obj for each in objects])
 
     def is_ready(self) -> bool:
         """Return whether the API server passes ``/readyz`` now."""
