@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import cache
 
 from wavetank.checks.rules import collect_rule_declarations
+from wavetank.core.support.secret_texts import PUBLIC_TERMS
 from wavetank.engine.acceptance.finding_ids import VIOLATION_SUFFIX as VIOLATION_SUFFIX
 from wavetank.engine.acceptance.finding_ids import FindingType as FindingType
 from wavetank.engine.acceptance.finding_ids import invariant_of_finding as invariant_of_finding
@@ -22,7 +23,9 @@ def all_finding_types() -> tuple[FindingType, ...]:
 
 @cache
 def _finding_types_by_name() -> dict[str, FindingType]:
-    return {key: each for each in all_finding_types() for key in (each.id, each.name) if key}
+    types = {key: each for each in all_finding_types() for key in (each.id, each.name) if key}
+    PUBLIC_TERMS.update(types)
+    return types
 
 
 def finding_name_for(invariant: str) -> str:

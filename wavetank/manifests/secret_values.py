@@ -14,9 +14,7 @@ from base64 import b64encode
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import cache
 from itertools import filterfalse
-from pathlib import Path
 from typing import Any
 from urllib.parse import quote, quote_plus, unquote_plus
 
@@ -57,7 +55,16 @@ _COMMON_WORDS = (
     "localhost 127.0.0.1 0.0.0.0 https debug info warning error redacted"
 )
 _NAME_FIELDS = ("apiVersion", "kind", "name", "namespace", "image", "type")
-_LABEL_FIELDS = frozenset(("labels", "matchLabels", "selector", "nodeSelector"))
+_LABEL_FIELDS = frozenset(
+    (
+        "labels",
+        "matchLabels",
+        "matchExpressions",
+        "matchLabelExpressions",
+        "selector",
+        "nodeSelector",
+    )
+)
 _FREE_TEXT_FIELDS = FREE_TEXT_FIELDS | {"options", "parameters", "stringData", "volumeAttributes"}
 
 _PASSWORD = re.compile(
@@ -65,7 +72,6 @@ _PASSWORD = re.compile(
 )
 _ADDRESS = re.compile(r"(?:\w+://)?([\w-]+)(?:(?:\.[\w-]+)?\.svc[\w.]*)?(?::\d{1,5})?/?")
 _ORDINARY_WORD = re.compile(r"[A-Za-z][a-z]{,11}")
-_PHRASE = re.compile(r"[A-Za-z][a-z _-]+")
 _CREDENTIAL_NAME = re.compile(r"(?i)pass|pw|secret|token|credential|auth|key")
 _QUOTED = re.compile(r"""(?<=(?<!\w)['"])[^'"]+?(?=['"]|\.\.\. \()|(?<=found )\d+""")
 _WORD_SEPARATOR = re.compile(r"""(?m)(?<![\w./-])[\w./-]+["']?:\s|^ *- |[,{}\[\]"'=\\#\n]""")
@@ -140,7 +146,7 @@ class SecretValues:
                 continue
             HIDDEN_IN_TRACES[spelling] = value
             is_word = value not in self._credentials and _ORDINARY_WORD.fullmatch(value)
-            if not is_word and not _is_own_wording(value):
+            if not is_word:
                 HIDDEN_IN_MESSAGES[spelling] = value
         public = set(filterfalse(self._is_private, set(HIDDEN_IN_TRACES.values())))
         for spelling in [each for each, value in HIDDEN_IN_TRACES.items() if value in public]:
@@ -268,15 +274,6 @@ def secrets_of(documents: Sequence[Document]) -> SecretValues:
 def has_placeholder(text: str) -> bool:
     """Return whether a text has a placeholder for a value, also inside base64."""
     return any(map(_PLACEHOLDER.search, (text, *map(decode_base64, BASE64.findall(text)))))
-
-
-@cache
-def _is_own_wording(value: str) -> bool:
-    """Return whether wavetank's source has this phrase, so that an id or a verdict may have it."""
-    if not _PHRASE.fullmatch(value):
-        return False
-    sources = Path(__file__).parents[1].glob("*/**/*.py")
-    return any(value.encode() in each.read_bytes() for each in sources)
 
 
 def _values_of(obj: Any) -> Iterator[tuple[str, str]]:

@@ -31,6 +31,22 @@ def test_forbidden_kustomization_is_left_unread_with_a_reason(kustomize, text, r
     assert reason in read(chart("charts/db") | files, "kustomization.yaml").unread[0].reason
 
 
+@pytest.mark.parametrize(
+    ("content", "reason"),
+    [
+        ("A=MARKERé Error: MARKER".encode("latin-1"), "[.env]: a line is not UTF-8"),
+        ("A=MARKER".encode("utf-16"), "[.env]: a line is not UTF-8"),
+        (b"MARKER\nMARKER\n", "repeats a key"),
+    ],
+)
+def test_an_error_does_not_quote_a_line_of_an_env_file(kustomize, content, reason):
+    write({"base/kustomization.yaml": "secretGenerator: [{name: a, envs: [.env]}]"})
+    Path("base/.env").write_bytes(content)
+    (unread,) = read({"kustomization.yaml": "resources: [base]"}, "kustomization.yaml").unread
+    assert reason in unread.reason
+    assert "MARKER" not in unread.reason and "65 " not in unread.reason
+
+
 @pytest.mark.parametrize(("target", "is_read"), [("../inside", True), ("../../outside", False)])
 def test_a_chart_follows_links_only_within_the_repository(helm, target, is_read):
     write(chart() | {"inside": "a", "../outside": "a"})

@@ -30,6 +30,12 @@ HIDDEN_IN_TRACES: dict[str, str] = {}
 HIDDEN_IN_MESSAGES: dict[str, str] = {}
 """The same without words such as ``rollout``, which messages use in their own sense."""
 
+PUBLIC_TERMS = {
+    *("violated", "undecided", "survives", "outage", "rollout"),
+    *("wavetank replay", "wavetank show", "traces/"),
+}
+"""Verdicts and commands, which stay whole in messages. ``check`` adds the ids of its findings."""
+
 
 def replace_values(
     text: str, spellings: Mapping[str, str], placeholder: Callable[[str], str | None]
@@ -61,7 +67,8 @@ def hide_in_message(text: str) -> str:
     """
     if not HIDDEN_IN_MESSAGES:
         return text
-    hidden = replace_values(text, HIDDEN_IN_MESSAGES, lambda value: REDACTED)
+    spellings = HIDDEN_IN_MESSAGES | {each: each for each in PUBLIC_TERMS if each in text}
+    hidden = replace_values(text, spellings, lambda e: e if e in PUBLIC_TERMS else REDACTED)
     parts = _ELLIPSIS.split(hidden)
     for index in range(1, len(parts), 2):
         parts[index - 1] = _hide_start_of_value(parts[index - 1])
@@ -85,18 +92,29 @@ def _hide_end_of_value(text: str) -> str:
     return text
 
 
+def may_stand_for(saved: str, real: str) -> bool:
+    """Return whether two texts are equal, apart from the placeholders in the first."""
+    return bool(re.fullmatch(".+?".join(map(re.escape, _PLACEHOLDER.split(saved))), real))
+
+
 def original_among(saved: Any, candidates: Collection[Any]) -> Any:
     """Return the candidate that has values where ``saved`` has placeholders, or else ``saved``."""
-    text = repr(saved) if HIDDEN_IN_TRACES and candidates else ""
+    text = repr(_field_values(saved)) if HIDDEN_IN_TRACES and candidates else ""
     if not any(REDACTED in each for each in (text, *map(decode_base64, BASE64.findall(text)))):
         return saved
-    pattern = ".+?".join(map(re.escape, _PLACEHOLDER.split(text)))
     for each in candidates:
-        real = repr(each)
+        real = repr(_field_values(each))
         hidden = replace_values(real, HIDDEN_IN_TRACES, lambda value: REDACTED)
-        if hidden != real and (hidden == text or re.fullmatch(pattern, real)):
+        if hidden != real and (hidden == text or may_stand_for(text, real)):
             return each
     return saved
+
+
+def _field_values(value: Any) -> Any:
+    """Return an object as nested lists. Its own ``repr`` leaves out the fields with defaults."""
+    if fields := getattr(type(value), "__attrs_attrs__", ()):
+        value = [getattr(value, each.name) for each in fields if each.eq]
+    return list(map(_field_values, value)) if isinstance(value, list | tuple) else value
 
 
 def format_json(data: Any, **options: Any) -> str:

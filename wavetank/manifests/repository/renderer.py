@@ -41,6 +41,16 @@ That is the values of a secretGenerator, an unquoted value that begins with ``*`
 The Secrets of a chart that fails are unknown, so no value that Helm rejects is shown.
 """
 
+_ENV_FILE_ERRORS = {
+    r"line \[[\d ]*\] has invalid utf8 bytes.*": "a line is not UTF-8; save the file as UTF-8",
+    r'"(?:[^"\\]|\\.)*" is not a valid key name.*': "a line has an invalid key; write KEY=value",
+    r"illegally repeats the key .*": "repeats a key; give each line its own KEY=value",
+}
+"""The errors in which kustomize quotes a line of an env file, and what is said instead.
+
+A line without ``=``, such as one of a private key, counts as a key (``api/kv/kv.go``).
+"""
+
 _NETWORK_PROTOCOLS = "https:http:ssh:git"
 """With ``file``, a repository could have Git read any other on this machine."""
 
@@ -291,6 +301,8 @@ def _unquote_logged_error(stderr: str) -> str:
 def _summarize_stderr(stderr: str, temp_dir: str) -> str:
     """Return a tool's error on one line. Both tools put the cause last."""
     text = stderr.replace(temp_dir, "").replace(os.getcwd() + "/", "")
+    for pattern, problem in _ENV_FILE_ERRORS.items():
+        text = re.sub(pattern, problem, text, flags=re.DOTALL)
     text = re.sub(r"(?m)^# Warning: .*", "", text)  # about deprecated fields of a kustomization
     text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
     text = _CREDENTIALS.sub("***", " ".join(text.split()))

@@ -29,6 +29,7 @@ from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.traces.disturbances import (
     NO_STEP_POSSIBLE_MESSAGE,
@@ -40,6 +41,7 @@ from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.secret_copies import without_secret_copies
+from wavetank.core.traces.secret_originals import with_original_steps
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
     OUTAGE_TITLE,
@@ -62,6 +64,7 @@ from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.script_replay import (
     new_machine_from,
+    new_template_machine,
     run_script_on_new_machine,
 )
 from wavetank.stateful.execution.scripts import (
@@ -383,6 +386,14 @@ def _record_call(span: EntryActionSpan, home: str) -> RuleCall:
     return RuleCall(call.rule, text, arguments, span.start, span.stop, inside)
 
 
+def _with_secrets_of(machine: Any, trace: Trace) -> Trace:
+    """Return the trace with the machine's real values for the placeholders in its steps."""
+    if REDACTED not in repr(trace.actions):
+        return trace
+    template = run_in_hypothesis_test(partial(new_template_machine, machine))
+    return with_original_steps(trace, template._wavetank.run)
+
+
 def script_from_trace(trace: Trace, record: MachineRecord, machine: Any) -> MachineScript:
     """Rebuild a trace's script. A call of a missing rule is replaced by its recorded actions."""
     entries: list[Action | RuleInvocation] = []
@@ -424,6 +435,7 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
             f"{record.name} takes arguments, which the trace does not have; "
             "delete the trace, and run its test again"
         ) from None
+    trace = _with_secrets_of(machine, trace)
     try:
         script = script_from_trace(trace, record, machine)
         failure, run, skipped = _on_slice_or_whole(machine.replay_script, script)
@@ -489,7 +501,7 @@ def _verdict_in_other_corners(
 def shrink_on_machine(machine: Any, trace: Trace) -> Trace:
     """Return the shortest form of a trace that still fails on its machine class."""
     assert trace.machine is not None
-    script = script_from_trace(trace, trace.machine, machine)
+    script = script_from_trace(_with_secrets_of(machine, trace), trace.machine, machine)
     failure = _on_slice_or_whole(machine.shrink_script, script)
     return trace if failure is None else getattr(failure.error, "wavetank_trace", trace)
 

@@ -15,6 +15,7 @@ import math
 import sys
 from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum, Flag
@@ -33,6 +34,7 @@ import attrs
 from wavetank.core.extensions import module_name_for
 from wavetank.core.support.deprecation import present_location
 from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.manifests.data_paths import walk_values
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.frozen_map import FrozenMap
@@ -163,12 +165,28 @@ def _encode(value: Any, home: str) -> Any:
             frozenset,
         ) else content
     if _is_api_object(value) and decode_object(data := encode_object(value)) == value:
-        return _OBJECT, map_strings(data, hide_in_message)  # a replay looks for the original
+        return _OBJECT, _without_secrets(data)  # a replay looks for the original
     module = "" if kind.__module__ == home else kind.__module__
     name = stored_qualified_name(kind)
     if _find_permitted_class(module, name, home) is not kind:
         raise UnusableArguments(f"{kind.__qualname__} is not the class of that name")
     return _INSTANCE, [module, name, _encode(_instance_state(value), home)]
+
+
+def _without_secrets(data: Any) -> Any:
+    """Hide the values of Secrets in an object's data, wherever a field accepts a placeholder."""
+    data = map_strings(data, str)  # a copy
+    containers = [each for _, each in walk_values(data) if isinstance(each, dict | list)]
+    for container in containers:
+        for key in container if isinstance(container, dict) else range(len(container)):
+            text = container[key]
+            if isinstance(text, str) and (hidden := hide_in_message(text)) != text:
+                container[key] = hidden
+                with suppress(Exception):  # such as a timestamp or a quantity
+                    if encode_object(decode_object(data)) == data:
+                        continue
+                container[key] = text
+    return data
 
 
 def _instance_state(value: Any) -> Any:
