@@ -48,7 +48,8 @@ def inputs_of(machine: type[Any]) -> list[Input]:
         inputs.append((name, value))
         if id(value) not in seen:
             seen.add(id(value))
-            pending += _parts_of(name, value)
+            with suppress(Exception):  # a lazy object of the user's may not be usable yet
+                pending += _parts_of(name, value)
     with suppress(AttributeError, TypeError, ValueError, OSError):  # the test reports a wrong path
         for path in map(Path, manifest_paths(machine, machine.manifests)):
             files = sorted(path.glob("*.y*ml")) if path.is_dir() else [path]
