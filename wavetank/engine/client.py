@@ -69,6 +69,7 @@ class SearchBudget:
     - ``scale``: the factor for the limits that are meant for a few timelines (see ``ETCD_SCALE``).
     - ``inside_steps``: the step limit for faults inside rules under the luckiest assumptions. The
       other assumptions share as many.
+    - ``repair_steps``: that limit for ending those faults early.
     """
 
     steps: int
@@ -80,6 +81,7 @@ class SearchBudget:
     measures: tuple[Measure, ...] = tuple(Measure)
     scale: float = 1
     inside_steps: float = 0
+    repair_steps: float = 0
 
 
 class Client(Protocol[F_co]):

@@ -43,9 +43,10 @@ class InsideCoverage:
     - ``pairs``: those with a second injection, or with a disturbance before the rule.
     - ``random``: those that repeat a random run, with one injection.
     - ``rules``: the rules that got an injection in a timeline.
-    - ``sampled_rules``: those that got one in a repeated random run.
     - ``tried_from_start``: for each rule, the arguments with which such runs call it in the initial
       state, and whether that has passed.
+    - ``repairs``: the runs in which a fault ends early, under any assumptions.
+    - ``kinds``: each rule with each kind of event that it got in any run.
     """
 
     first: Progress = field(factory=Progress)
@@ -54,8 +55,9 @@ class InsideCoverage:
     pairs: Progress = field(factory=Progress)
     random: int = 0
     rules: set[str] = field(factory=set)
-    sampled_rules: set[str] = field(factory=set)
     tried_from_start: dict[str, dict[str, bool]] = field(factory=dict)
+    repairs: Progress = field(factory=Progress)
+    kinds: set[tuple[str, str]] = field(factory=set)
 
     @classmethod
     def of_timelines(cls, played: Mapping[Assumptions, TimelineCoverage]) -> InsideCoverage:
@@ -69,6 +71,8 @@ class InsideCoverage:
             _progress(others, SearchStage.INSIDE, is_sample=True),
             _progress(played.values(), SearchStage.INSIDE_PAIRS, is_sample=True),
             rules={rule for each in played.values() for rule in each.opened_rules},
+            repairs=_progress(played.values(), SearchStage.REPAIRS, is_sample=True),
+            kinds={kind for each in played.values() for kind in each.injected_kinds},
         )
 
     @property
@@ -86,11 +90,13 @@ class InsideCoverage:
             phrases.append(f"{self.first} {self.counts.describe()}{start}")
         if self.other_assumptions:
             phrases.append(f"{self.other_assumptions} with other durations or placements")
+        if self.repairs:
+            phrases.append(f"{self.repairs} with a fault that ends early")
         if self.pairs:
             phrases.append(f"{self.pairs} with a second disturbance")
         if self.random:
             phrases.append(f"{format_count(self.random, 'sample')} in random runs")
-        if self.first.left or self.other_assumptions.left or self.pairs.left:
+        if self.first.left or self.other_assumptions.left or self.repairs.left or self.pairs.left:
             phrases.append("a higher max_examples tries more")
         return "; ".join(phrases)
 

@@ -4,7 +4,7 @@
 2. The single disturbances under each other placement of a control plane's leaders.
 3. The single disturbances in the further corners of the durations, and between them.
 4. The sequences that hit the retries of a Job, and the faults inside rules.
-5. The pairs at the main places.
+5. The early repairs of those faults, and the pairs at the main places.
 6. Other timings and the other pairs.
 
 The last three run under each of the main assumptions and placements of the leaders.

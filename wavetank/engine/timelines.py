@@ -72,6 +72,7 @@ def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale:
     budget = client.budget
     pairs = min(INSIDE_PAIRS_SHARE * budget.inside_steps, MAX_INSIDE_PAIRS * budget.steps)
     search.set_limit(SearchStage.INSIDE, scale * budget.inside_steps)
+    search.set_limit(SearchStage.REPAIRS, scale * budget.repair_steps)
     search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)
 
 

@@ -116,7 +116,21 @@ def _lost_reply(_: ApiClient, call: ApiCall) -> ApiCall:
     return call
 
 
-@rule_calls("api_client", _lost_reply)
+class _LostRequest(ApiCall):
+    """A call that has timed out without reaching its API server."""
+
+    def __init__(self, client: ApiClient, _arguments: object) -> None:
+        self.server = client._next_server()
+        self.sent = client._plane.clock
+        self._execution = client._execution
+
+    @property
+    def _received(self) -> ReceivedResponse:
+        assert LoseAnswer.affects.response is not None
+        return ReceivedResponse(response=LoseAnswer.affects.response, at=self.sent)
+
+
+@rule_calls("api_client", _lost_reply, {ApiCall: _LostRequest})
 class ApiClient:
     """Observes the control plane from outside, with requests about ConfigMaps in ``default``.
 

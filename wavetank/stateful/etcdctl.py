@@ -82,7 +82,7 @@ def _lost_reply(etcdctl: Etcdctl, _: object) -> EtcdAnswer:
     return EtcdAnswer(DEADLINE_EXCEEDED)
 
 
-@rule_calls("etcdctl", _lost_reply)
+@rule_calls("etcdctl", _lost_reply, {EtcdAnswer: _lost_reply})
 class Etcdctl:
     """Operates the etcd of a ``FullMachine``.
 

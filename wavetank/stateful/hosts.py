@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from itertools import count
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -57,12 +57,16 @@ def _lost_reply(_: Hosts, answer: HostAnswer) -> HostAnswer:
     return HostAnswer(answer.host, "the request timed out")
 
 
+def _lost_request(hosts: Hosts, arguments: Mapping[str, Any]) -> HostAnswer:
+    return _lost_reply(hosts, HostAnswer(arguments.get("host") or arguments.get("name", "")))
+
+
 def _polls(method: F) -> F:
     """Mark a method that asks again and again, and so has no reply that could be lost."""
     return rule_call(method, "hosts.")
 
 
-@rule_calls("hosts", _lost_reply)
+@rule_calls("hosts", _lost_reply, {HostAnswer: _lost_request})
 class Hosts:
     """Operates the hosts of a ``FullMachine``'s control plane and of its etcd.
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
+from wavetank.core.traces.places import Interruption
 from wavetank.engine.inside_summary import InsideCoverage
+from wavetank.search.timelines.inside_rules import FAULT, USER_OPERATION
 from wavetank.stateful.options.rule_options import RuleOptions
 
 
@@ -22,21 +24,30 @@ def describe_inside_rules(
     gaps = [gap for name in rules for gap in _gaps(covered, name, rules[name], has_faults)]
     if has_request_faults and rules:
         gaps.append("faults of single requests that components send during a wait")
-    if has_operations and rules:
-        gaps.append("user operations")
+    if has_operations and (names := _rules_without(covered, rules, USER_OPERATION)):
+        where = f" in {', '.join(names)}" if len(names) < len(rules) else ""
+        has_procedure = any(rules[name].is_procedure for name in names)
+        advice = " (a procedure gets those in user_operations)" if has_procedure else ""
+        gaps.append(f"user operations{where}{advice}")
+    with_faults = [name for name in rules if (name, FAULT) in covered.kinds]
+    if names := _rules_without(covered, with_faults, Interruption.REPAIR.value):
+        gaps.append(f"faults that end early in {', '.join(names)}")
     if gaps:
         yield f"not tried inside rules: {'; '.join(gaps)}"
 
 
+def _rules_without(covered: InsideCoverage, rules: Iterable[str], kind: str) -> list[str]:
+    return [name for name in rules if (name, kind) not in covered.kinds]
+
+
 def _gaps(covered: InsideCoverage, name: str, rule: RuleOptions, has_faults: bool) -> Iterator[str]:
-    is_opened = name in covered.rules or name in covered.sampled_rules
     if rule.is_atomic:
         yield f"faults in {name}, which is atomic"
-    elif has_faults and not is_opened:
+    elif has_faults and (name, FAULT) not in covered.kinds:
         yield f"faults in {name}, because no run found a place for one"
     elif rule.is_procedure and not has_faults:
         yield f"faults in {name}, because the machine allows none"
     if rule.is_procedure and rule.restart_after is None:
         yield f"killing {name} (set restart_after)"
     if rule.is_procedure and not rule.lost_replies:
-        yield f"lost replies in {name} (set lost_replies)"
+        yield f"lost requests and lost replies in {name} (set lost_replies)"

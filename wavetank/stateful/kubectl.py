@@ -103,7 +103,7 @@ from wavetank.stateful.node_operations import (
 from wavetank.stateful.options.operation_claims import may_fail_to_evict
 from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
-from wavetank.stateful.support.rule_calls import rule_calls
+from wavetank.stateful.support.rule_calls import F, LostRequest, rule_call, rule_calls
 from wavetank.stateful.support.user_source import is_result_used, users_frame
 
 if TYPE_CHECKING:
@@ -124,7 +124,16 @@ def _lost_reply(kubectl: Kubectl, result: object) -> object:
     return "" if isinstance(result, str) else False
 
 
-@rule_calls("kubectl", _lost_reply)
+def _lost_request(result: type) -> LostRequest:
+    return lambda kubectl, _: _lost_reply(kubectl, result())
+
+
+def _changes_environment(method: F) -> F:
+    """Mark a method that stands for no request, and so always takes effect."""
+    return rule_call(method, "kubectl.", _lost_reply)
+
+
+@rule_calls("kubectl", _lost_reply, {e: _lost_request(e) for e in (bool, str, NodeOperationResult)})
 class Kubectl:
     """Performs user operations in a machine's cluster.
 
@@ -251,6 +260,7 @@ class Kubectl:
         edit = undo_patch(self._plane, kind, key, to_revision)
         return fail_call(self._execution, edit) if isinstance(edit, Response) else self._patch(edit)
 
+    @_changes_environment
     def set_load(
         self, workload: str | KubeObject, namespace: str | None = None, **metrics: str | int
     ) -> bool:
@@ -280,6 +290,7 @@ class Kubectl:
             note_call(self._execution.gaps, problem, is_returned=False)
         return is_changed
 
+    @_changes_environment
     def set_behaviour(
         self, image: str, *, answers_in: int | None = None, memory: int | str | None = None
     ) -> bool:

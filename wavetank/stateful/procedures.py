@@ -55,10 +55,11 @@ def procedure(
             self.inject("crash_host", "cp3")
 
     The search injects each of the machine's ``faults`` before each call, and during each wait.
+    There it also ends a fault early, and performs the ``user_operations`` that the machine lists.
 
     - ``restart_after``: it is also killed at each place, and run again from the start after this
       many seconds. Attributes of ``self`` survive the kill, and local variables do not.
-    - ``lost_replies``: one call may also take effect, and yet return a timeout.
+    - ``lost_replies``: one call may also return a timeout, with or without having taken effect.
     - ``within``: it fails if it takes more simulated seconds. With None, it fails if it only
       repeats its calls: one of them over 1,000 times, or over 50 times for more than an hour.
     - Other keywords are strategies for its arguments, as in ``@rule``.

@@ -38,15 +38,26 @@ class Place:
 
 
 class Interruption(Enum):
-    """What can happen to a procedure itself, as opposed to the cluster."""
+    """What can be injected besides a single action of the model."""
 
     KILL = "kill"
     LOST_REPLY = "lost reply"
+    LOST_REQUEST = "lost request"
+    REPAIR = "early repair"
+    """The faults that the search has injected end. Those of the user's own code stay."""
+
+
+_SENTENCES = {
+    Interruption.KILL: "the procedure is killed",
+    Interruption.LOST_REPLY: "the reply is lost",
+    Interruption.LOST_REQUEST: "the request is lost",
+    Interruption.REPAIR: "the fault ends",
+}
 
 
 @frozen
 class Injection:
-    """A fault or an interruption at a ``place``."""
+    """A fault, a user operation or an interruption at a ``place``."""
 
     place: Place
     event: Action | Interruption
@@ -55,8 +66,7 @@ class Injection:
         """Return a sentence such as ``host cp2 loses power``."""
         if isinstance(self.event, Action):
             return self.event.sentence()
-        is_kill = self.event is Interruption.KILL
-        return "the procedure is killed" if is_kill else "the reply is lost"
+        return _SENTENCES[self.event]
 
 
 @frozen
@@ -64,7 +74,7 @@ class InjectionRecord:
     """An injection that has happened, as a trace stores it.
 
     - ``step``: the number of the run's actions before it. A fault is the next of them.
-    - ``interruption``: what happened, or None for a fault.
+    - ``interruption``: what happened, or None for a fault or a user operation.
     - ``text``: a sentence such as ``host cp2 loses power while line 24 waits``.
     - ``source``: that line, and then the line of the helper that made the call, if one did.
     """

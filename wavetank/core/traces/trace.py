@@ -21,6 +21,7 @@ TRACE_VERSION = 12
 """The format of new traces.
 
 Format 11 lacks the pytest test that ran a machine.
+It also lacks lost requests, early repairs, and durations of a single pod or host.
 Format 10 also lacks the routes of clients, the back-off of control-plane processes, the jitter of
 standbys, the age of etcd's peer connections, and the topology labels of pods.
 Its generated nodes are all in the zone that one workload requires.

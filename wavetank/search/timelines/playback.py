@@ -316,9 +316,13 @@ def settle_and_recover(
         take(action)
 
 
-def settle_and_recover_briefly(subject: TimelineTarget) -> None:
+def settle_and_recover_briefly(
+    subject: TimelineTarget, places: InjectionPoints | None = None
+) -> None:
     """Like :func:`settle_and_recover`, but keep the recovery brief unless a deadline is pending."""
-    subject.take_all(settle_and_recovery_steps(subject, is_brief=True))
+    take = subject.take if places is None else places.take
+    for action in settle_and_recovery_steps(subject, places, is_brief=True):
+        take(action)
 
 
 def settle_and_recovery_steps(

@@ -20,10 +20,11 @@ from typing import Self, TypeAlias
 from attrs import define, evolve, field
 
 from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.traces.places import Interruption
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.timelines.explored import ExploredStates
-from wavetank.search.timelines.inside_rules import CallPlaces, InjectionCounts
+from wavetank.search.timelines.inside_rules import CallPlaces, InjectionCounts, kind_of
 from wavetank.search.timelines.playback import InjectionPriority
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
@@ -44,6 +45,7 @@ STAGE_SHARES = {
     SearchStage.SINGLES: 6.0,
     SearchStage.RETRIES: 0.2,
     SearchStage.INSIDE: 0.0,
+    SearchStage.REPAIRS: 0.0,
     SearchStage.VARIATIONS: 1.5,
     SearchStage.PAIRS: 2.0,
     SearchStage.INSIDE_PAIRS: 0.0,
@@ -57,6 +59,7 @@ _STAGE_TITLES = {
     SearchStage.SINGLES: "singles",
     SearchStage.RETRIES: "Job retries",
     SearchStage.INSIDE: "inside rules",
+    SearchStage.REPAIRS: "early repairs",
     SearchStage.VARIATIONS: "other timings",
     SearchStage.PAIRS: "pairs",
     SearchStage.INSIDE_PAIRS: "pairs inside rules",
@@ -113,6 +116,7 @@ class TimelineCoverage:
     - ``has_repeated``, ``has_left_job_running``: whether that is so of any :class:`VisitResult`.
     - ``injections``: those of the stage ``INSIDE``.
     - ``opened_rules``: the rules that got an injection in any stage.
+    - ``injected_kinds``: each rule with each kind of event that it got.
     """
 
     played: Counter[SearchStage] = field(factory=Counter)
@@ -125,6 +129,7 @@ class TimelineCoverage:
     has_left_job_running: bool = False
     injections: InjectionCounts = field(factory=InjectionCounts)
     opened_rules: set[str] = field(factory=set)
+    injected_kinds: set[tuple[str, str]] = field(factory=set)
 
     @property
     def is_complete(self) -> bool:
@@ -369,7 +374,9 @@ class TimelineSearch:
         coverage.has_left_job_running |= result.has_left_job_running
         last = disturbances[-1][1] if disturbances else None
         if isinstance(last, RuleChoice) and last.inside:
-            coverage.opened_rules.add(last.rule)
+            if task.stage is not SearchStage.REPAIRS:
+                coverage.opened_rules.add(last.rule)
+            coverage.injected_kinds.add((last.rule, kind_of(last.inside[-1])))
             if task.stage is SearchStage.INSIDE:
                 coverage.injections.add(last.rule, last.inside[-1])
         elif task.slot is not None and len(disturbances) == 1:
@@ -416,12 +423,16 @@ class TimelineSearch:
             task = _Task(self._serial, stage, timeline, evolve(slot, is_last=is_last), cached_steps)
             self._enqueue(self._priority(task, 0), task)
         if result.places is not None:
-            self._open_call(parent, timeline, result.places)
+            self._open_call(parent, timeline, result.places, cached_steps)
+        stage = SearchStage.REPAIRS if timeline.injected() else SearchStage.VARIATIONS
+        rank = InjectionPriority.BUSY if timeline.injected() else InjectionPriority.TIMER
         for number, each in enumerate(result.variations):
-            task = _Task(self._serial, SearchStage.VARIATIONS, each, None, cached_steps)
-            self._enqueue((task.stage, InjectionPriority.TIMER, number), task)
+            task = _Task(self._serial, stage, each, None, cached_steps)
+            self._enqueue((stage, rank, number), task)
 
-    def _open_call(self, parent: _Task, timeline: Timeline, places: CallPlaces) -> None:
+    def _open_call(
+        self, parent: _Task, timeline: Timeline, places: CallPlaces, cached_steps: float
+    ) -> None:
         """Queue a task for each place inside the last call of a timeline.
 
         After another disturbance, a call is opened only at the first moment that has its path.
@@ -430,7 +441,7 @@ class TimelineSearch:
         size = len(timeline.disturbances) + len(timeline.injected()) - places.is_procedure
         key = timeline.opening, tuple(each for _, each in before), call, places.path
         is_alone = parent.stage is SearchStage.SINGLES
-        if size >= self._max_disturbances or (key in self._opened_calls and not is_alone):
+        if key in self._opened_calls and not is_alone:
             return
         self._opened_calls.add(key)
         stage = SearchStage.INSIDE if is_alone else SearchStage.INSIDE_PAIRS
@@ -440,10 +451,17 @@ class TimelineSearch:
         slot = Slot(point, InjectionPriority.MAIN if is_new else InjectionPriority.TIMER)
         prefix = evolve(timeline, disturbances=tuple(before))
         for choices in places.choices:
-            # Each place begins with another event, so that a sample has them all.
             left = deque[Disturbance](choices)
-            left.rotate(-self._serial)
-            task = _Task(self._serial, stage, prefix, slot, left=left)
+            if choices[0].inside[-1].event is Interruption.REPAIR:
+                rank = InjectionPriority.MAIN if places.has_failed_call else InjectionPriority.TIMER
+                ending = Slot(point, rank)
+                task = _Task(self._serial, SearchStage.REPAIRS, prefix, ending, cached_steps, left)
+            elif size < self._max_disturbances:
+                # Each place begins with another event, so that a sample has them all.
+                left.rotate(-self._serial)
+                task = _Task(self._serial, stage, prefix, slot, left=left)
+            else:
+                continue
             self._enqueue(self._priority(task, 0), task)
 
     def _add_openings(self, picks: Iterable[tuple[int, ...]]) -> None:

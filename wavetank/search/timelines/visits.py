@@ -59,14 +59,16 @@ class SearchStage(IntEnum):
 
     ``RETRIES`` has the sequences that hit one attempt of a Job after another. ``INSIDE`` has one
     fault or interruption inside a call of a rule, and ``INSIDE_PAIRS`` adds another disturbance.
+    ``REPAIRS`` ends such a fault early, which counts as no further disturbance.
     """
 
     SINGLES = 0
     RETRIES = 1
     INSIDE = 2
-    VARIATIONS = 3
-    PAIRS = 4
-    INSIDE_PAIRS = 5
+    REPAIRS = 3
+    VARIATIONS = 4
+    PAIRS = 5
+    INSIDE_PAIRS = 6
 
 
 @frozen
@@ -245,10 +247,15 @@ class VisitPlayer:
         subject.watch_next_call(end_prefix)
         if apply_disturbance(subject, call) is None or subject.is_abandoned:
             return
+        result = self.result
+        points = None
         if self._visit.stage is SearchStage.INSIDE:
-            self.result.places = subject.places_of_last_call()
-        settle_and_recover_briefly(subject)
+            result.places = subject.places_of_last_call()
+            points = InjectionPoints(subject) if subject.schedule.outages.ends_in(0) else None
+        settle_and_recover_briefly(subject, points)
         subject.finish(False)
+        if points is not None:
+            result.variations = [result.timeline.then(e, HealFaults()) for e in points.while_down]
 
     def _candidates(
         self, subject: TimelineTarget, slot: Slot, request: Action | None

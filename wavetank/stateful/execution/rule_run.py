@@ -27,7 +27,7 @@ from wavetank.core.traces.places import (
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.endless_loops import LoopDetector
-from wavetank.stateful.execution.rule_places import PlaceList
+from wavetank.stateful.execution.rule_places import PlaceList, early_repairs
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     RuleLog,
@@ -99,6 +99,7 @@ class RuleRun:
         self._unwind: _Unwind | None = None
         self._undo_cleanup: Callable[[], None] = lambda: None
         self._list: PlaceList | None = None
+        self._repair_steps: Iterator[Action] = iter(())
         self.log = RuleLog()
 
     # The rule.
@@ -203,6 +204,19 @@ class RuleRun:
             if self._list is not None:
                 self._list.note_end_of_call(execution.clock - call.clock)
 
+    def loses_request(self) -> bool:
+        """Return whether the present call fails before it has any effect."""
+        assert self._call is not None
+        if not self._may_lose_reply or self._execution.expected_rejections is not None:
+            return False
+        lost = Injection(self._call.place(When.BEFORE), Interruption.LOST_REQUEST)
+        if lost in self._pending:
+            self._record(lost)
+            return True
+        if self._list is not None:
+            self._list.found[lost.place].append(lost.event)
+        return False
+
     def note_result(self, result: object, *, has_reply: bool) -> bool:
         """Visit the place after the present call. Return whether its reply is lost."""
         __tracebackhide__ = True
@@ -226,6 +240,8 @@ class RuleRun:
         assert call is not None
         has_verdict = isinstance(result, bool) or type(result).__module__.startswith("wavetank.")
         if has_verdict and not result:
+            if self._list is not None:
+                self._list.note_failed_call()
             reason = getattr(result, "error", "") or repr(result)
             self.log.failed_call = f"{call.name} on line {call.site[0].number} returned: {reason}"
         return result
@@ -264,13 +280,23 @@ class RuleRun:
 
     @property
     def _may_lose_reply(self) -> bool:
-        return self._options.lost_replies and not self._has_happened(Interruption.LOST_REPLY)
+        failures = Interruption.LOST_REPLY, Interruption.LOST_REQUEST
+        return self._options.lost_replies and not any(map(self._has_happened, failures))
+
+    def _early_repairs(self) -> list[Action]:
+        return early_repairs(self._execution, self._options, self.log.injected)
 
     def _visit(self, place: Place, *, may_lose_reply: bool = False) -> Action | None:
-        """Return the next fault of a place, or kill the rule, or list what is possible there."""
+        """Return the next action of a place, or kill the rule, or list what is possible there."""
         __tracebackhide__ = True
         run = self._execution.run
+        if place.when is not When.AFTER and (step := next(self._repair_steps, None)) is not None:
+            return step
         for each in (each for each in self._pending if each.place == place):
+            if each.event is Interruption.REPAIR and (repairs := self._early_repairs()):
+                self._record(each)
+                self._repair_steps = self._execution.schedule.heal(repairs)
+                return self._visit(place)
             if each.event is Interruption.KILL and self._may_kill:
                 self._record(each)
                 self._undo_cleanup = restore_point(self._execution.machine)
@@ -307,7 +333,7 @@ class RuleRun:
     def _begin_listing(self) -> None:
         """Places before the last injection belong to a run with fewer injections."""
         if self._execution.lists_places and not self._pending:
-            self._list = PlaceList(self._execution)
+            self._list = PlaceList(self._execution, self._options, self._early_repairs)
 
     # Failures.
 

@@ -7,14 +7,16 @@ fails here fails again when Hypothesis repeats it.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
 from wavetank.core.support.round_robin import interleave
-from wavetank.core.traces.places import Injection
+from wavetank.core.traces.places import Injection, Interruption
 from wavetank.model.interface import Action
+from wavetank.search.timelines.inside_rules import FAULT, kind_of
 from wavetank.stateful.execution.script_replay import list_injections, rerun_script
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
@@ -36,6 +38,9 @@ MAX_FROM_START = 300
 MAX_ARGUMENTS_FROM_START = 4
 """Most combinations of arguments with which a rule is called there."""
 
+_FIRST_KINDS = (FAULT, Interruption.KILL.value, Interruption.LOST_REPLY.value)
+"""These are sampled by themselves. Another kind among them would change what stored cases do."""
+
 
 def inject_inside_rules(machine: ModelMachine[Any]) -> MachineFailure | None:
     """Repeat a run that has passed, with an injection in one of its calls. Return a failure."""
@@ -56,12 +61,19 @@ def inject_inside_rules(machine: ModelMachine[Any]) -> MachineFailure | None:
     totals = totals_of(type(machine), execution.setup)
     assert isinstance(call, RuleInvocation)
     injections = [each for place in list_injections(machine, script) for each in place]
-    for each in random.sample(injections, min(samples, len(injections))):
+    for each in _sample(random, injections, samples):
         if (failure := _play(machine, script, each)) is not None:
             return failure
         totals.inside.random += 1
-        totals.inside.sampled_rules.add(call.rule)
+        totals.inside.kinds.add((call.rule, kind_of(each)))
     return None
+
+
+def _sample(random: Random, injections: list[Injection], count: int) -> Iterator[Injection]:
+    """Yield up to ``count`` injections of each group of kinds."""
+    for is_first in (True, False):
+        group = [each for each in injections if (kind_of(each) in _FIRST_KINDS) == is_first]
+        yield from random.sample(group, min(count, len(group)))
 
 
 def _calls_to_open(machine: ModelMachine[Any]) -> list[int]:
@@ -103,7 +115,7 @@ def _inject_from_start(
             return failure
         inside.first.played += 1
         inside.counts.add(call.rule, each)
-        inside.sampled_rules.add(call.rule)
+        inside.kinds.add((call.rule, kind_of(each)))
     inside.first.left += len(injections[MAX_FROM_START:])
     inside.first.is_sample |= bool(call.arguments)
     has_passed[arguments] = True

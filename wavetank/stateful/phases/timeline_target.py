@@ -152,7 +152,7 @@ class MachineTimelineTarget(TimelineTarget):
             for place in log.places
         ]
         is_procedure = self._definitions.rule_options[choice.rule].is_procedure
-        return CallPlaces(tuple(log.calls), choices, is_procedure)
+        return CallPlaces(tuple(log.calls), choices, is_procedure, bool(log.failed_call))
 
     def select(self, actions: list[Action]) -> list[Action]:
         select = self._execution.setup.select

@@ -44,6 +44,12 @@ INSIDE_RULE_SHARE = 2.0
 INSIDE_PROCEDURE_SHARE = 6.0
 """That multiple for a machine with a procedure, whose places are what it tests."""
 
+LASTING_FAULT_REPAIR_SHARE = 0.1
+"""The steps for early repairs, as a share of those for faults inside rules.
+
+A machine with ``fault_seconds`` gets the whole number, since it claims to bear any shorter fault.
+"""
+
 MIN_PROCEDURE_UNIT = 21_000
 """The least limit that it multiplies: that of a default ``FullMachine``. Few random runs do not
 make a procedure shorter.
@@ -95,6 +101,7 @@ class MachineClient:
         inside_steps = INSIDE_RULE_SHARE * steps
         if execution.definitions.has_procedure:
             inside_steps = INSIDE_PROCEDURE_SHARE * scale * max(steps, MIN_PROCEDURE_UNIT)
+        repair_share = 1 if execution.setup.fault_seconds else LASTING_FAULT_REPAIR_SHARE
         self.budget = SearchBudget(
             steps,
             _max_disturbances(machine),
@@ -104,6 +111,7 @@ class MachineClient:
             measures=_measures_of(cls, execution.setup),
             scale=scale,
             inside_steps=inside_steps,
+            repair_steps=repair_share * inside_steps,
         )
 
     @property

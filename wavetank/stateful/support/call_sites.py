@@ -8,7 +8,7 @@ from traceback import walk_tb
 from types import CodeType, FrameType
 from typing import NamedTuple, TypeAlias
 
-from wavetank.core.traces.places import RESTART_CALL, Injection, When
+from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 
 _WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_")
@@ -46,7 +46,9 @@ def describe_injection(injection: Injection, site: CallSite, *, is_second_run: b
     if place.call == RESTART_CALL:
         return f"{event} while the procedure is down"
     line = f"line {site[0].number}"
-    if place.when is When.BEFORE:
+    if injection.event is Interruption.LOST_REQUEST:
+        where = f"when {line} calls {place.call}, which fails without an effect"
+    elif place.when is When.BEFORE:
         where = f"before {line} calls {place.call}"
     elif place.when is When.AFTER and place.call.startswith(_WAITS):
         where = f"after {line} has waited in {place.call}"

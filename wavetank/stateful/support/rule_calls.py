@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import wraps
-from inspect import isfunction
+from inspect import isfunction, signature
 from itertools import takewhile
 from typing import Any, TypeAlias, TypeVar
 
@@ -20,13 +20,21 @@ C = TypeVar("C", bound=type)
 LostReply: TypeAlias = Callable[[Any, Any], Any]
 """Is given the object of a method and its result. Returns the result of a call that timed out."""
 
+LostRequest: TypeAlias = Callable[[Any, Mapping[str, Any]], Any]
+"""Is given the object of a method and its arguments by name. Returns the result of a timeout."""
+
 _NAME = re.compile(r"[\w./:-]{1,63}")
 
 MAX_NAMED_ARGUMENTS = 2
 """Most arguments in the name of a call, such as a fault and its target."""
 
 
-def rule_call(method: F, prefix: str = "", lost_reply: LostReply | None = None) -> F:
+def rule_call(
+    method: F,
+    prefix: str = "",
+    lost_reply: LostReply | None = None,
+    lost_request: LostRequest | None = None,
+) -> F:
     """Let the search inject faults before this method, and while it waits."""
 
     @wraps(method)
@@ -41,6 +49,9 @@ def rule_call(method: F, prefix: str = "", lost_reply: LostReply | None = None) 
         name = f"{prefix}{method.__name__}({', '.join(map(repr, named))})"
         targets = tuple(each for each in (*args, *kwargs.values()) if isinstance(each, str))
         with rule.making_call(name, targets, sys._getframe(1)):
+            if lost_request and rule.loses_request():
+                arguments = signature(method).bind(self, *args, **kwargs).arguments
+                return rule.noted(lost_request(self, arguments))
             result = method(self, *args, **kwargs)
             is_lost = rule.note_result(result, has_reply=lost_reply is not None)
             return rule.noted(lost_reply(self, result)) if lost_reply and is_lost else result
@@ -48,17 +59,23 @@ def rule_call(method: F, prefix: str = "", lost_reply: LostReply | None = None) 
     return call  # type: ignore[return-value]
 
 
-def rule_calls(prefix: str, lost_reply: LostReply) -> Callable[[C], C]:
+def rule_calls(
+    prefix: str, lost_reply: LostReply, lost_requests: Mapping[type, LostRequest]
+) -> Callable[[C], C]:
     """Apply :func:`rule_call` to the public methods of a class that has an ``_execution``.
 
     Methods with another decorator, such as context managers, are left as they are.
+    ``lost_requests`` has the types of result that can report an error. A method that returns
+    another type never fails.
     """
+    by_annotation = {result.__name__: each for result, each in lost_requests.items()}
 
     def decorate(cls: C) -> C:
         for name, member in list(vars(cls).items()):
             is_public = isfunction(member) and not name.startswith("_")
             if is_public and not hasattr(member, "__wrapped__"):
-                setattr(cls, name, rule_call(member, f"{prefix}.", lost_reply))
+                lost_request = by_annotation.get(member.__annotations__["return"])
+                setattr(cls, name, rule_call(member, f"{prefix}.", lost_reply, lost_request))
         return cls
 
     return decorate
