@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from attrs import field
-from attrs.validators import ge, le, max_len
+from attrs.validators import deep_mapping, ge, instance_of, le, max_len
 
 from wavetank.model.api.batch import Job, JobSpec
 from wavetank.model.api.custom_resources import CustomResource
@@ -235,6 +235,7 @@ class KubeConfig(LegacySwitches):
       their option of that name, and wherever there are several API servers, leader election or a
       replicated etcd. With None, elections, timeouts and reconnections take no time of their own.
     - ``host_boot_seconds``: how long a host that a user adds, reboots or powers on takes to boot.
+    - ``boot_seconds_by_host``: that time for the hosts that differ.
       Machines set this field from their ``durations`` option.
     - ``template_hashes``: in a saved trace, the original hash of each pod template in which a
       placeholder replaces a Secret's value, so that pods and revisions keep their names.
@@ -313,9 +314,16 @@ class KubeConfig(LegacySwitches):
     node_pools: FrozenMap[str, NodePool] = field(default=FrozenMap(), kw_only=True)
     control_plane: ControlPlaneConfig | None = field(default=None, kw_only=True)
     host_boot_seconds: int = field(default=HOST_BOOT_SECONDS, validator=ge(0), kw_only=True)
+    boot_seconds_by_host: FrozenMap[str, int] = field(
+        default=FrozenMap(), validator=deep_mapping(instance_of(str), ge(0)), kw_only=True
+    )
     template_hashes: FrozenMap[str, str] = field(
         default=FrozenMap(), kw_only=True, metadata={"digest": False}
     )
+
+    def boot_seconds_of(self, host: str) -> int:
+        """Return how long a host takes to boot."""
+        return self.boot_seconds_by_host.get(host, self.host_boot_seconds)
 
     @property
     def scripts_containers(self) -> bool:

@@ -184,7 +184,7 @@ def _with_phase(plane: ControlPlane, host: str, phase: str) -> ControlPlane:
     since = infrastructure_of(plane).outages.get((POWER_LOSS, host), plane.clock)
     if earlier := planned_stop_of(plane, host):
         since = earlier.since
-    ends = plane.clock + plane.config.host_boot_seconds if phase == BOOTING else None
+    ends = plane.clock + plane.config.boot_seconds_of(host) if phase == BOOTING else None
     stops = infrastructure_of(plane).planned_stops.set(host, PlannedStop(phase, since, ends))
     return apply_outages_to_etcd(with_infrastructure(plane, planned_stops=stops))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from wavetank.model.api.meta import controller_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -44,9 +44,13 @@ LATER_START_SECONDS = 1
 
 
 def durations_of_pod(machine: Machine, pod: Pod) -> Durations | None:
-    """Return the durations of a pod's workload, or None if there are none."""
+    """Return the durations of a pod, or None if its workload has none."""
     keys = (*workload_keys(pod), ANY_WORKLOAD) if machine.durations else ()
-    return next((machine.durations[key] for key in keys if key in machine.durations), None)
+    found = next((machine.durations[key] for key in keys if key in machine.durations), None)
+    if found is None or not found.slow_pod or found.slow_pod == key_of(pod):
+        return found
+    creation, startup, shutdown, run = found.of_peers
+    return evolve(found, creation=creation, startup=startup, shutdown=shutdown, run=run)
 
 
 def creation_seconds(machine: Machine, pod: Pod, now: int, *, is_first: bool) -> int:

@@ -137,6 +137,8 @@ class Durations:
     - ``containers``: by name, the start-up and shutdown of containers that are quicker.
     - ``overrides``: the fields of ``Behaviour`` for which these durations take precedence over a
       pod annotation, because the test declares them for this workload.
+    - ``slow_pod``, ``of_peers``: the key of the only pod that takes this long, or "", and the
+      creation, start-up, shutdown and run of all others.
 
     No ``Behaviour`` replaces these two fields.
 
@@ -156,3 +158,5 @@ class Durations:
     probe_phase: str = field(default=EARLY_PHASE, validator=in_(PROBE_PHASES))
     containers: FrozenMap[str, tuple[int, int]] = FrozenMap()
     overrides: tuple[str, ...] = ()
+    slow_pod: str = ""
+    of_peers: tuple[int, int, int, int] = (0, 0, 0, 0)

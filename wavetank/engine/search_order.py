@@ -2,7 +2,8 @@
 
 1. The first single disturbances under each of the main assumptions, and then the others.
 2. The single disturbances under each other placement of a control plane's leaders.
-3. The single disturbances in the further corners of the durations, and between them.
+3. The single disturbances in the further corners of the durations, between them, and with one
+   slow pod or host.
 4. The sequences that hit the retries of a Job, and the faults inside rules.
 5. The early repairs of those faults, and the pairs at the main places.
 6. Other timings and the other pairs.
@@ -12,7 +13,7 @@ The last three run under each of the main assumptions and placements of the lead
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property
 from math import inf
 from typing import Any
@@ -22,7 +23,7 @@ from wavetank.engine.client import Client
 from wavetank.engine.timelines import LEADERS_SCALE, MAX_SHARING_LEADERS, new_timeline_search
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
-from wavetank.search.assumptions.corners import further_corners, inner_points
+from wavetank.search.assumptions.corners import further_corners, inner_points, unequal_corners
 from wavetank.search.timelines.search import (
     MAIN_PAIRS,
     STAGE_SHARES,
@@ -40,6 +41,9 @@ CORNERS_SHARE = 0.5
 MIN_CORNERS = 4
 """The number of further corners that are begun whatever that limit."""
 
+SLOW_PEER_SHARE = 0.1
+"""The step limit of the corners with one slow pod that no rule has started or stopped."""
+
 WARM_UP_STEPS_PER_POD = 50
 """The number of steps that the warm-up of another corner counts as, for each pod."""
 
@@ -52,6 +56,7 @@ class SearchOrder:
     - ``space``: the possible assumptions, or None if only the luckiest are played.
     - ``main``, ``corners``: the main assumptions and the further corners, once they are known.
     - ``between``: the points between the corners.
+    - ``unequal``: the corners with one slow pod or host, whether or not they are played.
     - ``not_converged``: why the cluster does not start under some of them.
     """
 
@@ -67,6 +72,7 @@ class SearchOrder:
         self.main: list[Assumptions] = []
         self.corners: list[Assumptions] = []
         self.between: list[Assumptions] = []
+        self.unequal: list[Assumptions] = []
         self.not_converged: dict[Assumptions, str] = {}
 
     @property
@@ -101,6 +107,7 @@ class SearchOrder:
             yield search.continue_until(SearchStage.SINGLES)
         yield from self._other_leaders()
         yield from self.further_corners()
+        yield from self._slow_peers()
 
     def coverage(self) -> dict[Assumptions, TimelineCoverage]:
         """Return what has been played under each of the assumptions that were begun."""
@@ -132,9 +139,27 @@ class SearchOrder:
         """Yield the turns of the further corners and the points between, each with a ``change``."""
         if self.space is not None:
             self.corners, self.between = further_corners(self.space), inner_points(self.space)
-        left = CORNERS_SHARE * self._client.budget.steps * self._client.budget.scale
-        for number, assumptions in enumerate(map(change, (*self.corners, *self.between))):
-            if left <= 0 and number >= MIN_CORNERS:
+        corners = map(change, (*self.corners, *self.between))
+        return self._corner_turns(corners, CORNERS_SHARE, MIN_CORNERS)
+
+    def _slow_peers(self) -> Iterator[TimelineSearch]:
+        """A rule may tell its pods and hosts apart, so each has a turn. Otherwise one has."""
+        if self.space is None or LUCKIEST not in self._searches:
+            return
+        seen = self._searches[LUCKIEST].coverage()
+        peers = seen.peers_of_rules | seen.peers
+        self.unequal = unequal_corners(self.space, peers)
+        of_rules = unequal_corners(self.space, seen.peers_of_rules)
+        yield from self._corner_turns(of_rules, CORNERS_SHARE, MIN_CORNERS)
+        others = [each for each in unequal_corners(self.space, peers, 1) if each not in of_rules]
+        yield from self._corner_turns(others, SLOW_PEER_SHARE, len(others))
+
+    def _corner_turns(
+        self, corners: Iterable[Assumptions], share: float, least: int
+    ) -> Iterator[TimelineSearch]:
+        left = share * self._client.budget.steps * self._client.budget.scale
+        for number, assumptions in enumerate(corners):
+            if left <= 0 and number >= least:
                 return
             if (search := self._new_search(assumptions, only_singles=True)) is not None:
                 yield search.continue_until(SearchStage.SINGLES, max(left / 2, self._first_turn))

@@ -31,7 +31,12 @@ _LATER_STAGES = {SearchStage.VARIATIONS: "other timing", SearchStage.PAIRS: "pai
 def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     """Return the short summary."""
     scope, played = SearchScope(), order.coverage()
+    slow_peers = sum(bool(each.slow_peer) for each in played)
+    played = {key: each for key, each in played.items() if not key.slow_peer}
     _add_singles(scope, space, order, played)
+    if order.unequal:
+        count = f"{slow_peers:,} of {len(order.unequal):,}"
+        scope.sampled.append(f"single disturbances with one slow pod or host ({count} choices)")
     _add_later_stages(scope, space, played)
     scope.largest_set = 2 if any(each.played[SearchStage.PAIRS] for each in played.values()) else 1
     has_placements = space.worst.moves or space.placements or space.leaders.others

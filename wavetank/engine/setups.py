@@ -48,7 +48,8 @@ class Setups(Generic[S]):
             return base
         key = part, assumptions
         self._others[key] = setup = self._others.pop(key, None) or base.under(assumptions)
-        for each in [each for each in self._others if each[1].chosen][:-MAX_CHOSEN_SETUPS]:
+        chosen = [each for each in self._others if each[1].chosen or each[1].slow_peer]
+        for each in chosen[:-MAX_CHOSEN_SETUPS]:
             del self._others[each]
         return setup
 

@@ -83,7 +83,8 @@ def hunt_coverage_to_json(result: HuntResult) -> dict[str, Any]:
                 "left_is_estimate": stage in covered.is_estimate,
             }
             for stage in SearchStage
-            if stage not in (SearchStage.INSIDE, SearchStage.INSIDE_PAIRS)  # a hunt has no rules
+            # A hunt has no rules.
+            if stage not in (SearchStage.INSIDE, SearchStage.REPAIRS, SearchStage.INSIDE_PAIRS)
         }
     scenarios = None
     if (scenario_coverage := result.scenarios) is not None:

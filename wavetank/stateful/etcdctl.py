@@ -237,7 +237,7 @@ class Etcdctl:
         if topology.member_hosts and host == next_host_name(self._plane, is_external):
             hosts = Hosts(self._execution.machine)
             hosts.add(host, role=ETCD_ROLE if is_external else CONTROL_PLANE_ROLE)
-            hosts.wait_until_booted(host, within=self._plane.config.host_boot_seconds)
+            hosts.wait_until_booted(host, within=self._plane.config.boot_seconds_of(host))
 
     def _send(self, command: EtcdctlCommand) -> EtcdAnswer:
         execution = self._execution

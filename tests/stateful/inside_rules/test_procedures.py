@@ -34,7 +34,7 @@ def test_it_runs_once_in_a_run(base):
 
     summary = run_test(Shop, examples=5, stateful_step_count=10)
     assert "faults in grow, because the machine allows none" in summary
-    assert "killing grow (set restart_after); lost replies in grow (set lost_replies)" in summary
+    assert "killing grow (set restart_after); lost requests and lost replies in grow" in summary
 
 
 @slow

@@ -58,6 +58,8 @@ class Assumptions:
     - ``load_percent``: the CPU loads, as a percentage of the declared ones.
     - ``slice``: the text of the slice that the run is on, or "" for the whole cluster.
     - ``leaders``: the hosts that lead etcd and hold the Leases, where they are not the usual ones.
+    - ``slow_peer``: the one host, or the key of the one pod, that has these durations while the
+      others have their shortest; "" if all have them.
     """
 
     longest: tuple[str, ...] = ()
@@ -68,6 +70,7 @@ class Assumptions:
     load_percent: int = 100
     slice: str = ""
     leaders: Leaders = FrozenMap()
+    slow_peer: str = ""
 
     def words(self) -> tuple[str, ...]:
         """Return the assumptions as stored text, such as ``startup=longest``."""
@@ -80,6 +83,7 @@ class Assumptions:
             *([f"{ACCEPTS_AFTER_SIGTERM}=false"] if self.closes_ports else ()),
             *([f"load={self.load_percent}%"] if self.load_percent != 100 else ()),
             *([f"slice={self.slice}"] if self.slice else ()),
+            *([f"only={self.slow_peer}"] if self.slow_peer else ()),
         )
 
     @classmethod
@@ -89,6 +93,7 @@ class Assumptions:
         placement, closes = values.pop(PLACEMENT, ""), bool(values.pop(ACCEPTS_AFTER_SIGTERM, ""))
         load = int(values.pop("load", "100").removesuffix("%"))
         part = values.pop("slice", "")
+        peer = values.pop("only", "")
         leaders = FrozenMap({role: values.pop(role) for role in ROLE_TITLES if role in values})
         seconds = {name: int(value) for name, value in values.items() if value.isdecimal()}
         ends = {word: n for n, word in _ENDS.items()}
@@ -99,7 +104,15 @@ class Assumptions:
         }
         longest = tuple(name for name in values if name not in seconds and name not in chosen)
         return cls(
-            longest, placement, FrozenMap(seconds), closes, FrozenMap(chosen), load, part, leaders
+            longest,
+            placement,
+            FrozenMap(seconds),
+            closes,
+            FrozenMap(chosen),
+            load,
+            part,
+            leaders,
+            peer,
         )
 
     def without_slice(self) -> Assumptions:
@@ -108,6 +121,8 @@ class Assumptions:
 
     def simpler(self) -> Iterator[Assumptions]:
         """Yield the assumptions with one of them left out, or all durations besides a placement."""
+        if self.slow_peer:
+            yield evolve(self, slow_peer="")
         if len(self.leaders) > 1:
             yield evolve(self, leaders=FrozenMap())
         yield from (evolve(self, leaders=self.leaders.discard(role)) for role in self.leaders)
@@ -315,6 +330,8 @@ class AssumptionSpace:
         pick = partial(self.seconds, assumptions)
         accepts = False if assumptions.closes_ports else None
         fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
+        if assumptions.slow_peer:
+            fields |= self._with_quick_peers(assumptions, fields)
         cluster = cluster_config(config)
         assert cluster is not None
         if self._times_faulty_scripts and has_faulty_script(cluster):
@@ -346,6 +363,26 @@ class AssumptionSpace:
         self._warm_ups.prepare(config)
         return config
 
+    def _with_quick_peers(self, assumptions: Assumptions, slow: dict[str, Any]) -> dict[str, Any]:
+        """Return the fields that confine the ``slow`` ones to one pod or host."""
+
+        def shortest(key: str, name: str, possible: Range) -> int:
+            return min(self.seconds(each, key, name, possible) for each in (LUCKIEST, assumptions))
+
+        peer = assumptions.slow_peer
+        quick = self.ranges.config_fields(shortest, is_varied=False)
+        if BOOT in assumptions.longest and self.ranges.boot is not None:
+            return {
+                "host_boot_seconds": quick["host_boot_seconds"],
+                "boot_seconds_by_host": FrozenMap({peer: slow["host_boot_seconds"]}),
+            }
+        durations = {}
+        for key, own in slow.get("durations", {}).items():
+            others = quick.get("durations", {}).get(key, Durations())
+            seconds = others.creation, others.startup, others.shutdown, others.run
+            durations[key] = evolve(own, slow_pod=peer, of_peers=seconds)
+        return {"durations": FrozenMap(durations)} if durations else {}
+
     def describe_durations(self, assumptions: Assumptions) -> str:
         """Return the durations of one run, such as ``start-up 30 s, shutdown 0 s``."""
 
@@ -353,7 +390,11 @@ class AssumptionSpace:
             seconds = self.seconds(assumptions, key, name, possible)
             return Range(seconds, seconds)
 
-        return ", ".join((*self.ranges.describe(assumed), *self._describe_interruptions()))
+        text = ", ".join((*self.ranges.describe(assumed), *self._describe_interruptions()))
+        if not assumptions.slow_peer:
+            return text
+        kind = "host" if BOOT in assumptions.longest else "pod"
+        return f"{text}; only {kind} {assumptions.slow_peer} is slow, and the others are fastest"
 
     def describe_ranges(self) -> str:
         """Return the ranges, such as ``start-up 0 to 30 s, shutdown 0 to 30 s``."""

@@ -5,15 +5,21 @@ Routing is slow in all of them, and so are the kubelet's own steps if any contai
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import product
+from typing import NamedTuple
 
+from wavetank.core.support.round_robin import interleave
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.grouping import group_pairs
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import (
     BOOT,
     CLUSTER_DURATIONS,
+    CREATION,
+    ENDPOINTS,
     KUBELET_DURATIONS,
+    LOAD_BALANCER,
     MAX_SECONDS,
     PROBE_PHASE,
     RUN,
@@ -28,6 +34,22 @@ INNER_POINTS = (0.5, 0.25, 0.75)
 """Where in their ranges the durations are, between the corners."""
 
 _OF_CONTAINERS = (STARTUP, RUN, SHUTDOWN)
+
+
+_SLOW_TOGETHER = {
+    BOOT: (BOOT,),
+    STARTUP: (STARTUP, CREATION, ENDPOINTS, LOAD_BALANCER),
+    RUN: (RUN, CREATION),
+    SHUTDOWN: (SHUTDOWN, ENDPOINTS, LOAD_BALANCER),
+}
+"""For the duration of a slow peer, all those that are longest in its corner."""
+
+
+class Peer(NamedTuple):
+    """A host's name or a pod's key, and a duration that it has in common with others."""
+
+    duration: str
+    name: str
 
 
 def _varying(space: AssumptionSpace) -> list[tuple[str, str]]:
@@ -66,6 +88,18 @@ def further_corners(space: AssumptionSpace) -> list[Assumptions]:
         # A late probe delays readiness, but an early one is the first to restart a container.
         corners.append(Assumptions(tuple(name for name in slow if name != PROBE_PHASE)))
     return [each for each in corners if each != LUCKIEST]
+
+
+def unequal_corners(
+    space: AssumptionSpace, peers: Iterable[Peer], per_duration: int | None = None
+) -> list[Assumptions]:
+    """Return the corners in which one of the peers is slow. The durations take turns."""
+    groups = []
+    for duration, names in group_pairs(peers).items():
+        slow = tuple(each for each in space.varying() if each in _SLOW_TOGETHER[duration])
+        if duration in slow or CREATION in slow:
+            groups.append([Assumptions(slow, slow_peer=name) for name in names[:per_duration]])
+    return list(interleave(map(iter, groups)))
 
 
 def inner_points(space: AssumptionSpace) -> list[Assumptions]:

@@ -23,6 +23,7 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.places import Interruption
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.assumptions.corners import Peer
 from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.inside_rules import CallPlaces, InjectionCounts, kind_of
 from wavetank.search.timelines.playback import InjectionPriority
@@ -117,6 +118,7 @@ class TimelineCoverage:
     - ``injections``: those of the stage ``INSIDE``.
     - ``opened_rules``: the rules that got an injection in any stage.
     - ``injected_kinds``: each rule with each kind of event that it got.
+    - ``peers``, ``peers_of_rules``: those of all visits, and of those that called a rule, in order.
     """
 
     played: Counter[SearchStage] = field(factory=Counter)
@@ -130,6 +132,8 @@ class TimelineCoverage:
     injections: InjectionCounts = field(factory=InjectionCounts)
     opened_rules: set[str] = field(factory=set)
     injected_kinds: set[tuple[str, str]] = field(factory=set)
+    peers: dict[Peer, None] = field(factory=dict)
+    peers_of_rules: dict[Peer, None] = field(factory=dict)
 
     @property
     def is_complete(self) -> bool:
@@ -373,6 +377,9 @@ class TimelineSearch:
         coverage.has_repeated |= result.has_repeated
         coverage.has_left_job_running |= result.has_left_job_running
         last = disturbances[-1][1] if disturbances else None
+        coverage.peers |= dict.fromkeys(result.peers)
+        if isinstance(last, RuleChoice):
+            coverage.peers_of_rules |= dict.fromkeys(result.peers)
         if isinstance(last, RuleChoice) and last.inside:
             if task.stage is not SearchStage.REPAIRS:
                 coverage.opened_rules.add(last.rule)

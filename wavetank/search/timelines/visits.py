@@ -20,6 +20,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.interface import Action
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
+from wavetank.search.assumptions.corners import Peer
 from wavetank.search.timelines.disturbances import (
     is_unaffected_by_step,
     possible_disturbances,
@@ -31,6 +32,7 @@ from wavetank.search.timelines.inside_rules import CallPlaces
 from wavetank.search.timelines.job_runs import JobRunPoints, RunningJob
 from wavetank.search.timelines.leader_targets import leader_rank
 from wavetank.search.timelines.node_order import MAX_UNRANKED_NODES, node_rank
+from wavetank.search.timelines.peers import peers_in_run
 from wavetank.search.timelines.playback import (
     InjectionPoints,
     InjectionPriority,
@@ -118,6 +120,7 @@ class VisitResult:
     - ``prefix_steps``, ``prefix_actions``: those that it has in common with the one it extends.
     - ``has_repeated``, ``has_left_job_running``: whether it ended because CronJobs repeated
       themselves, or at its limit while a Job was running.
+    - ``peers``: the pods and hosts that started or stopped with others, after a single disturbance.
     """
 
     timeline: Timeline
@@ -136,6 +139,7 @@ class VisitResult:
     has_repeated: bool = False
     has_left_job_running: bool = False
     places: CallPlaces | None = None
+    peers: Sequence[Peer] = ()
 
 
 class VisitPlayer:
@@ -162,6 +166,7 @@ class VisitPlayer:
         self._first_step, self._first_action = self._steps(), len(subject.run.actions)
         # Another process may have played the prefix, so it is cached in every stage.
         self._cache_if(visit.stage is SearchStage.SINGLES or self._random is None)
+        first = control_plane_of(subject.run.state)
         try:
             if visit.slot is not None:
                 self._play_slot(subject, visit.slot)
@@ -178,6 +183,9 @@ class VisitPlayer:
                     subject.check_only_claims()
                     settle_and_recover(subject, visit.timeline.order)
                     subject.finish(False)
+            if visit.stage is SearchStage.SINGLES:
+                run = subject.run
+                result.peers = peers_in_run(first, run.actions, control_plane_of(run.state))
         finally:
             result.steps, result.actions = self._progress(subject)
             result.has_repeated = subject.has_repeated
