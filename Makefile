@@ -87,7 +87,7 @@ docs: $(READY)  ## Generate docs/reference/ and traces/README.md
 	$(BIN)/python -m tests.docs.linters
 
 drift: $(READY)  ## After a correction of the model, rewrite tests/compat/drift.txt and traces/
-	WAVETANK_COMPAT=all $(BIN)/pytest -q tests/compat/test_drift.py --rewrite-drift
+	WAVETANK_COMPAT=all $(BIN)/pytest -q --rewrite-drift tests/compat -k "test_drift.py or checkpoint_resumes"
 
 mutants: $(READY)  ## Run mutation testing on the Kubernetes model (about 15 minutes)
 	$(BIN)/wavetank bench mutants --sample 600 --seed 2612 --timeout 4s --until-detected \

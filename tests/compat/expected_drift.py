@@ -1,4 +1,4 @@
-"""``drift.txt``: how each stored trace replays, unless it does so exactly."""
+"""``drift.txt``: how each stored trace or checkpoint replays, unless it does so exactly."""
 
 import fcntl
 from pathlib import Path
@@ -6,8 +6,8 @@ from typing import NamedTuple
 
 TABLE = Path(__file__).with_name("drift.txt")
 HEADER = """\
-# The traces of earlier releases that do not replay exactly. `make drift` rewrites this file.
-# Columns: trace | outcome | drift | the correction that changed its verdict, which you add
+# The files of earlier releases that do not replay exactly. `make drift` rewrites this file.
+# Columns: file | outcome | drift | the correction that changed its verdict, which you add
 """
 
 
@@ -47,3 +47,14 @@ def rewrite_row(name, found, exact, table=TABLE):
         lines = (" | ".join((each, *rows[each])).rstrip(" |") + "\n" for each in sorted(rows))
         table.write_text(HEADER + "".join(lines))
     return found
+
+
+def assert_expected(name, found, exact, pytest_config):
+    """Compare a result with its row, which ``--rewrite-drift`` first updates."""
+    if pytest_config.getoption("rewrite_drift"):
+        row = rewrite_row(name, found, exact)
+    else:
+        row = read_rows().get(name, exact)
+    assert found[:2] == row[:2], f"{found[:2]}, not {row[:2]}; if intended, run `make drift`"
+    is_kept = found.outcome == exact.outcome
+    assert is_kept or row.correction, f"now {found.outcome}; name the correction in {TABLE.name}"

@@ -113,7 +113,8 @@ def test_quota_excess_is_still_an_argument():
 
 
 def test_the_fields_of_a_configuration_subclass_keep_their_positions():
-    released = [each.default for each in setting_fields(KubeConfig)[:29] if each.name != "warm_up"]
+    positional = [each for each in setting_fields(KubeConfig) if not each.kw_only]
+    released = [each.default for each in positional[:29] if each.name != "warm_up"]
     assert NetworkConfig(*released, 7) == NetworkConfig(warm_up=7)
 
 

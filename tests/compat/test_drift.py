@@ -9,7 +9,13 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from tests.compat.expected_drift import Row, read_rows, rewrite_row, summarize_drift
+from tests.compat.expected_drift import (
+    Row,
+    assert_expected,
+    read_rows,
+    rewrite_row,
+    summarize_drift,
+)
 from tests.compat.fixtures import EXHAUSTIVE, RELEASES
 from tests.compat.release_store import STORE
 from tests.support.shipped_traces import shipped_traces
@@ -66,14 +72,8 @@ def replay_stored(name, fields, wavetank, folder):
 @pytest.mark.parametrize("name", sorted(STORED)[SAMPLE])
 def test_a_stored_trace_keeps_its_verdict(name, wavetank, tmp_path, pytestconfig):
     fields = json.loads((STORE / name).read_text())
-    exact = Row(saved_outcome(fields))
     found = replay_stored(name, fields, wavetank, tmp_path)
-    if pytestconfig.getoption("rewrite_drift"):
-        expected = rewrite_row(name, found, exact)
-    else:
-        expected = read_rows().get(name, exact)
-    assert found[:2] == expected[:2], "if the change is intended, run `make drift`"
-    assert found.outcome == exact.outcome or expected.correction, "name the correction in drift.txt"
+    assert_expected(name, found, Row(saved_outcome(fields)), pytestconfig)
 
 
 def with_present_states(trace, result):
@@ -113,7 +113,7 @@ def test_a_shipped_trace_replays_exactly(path, pytestconfig):
 def test_every_stored_trace_is_covered_and_no_row_is_left_over():
     traces = (each for each in STORE.rglob("*.json") if b'"wavetank trace"' in each.read_bytes())
     assert {each.relative_to(STORE).as_posix() for each in traces} == set(STORED)
-    assert set(read_rows()) <= set(STORED)
+    assert {each for each in read_rows() if "/checkpoints/" not in each} <= set(STORED)
 
 
 def test_a_rewrite_keeps_a_correction_only_for_the_same_outcome(tmp_path):

@@ -11,7 +11,6 @@ from collections import Counter
 import attrs
 import pytest
 
-from tests.compat.fixtures import FOURTH
 from tests.conventions.sources import TEXTS
 from tests.support.paths import ROOT
 from wavetank import frozen
@@ -42,7 +41,7 @@ RENAMES = {
 def test_traces_replay_and_are_saved_alike_only_with_the_rows_of_a_rename(tmp_path):
     for name in ("wavetank", "model", "invariants"):  # with the compiled files, which saves time
         shutil.copytree(ROOT / name, tmp_path / name, symlinks=True)
-    traces = [FOURTH.file(f"traces/{each}*") for each in ("raft-R3-leader", "kube-G3-")]
+    traces = [next(ROOT.glob(f"traces/{each}*")) for each in ("raft-R3-leader", "kube-G3-")]
 
     def replayed():
         command = [sys.executable, "-c", REPLAY, *traces]

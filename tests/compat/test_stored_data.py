@@ -6,6 +6,7 @@ import zlib
 
 import pytest
 
+from tests.compat.expected_drift import Row, assert_expected
 from tests.compat.fixtures import (
     EXHAUSTIVE,
     RELEASES,
@@ -17,7 +18,12 @@ from tests.compat.fixtures import (
 )
 from wavetank.cli import main
 from wavetank.search.hunts.request import HuntRequest
-from wavetank.search.walks.corpus import corpus_key, decode_actions, encode_actions, read_corpus
+from wavetank.search.walks.corpus import (
+    corpus_sequences,
+    decode_actions,
+    encode_actions,
+    read_corpus,
+)
 
 CHECKPOINTS = frozen(SECOND, "checkpoints")
 COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
@@ -39,7 +45,7 @@ def test_a_corpus_opens_whole(release, model, tmp_path):
     assert ways
     for way in ways:
         assert encode_actions(order.layer, decode_actions(order.layer, way)) == way
-    assert corpus_key(order.layer, order.config) in corpus
+    assert list(corpus_sequences(corpus, order.layer, order.config))
 
 
 @pytest.fixture
@@ -66,10 +72,13 @@ RESUMED = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release, name", RESUMED, ids=label)
-def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path):
+def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path, pytestconfig):
     (code, result), old = resume(name, release=release), frozen(release, "checkpoints")[name]
-    assert code == old["exit_code"], result
-    assert {count: result[count] for count in COUNTS} == old["final"]
+    assert code != 2, result
+    changed = (f"{each} {result[each]}" for each in COUNTS if result[each] != old["final"][each])
+    found = Row(f"exit {code}", ", ".join(changed))
+    exact = Row(f"exit {old['exit_code']}")
+    assert_expected(f"{release.name}/checkpoints/{name}", found, exact, pytestconfig)
     backups = list((tmp_path / name).glob("wavetank-0.*"))
     if release == RELEASES[-1] and not backups:  # the code has not changed since it was frozen
         return

@@ -155,10 +155,19 @@ def replay(trace: Trace) -> ReplayResult:
             return _replay_plain_test(trace)
         if (machine := machine_of(trace)) is not None:
             result: ReplayResult = machine.replay_trace(trace)
-            if trace.earlier_release:
-                return attrs.evolve(result, drifted=first_drifted_step(trace))
-            return result
+            return _with_drift(trace, result) if trace.earlier_release else result
         return _replay_on_model(trace)
+
+
+def _with_drift(trace: Trace, result: ReplayResult) -> ReplayResult:
+    """Add the drift of the saved steps to the result of a machine, which compares no digests."""
+    drifted = first_drifted_step(trace)
+    if trace.has_real_components and drifted is not None and result.outcome == "holds":
+        why = "the recorded requests of the real components belong to other states"
+        result = (
+            ReplayResult("not_enabled", drifted, why) if are_extensions_unchanged(trace) else result
+        )
+    return attrs.evolve(result, drifted=drifted)
 
 
 def _replay_on_model(trace: Trace) -> ReplayResult:
@@ -174,7 +183,9 @@ def _replay_on_model(trace: Trace) -> ReplayResult:
             taken = {id(e) for n, e in enumerate(extended.actions, 1) if n not in result.skipped}
             skipped = tuple(n for n in own.skipped if id(trace.actions[n - 1]) not in taken)
             return attrs.evolve(result, drifted=own.drifted, skipped=skipped, is_extended=True)
-        if trace.earlier_release and not others.findings:
+        # Without drift, a trace that tests nothing may never have been valid.
+        is_explained = own.outcome == "holds" or own.drifted is not None
+        if trace.earlier_release and is_explained and not others.findings:
             return as_corrected(trace, own)
     return others if others.findings else own
 
@@ -279,6 +290,8 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
     for number, action in enumerate(trace.actions, start=1):
         if (why := why_not_enabled(model, run.state, action)) is not None:
             skipped[number] = f"{action.sentence()}: {why}"
+            if drifted is None and trace.digests and trace.earlier_release:
+                drifted = number
             continue
         before = run.state
         run.step(action)

@@ -165,7 +165,9 @@ def job_failures() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(
             _job_with_exit_codes(JobSpec(2, 2, backoff_limit=2), "fails", "1"),
-            _job_with_exit_codes(JobSpec(pod_failure_policy=policy), "final", "42"),
+            _job_with_exit_codes(
+                JobSpec(pod_failure_policy=policy, pod_replacement_policy="Failed"), "final", "42"
+            ),
             _job_with_exit_codes(with_deadline, "hangs", NEVER_EXITS),
             _job_with_exit_codes(JobSpec(1, 2), "again", "1 0", restart_policy="OnFailure"),
         ),
@@ -187,6 +189,7 @@ def indexed_jobs() -> KubeConfig:
         backoff_limit_per_index=1,
         max_failed_indexes=1,
         pod_failure_policy=PodFailurePolicy((fail_index_rule,)),
+        pod_replacement_policy="Failed",
     )
     with_success_policy = JobSpec(
         2,

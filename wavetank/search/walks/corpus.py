@@ -7,8 +7,9 @@ sequence is run again with all invariants, and actions that are no longer possib
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from itertools import combinations
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -16,6 +17,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.trace_file import replace_file
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.renamed import present_name, released_name
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action, Model
@@ -45,11 +47,23 @@ def encode_actions(model: Model[Any], actions: Sequence[Action]) -> EncodedActio
 
 def corpus_sequences(corpus: Corpus, model: Model[Any], config: Any) -> Iterator[list[Action]]:
     """Yield the sequences of a configuration, the most recently reached target first."""
-    by_target = corpus.get(corpus_key(model, config), {}) if corpus else {}
-    for sequence in [
-        sequence for sequences in reversed(by_target.values()) for sequence in sequences
-    ]:
-        yield decode_actions(model, sequence)
+    for key in _stored_keys(model, config) if corpus else ():
+        for sequences in reversed(corpus.get(key, {}).values()):
+            yield from (decode_actions(model, sequence) for sequence in sequences)
+
+
+def _stored_keys(model: Model[Any], config: Any) -> Iterable[str]:
+    """Return a configuration's key, and those that it had in the hunts of releases up to 0.7.0."""
+    configs = [config]
+    if cluster_config(config) is not None:
+        # Hunts of Raft and etcd do not load the cluster.
+        from wavetank.model.client.flags import FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG
+        from wavetank.model.cluster.present_rules import with_switches
+
+        varied = ("timely_heartbeats", FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG)
+        for count in range(len(varied) + 1):
+            configs += (with_switches(config, set(each)) for each in combinations(varied, count))
+    return dict.fromkeys(corpus_key(model, each) for each in configs)
 
 
 def decode_actions(model: Model[Any], way: EncodedActions) -> list[Action]:

@@ -12,11 +12,19 @@ pytestmark = pytest.mark.slow
 
 ALARMS = sorted((Path(__file__).parent / "alarms").glob("*.json"))
 
+SKIPPED_STEPS = {
+    "kube-a_node_that_is_short_evicts-ef765f70": (12,),  # the kubelet does not register again
+    "kube-stateful_pods_are_replaced_from_the_top-1deed246": (18,),  # one watch event fewer
+}
+"""The steps that a correction of the model has made impossible."""
+
 
 @pytest.mark.parametrize("path", ALARMS, ids=lambda path: path.stem)
 def test_regression_trace_holds(path: Path) -> None:
     result = replay(evolve(read_trace(path), verdict="held", digests=()))
-    assert (result.outcome, result.skipped) == ("holds", ()), result.why
+    assert (result.outcome, result.skipped) == ("holds", SKIPPED_STEPS.get(path.stem, ())), (
+        result.why
+    )
 
 
 def test_autoscaler_flapping_is_reported() -> None:
