@@ -110,7 +110,7 @@ def test_a_trace_replays_whichever_strings_a_secret_repeats(machine, tmp_path, m
     @settings(max_examples=5, deadline=None, database=None, derandomize=True, phases=NO_SHRINKING)
     @given(st.lists(whole | whole.map(lambda text: text[:-1]), min_size=1, max_size=3))
     @example(["zone-a", "zone-b", "zone-c", "orders-queue"])
-    @example([*in_steps, "Running", "containerStatuses", "Always", "1970-01"])
+    @example([*in_steps, "Running", "containerStatuses", "ClusterFirst", "1970-01"])
     def replays(values):
         read_with_secret(objects, values)
         again = machine.replay_script(script_from_trace(trace, trace.machine, machine))[0]

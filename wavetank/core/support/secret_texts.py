@@ -99,22 +99,15 @@ def may_stand_for(saved: str, real: str) -> bool:
 
 def original_among(saved: Any, candidates: Collection[Any]) -> Any:
     """Return the candidate that has values where ``saved`` has placeholders, or else ``saved``."""
-    text = repr(_field_values(saved)) if HIDDEN_IN_TRACES and candidates else ""
+    text = repr(saved) if HIDDEN_IN_TRACES and candidates else ""
     if not any(REDACTED in each for each in (text, *map(decode_base64, BASE64.findall(text)))):
         return saved
     for each in candidates:
-        real = repr(_field_values(each))
+        real = repr(each)
         hidden = replace_values(real, HIDDEN_IN_TRACES, lambda value: REDACTED)
         if hidden != real and (hidden == text or may_stand_for(text, real)):
             return each
     return saved
-
-
-def _field_values(value: Any) -> Any:
-    """Return an object as nested lists. Its own ``repr`` leaves out the fields with defaults."""
-    if fields := getattr(type(value), "__attrs_attrs__", ()):
-        value = [getattr(value, each.name) for each in fields if each.eq]
-    return list(map(_field_values, value)) if isinstance(value, list | tuple) else value
 
 
 def format_json(data: Any, **options: Any) -> str:

@@ -164,8 +164,8 @@ def _encode(value: Any, home: str) -> Any:
             set,
             frozenset,
         ) else content
-    if _is_api_object(value) and decode_object(data := encode_object(value)) == value:
-        return _OBJECT, _without_secrets(data)  # a replay looks for the original
+    if _is_api_object(value) and decode_object(encode_object(value)) == value:
+        return _OBJECT, _without_secrets(value)  # a replay looks for the original
     module = "" if kind.__module__ == home else kind.__module__
     name = stored_qualified_name(kind)
     if _find_permitted_class(module, name, home) is not kind:
@@ -173,14 +173,19 @@ def _encode(value: Any, home: str) -> Any:
     return _INSTANCE, [module, name, _encode(_instance_state(value), home)]
 
 
-def _without_secrets(data: Any) -> Any:
-    """Hide the values of Secrets in an object's data, wherever a field accepts a placeholder."""
-    data = map_strings(data, str)  # a copy
+def _without_secrets(obj: Any) -> Any:
+    """Return an object's data with placeholders, wherever a field accepts one. Defaults stay."""
+    data = map_strings(encode_object(obj), str)  # a copy
+    stated = {e for _, e in walk_values(encode_object(obj, terse=True)) if isinstance(e, str)}
     containers = [each for _, each in walk_values(data) if isinstance(each, dict | list)]
     for container in containers:
         for key in container if isinstance(container, dict) else range(len(container)):
             text = container[key]
-            if isinstance(text, str) and (hidden := hide_in_message(text)) != text:
+            if (
+                isinstance(text, str)
+                and text in stated
+                and (hidden := hide_in_message(text)) != text
+            ):
                 container[key] = hidden
                 with suppress(Exception):  # such as a timestamp or a quantity
                     if encode_object(decode_object(data)) == data:
