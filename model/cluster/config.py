@@ -180,6 +180,8 @@ class KubeConfig(LegacySwitches):
       None.
     - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
       ``roll_out``, ``drain``); None for all.
+    - ``timely_heartbeats``: no kubelet or watch stalls for so long that a healthy node is lost
+      (``heartbeats.py``). That is a fault, so a list of ``faults`` sets this at any entry point.
     - ``patches``, ``deletions``: patches and deletions that users may send to any matching object,
       including those that controllers create (``edits.py``).
     - ``apply_with``: how users apply a manifest: as an ``update`` of the whole object, as a
@@ -279,6 +281,7 @@ class KubeConfig(LegacySwitches):
     taints: tuple[Taint, ...] = (MAINTENANCE_TAINT,)
     # New fields are keyword-only, so that the fields of subclasses keep their positions.
     user_operations: tuple[str, ...] | None = field(default=None, kw_only=True)
+    timely_heartbeats: bool = field(default=False, kw_only=True)
     patches: tuple[ObjectPatch, ...] = field(default=(), kw_only=True)
     deletions: tuple[ObjectDeletion, ...] = field(default=(), kw_only=True)
     apply_with: str = field(

@@ -23,7 +23,6 @@ _NOT_IN_DIGEST = {"digest": False}
 class LegacySwitches:
     """The fields of ``KubeConfig`` that keep the rules of a stored trace or checkpoint.
 
-    - ``timely_heartbeats``: a node misses only heartbeats that cannot succeed (``heartbeats.py``).
     - ``default_cluster``: admission, default spreading and the pod garbage collector take effect
       whatever other objects exist.
     - ``precise_kubelet``: the kubelet follows upstream in the seconds around a probe and a stop
@@ -47,7 +46,6 @@ class LegacySwitches:
     stated_defaults: tuple[str, ...] = field(
         default=(), eq=False, repr=False, metadata=_NOT_IN_DIGEST
     )
-    timely_heartbeats: bool = field(default=False, metadata={"digest_after": "user_operations"})
     default_cluster: bool = field(default=False, metadata={"digest_after": "disabled_controllers"})
     precise_kubelet: bool = field(default=False, metadata={"digest_after": "durations"})
     fails_interrupted_runs: bool = field(default=False, metadata=_NOT_IN_DIGEST)

@@ -63,6 +63,7 @@ class HuntOptions:
         return evolve(
             config,
             faults=config.faults if self.faults is None else self.faults,
+            timely_heartbeats=config.timely_heartbeats or self.faults is not None,
             max_user_operations=config.max_user_operations
             if self.max_user_operations is None
             else self.max_user_operations,

@@ -150,6 +150,11 @@ def test_a_hunt_gives_pods_their_zone_unless_a_setting_turns_that_off(started, s
     assert hunt("bound_pods_know_their_zone", *settings) == code
 
 
+def test_a_hunt_still_lets_a_watch_stall_until_a_node_is_lost(capsys):
+    main(["hunt", "--defect", "H11", "--steps", "5000", "--jobs", "1", "--no-save"])
+    assert "Counterexample for node_with_fresh_lease" in capsys.readouterr().out
+
+
 def test_shrinking_keeps_the_rules(started):
     assert hunt("no_pod_exists") == 1
     (path,) = Path().rglob("kube-*.json")
@@ -175,4 +180,4 @@ def test_a_checkpoint_keeps_its_rules(tmp_path):
 
 
 def test_the_list_of_switches_is_closed():
-    assert len(PRESENT_RULES) == 14, "a new correction has no switch; see CONTRIBUTING.md"
+    assert len(PRESENT_RULES) == 13, "a new correction has no switch; see CONTRIBUTING.md"

@@ -106,9 +106,6 @@ class InitialStateBuilder:
         self._classes: dict[str, PriorityClass] = {}
         self._runtimes: dict[FrozenMap[str, int], RuntimeClass] = {}
         self._rejecting_namespaces = self._find_rejecting_namespaces()
-        self._has_admission = bool(
-            self._rejecting_namespaces or self.facts.objects["ResourceQuota"]
-        )
 
     def _find_rejecting_namespaces(self) -> set[str]:
         """Return the namespaces in which admission rejects a replacement, regardless of quotas.
@@ -298,12 +295,8 @@ class InitialStateBuilder:
         return list(found.values())
 
     def spec_of(self, pod: Pod) -> PodSpec:
-        """Return the pod's minimal spec. If admission is active, name a class with the pod's
-        priority.
-        """
+        """Return the pod's minimal spec, which names a class with the pod's priority."""
         spec = minimal_spec_of(pod, self.facts.profile_of(pod).config.scheduler_name)
-        if not self._has_admission:
-            return spec
         policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
         class_name = spec.rest.get("priorityClassName", "")
         rest = UntypedFields({"preemptionPolicy": policy})

@@ -187,10 +187,15 @@ class SimulatedCluster(PlannedCluster):
                 or key in before.nominated
                 or key in before.assumed
             ):
+                is_current = self._unschedulable[0] == driver.plane.store.revision
                 driver.work(name, [key])
-                failed = driver.plane.processes[name].memory.failed.get(key)
+                after = driver.plane.processes[name].memory
+                failed = after.failed.get(key)
                 if failed and failed != before.failed.get(key) and not failed.is_error:
                     self._unschedulable[1].add(shape)
+                    if is_current and after.nominated == before.nominated:
+                        # Only the pod's condition was written, which makes room for no pod.
+                        self._unschedulable = driver.plane.store.revision, self._unschedulable[1]
 
     def _rank(self, key: Hashable) -> int:
         pod = self.driver.plane.object(Pod.kind, str(key))
