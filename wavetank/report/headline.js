@@ -23,11 +23,18 @@ function drawOutage(title, total) {
     make("ol", { class: "outage-parts" }, data.outage.map(([seconds, text]) => make("li", {}, make("b", {}, `${seconds} s`), `: ${text}`)))];
 }
 
+// A procedure's calls are aligned in columns, and the line of an injection is highlighted.
+function drawCalls(lines) {
+  const drawLine = (text) => make("p", {}, /^ *>>>/.test(text) ? make("mark", {}, text) : text);
+  return make("div", { class: "procedure-calls", tabindex: "0" }, lines.map(drawLine));
+}
+
 // The cause comes first, and is always open. Each section is a title followed by its lines.
 function drawExplanation() {
   const drawLines = (lines) => lines.map((text) => make("p", {}, text));
   const drawSection = (title, lines, at) => {
     if (title === "Outage" && data.outage) return drawOutage(title, lines.at(-1));
+    if (title === "Calls") return disclosure(title, () => drawCalls(lines), true);
     if (at === 0) return [make("b", {}, title), drawLines(lines)];
     return disclosure(title, () => drawLines(lines), lines.length <= MAX_EVIDENCE_LINES);
   };

@@ -202,6 +202,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     def state(self) -> W:
         """The present state of the model. It is immutable."""
         self._wavetank.note_read()
+        if (rule_run := self._wavetank.rule_run) is not None:
+            rule_run.note_read(sys._getframe(1))
         hand_out_state(self._wavetank)
         state, watcher = self._wavetank.run.state, self._wavetank.setup.watcher
         state, guard = state if watcher is None else watcher.view(state), self._wavetank.setup.guard

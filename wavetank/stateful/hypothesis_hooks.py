@@ -38,6 +38,7 @@ from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.options.assumptions import has_claims_to_vary, runs_like_timelines
 from wavetank.stateful.options.definitions import MachineKind, definitions_of, is_built_in_rule
 from wavetank.stateful.options.own_invariants import is_invalid_invariant
+from wavetank.stateful.options.rule_options import PROCEDURE_ATTRIBUTE
 from wavetank.stateful.options.setup import (
     MachineSetup,
     with_builtin_invariants,
@@ -251,7 +252,9 @@ def guarded_rule(rule: Any) -> Any:
         if is_built_in_rule(function):
             return run_guarded(machine, lambda: function(machine, **arguments))
         call, passed = RuleInvocation.record(function.__name__, arguments)
-        return run_guarded(machine, lambda: machine._wavetank.call_rule(call, function, passed))
+        result = run_guarded(machine, lambda: machine._wavetank.call_rule(call, function, passed))
+        # Hypothesis rejects a result that goes to no bundle.
+        return None if hasattr(function, PROCEDURE_ATTRIBUTE) and not rule.targets else result
 
     return dataclasses.replace(rule, function=run)
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from attrs import evolve
 
 from wavetank.core.traces.places import Interruption
 from wavetank.engine.inside_summary import InsideCoverage
@@ -17,11 +19,17 @@ def describe_inside_rules(
     has_faults: bool,
     has_request_faults: bool,
     has_operations: bool,
+    unrepeatable: Sequence[str] = (),
 ) -> Iterator[str]:
     """Yield the lines for these rules, of a machine that may allow faults and user operations."""
+    if unrepeatable:
+        covered = evolve(covered, first=evolve(covered.first, is_sample=True))
     if text := covered.describe():
         yield f"inside rules: {text}"
     gaps = [gap for name in rules for gap in _gaps(covered, name, rules[name], has_faults)]
+    gaps += (f"some places of {name}, which does not repeat itself" for name in unrepeatable)
+    if len(procedures := [name for name in rules if rules[name].is_procedure]) > 1:
+        gaps.append(f"concurrent procedures ({' and '.join(procedures)} never overlapped)")
     if has_request_faults and rules:
         gaps.append("faults of single requests that components send during a wait")
     if has_operations and (names := _rules_without(covered, rules, USER_OPERATION)):

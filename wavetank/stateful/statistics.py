@@ -31,6 +31,7 @@ from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.leaders import describe_leaders
+from wavetank.stateful.execution.determinism import UNREPEATABLE
 from wavetank.stateful.execution.execution import KubectlCallStats
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.inside_summary import describe_inside_rules
@@ -248,6 +249,7 @@ class MachineTotals(Coverage):
             has_faults=self.has_faults,
             has_request_faults=self.has_request_faults,
             has_operations=self.has_operations,
+            unrepeatable=[name for name in called if UNREPEATABLE + name in self.gaps],
         )
         yield from (text for key, text in self.gaps.items() if text and key.startswith(PREVENTED))
         yield from describe_questions(self.placement_questions)

@@ -2,7 +2,7 @@
 
 A Service's failure belongs to the disturbances that have hit it since it was last settled. Each
 gives it a type and a trigger, and it is accepted if one of these findings is. A failure after any
-other disturbance, or after none, cannot be accepted.
+other disturbance, or after none, cannot be accepted. Nor can one that a procedure itself causes.
 """
 
 from __future__ import annotations
@@ -52,6 +52,7 @@ class Disturbance(NamedTuple):
 
     before: ControlPlane
     action: Action
+    is_by_procedure: bool = False
 
 
 class Outage(NamedTuple):
@@ -146,8 +147,9 @@ class RunOutages:
     def tested(self, services: Iterable[str], plane: ControlPlane) -> Iterator[Acceptance]:
         """Yield the entries for these Services whose kind of disturbance the run has had."""
         triggers = tuple(each.trigger for each in self.accepted.entries)
+        acceptable = [each for each in self.disturbances if not each.is_by_procedure]
         for service in services:
-            for kind in {_type_of(each, plane, service) for each in self.disturbances}:
+            for kind in {_type_of(each, plane, service) for each in acceptable}:
                 drops = [ids.ROLLOUT_DROPS_REQUESTS] if kind is ids.ROLLOUT_OUTAGE else []
                 outages = [Outage(each, triggers) for each in (kind, *drops) if each]
                 yield from self.accepted.accepting(outages, plane, service)
@@ -158,13 +160,21 @@ class RunOutages:
     ) -> list[Outage]:
         """Return the findings that a failure may be, the likeliest first."""
         service, after, types = failure.service, plane, list[ids.FindingType]()
+        has_recovered = False
         for each in reversed(self.disturbances):
             if after is not plane and _is_settled(after, service, requests):
                 break
             node = getattr(each.action, "node", "")
             nodes = (p.spec.node_name for e in (each.before, plane) for p in _pods(e, service))
-            if not node or failure.reason == NODE_DOWN or node in nodes:
-                types += filter(None, [_type_of(each, after, service)])
+            is_hit = not node or failure.reason == NODE_DOWN or node in nodes
+            kind = _type_of(each, after, service) if is_hit else None
+            if each.is_by_procedure and all(e.service != service for e in requests(each.before)):
+                if kind is not None:
+                    break
+                # A loss of power fails requests at once, so only an operation can still do so.
+                has_recovered = True
+            if kind and not each.is_by_procedure and (kind in _OPERATIONS or not has_recovered):
+                types.append(kind)
             after = each.before
         found = [_outage_of(each, failure, plane) for each in dict.fromkeys(types)]
         operations = dict.fromkeys(_OPERATIONS[e] for e in reversed(types) if e in _OPERATIONS)
@@ -177,7 +187,7 @@ class RunOutages:
 
 def _type_of(disturbance: Disturbance, after: ControlPlane, service: str) -> ids.FindingType | None:
     """Return the type of the outage that it may cause. A rollout is any change of a template."""
-    before, action = disturbance
+    before, action, _ = disturbance
     if stops(action, "zone"):
         return ids.ZONE_OUTAGE
     if stops(action, "node") or isinstance(action, SwitchOff):

@@ -52,6 +52,8 @@ class Explanation:
         self,
         disturbances: Sequence[Sequence[Action]] = (),
         describe: Callable[[Action], str] = lambda action: "",
+        *,
+        has_remedy: bool = True,
     ) -> tuple[str, ...]:
         """Return the headline, the main causes with their details, and what triggered them.
 
@@ -76,7 +78,7 @@ class Explanation:
         sentences = [_with_count(e.sentence(), counts[e]) for e in triggers if e not in named]
         if sentences := [*dict.fromkeys(sentences)]:
             lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")
-        if remedy := self._remedy():
+        if has_remedy and (remedy := self._remedy()):
             lines.append(f"usual remedy: {remedy}")
         return tuple(re.sub(r"(?<=\S)\s+", " ", each).rstrip() for each in lines)
 

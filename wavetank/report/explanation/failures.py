@@ -491,10 +491,13 @@ def _explain_replica_count(
     return Explanation(_describe_workload(plane, kind_and_key_of(subject), query), causes)
 
 
-def with_cause(trace: Trace, run: Run[Any], reads: Reads | None = None) -> Trace:
+def with_cause(
+    trace: Trace, run: Run[Any], reads: Reads | None = None, *, has_remedy: bool = True
+) -> Trace:
     """Return the trace of a run with the cause of its failure, if that can be established.
 
     ``reads`` are the queries of a user's check. Without them, a built-in invariant has failed.
+    The usual remedy follows from the final state alone, so it does not fit a procedure's run.
     """
     try:
         if reads is not None:
@@ -503,7 +506,7 @@ def with_cause(trace: Trace, run: Run[Any], reads: Reads | None = None) -> Trace
         else:  # an injected defect is the cause, and not a workload
             found = explain_no_convergence(run) if trace.defect is None else None
             found = found or _explain_guarantee(run, defect_of(trace))
-        lines = _format_cause(trace, run, found) if found else ()
+        lines = _format_cause(trace, run, found, has_remedy) if found else ()
     except Exception as error:  # the failure itself must still be reported
         return with_section(trace, CAUSE_TITLE, [f"unknown: wavetank raised {error!r:.200}"])
     if found is None:
@@ -511,14 +514,18 @@ def with_cause(trace: Trace, run: Run[Any], reads: Reads | None = None) -> Trace
     return with_section(with_section(trace, CAUSE_TITLE, lines), OUTAGE_TITLE, found.outage)
 
 
-def _format_cause(trace: Trace, run: Run[Any], found: Explanation) -> tuple[str, ...]:
+def _format_cause(
+    trace: Trace, run: Run[Any], found: Explanation, has_remedy: bool
+) -> tuple[str, ...]:
     """Return the lines of a trace's cause, which mention each disturbance that it needs."""
     history = cache(partial(History.of_run, run))  # most causes do not need it
     workloads = {
         e.workload for cause in (*found.causes, *found.past) for e in (cause, *cause.details)
     }
     return found.lines(
-        surviving_disturbances(trace), lambda each: describe_effect(history(), each, workloads)
+        surviving_disturbances(trace),
+        lambda each: describe_effect(history(), each, workloads),
+        has_remedy=has_remedy,
     )
 
 

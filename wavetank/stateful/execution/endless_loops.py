@@ -20,6 +20,14 @@ MAX_REPEATS_AFTER_SECONDS = {3600: 50, 86_400: 15}
 MAX_DISTINCT_CALLS = 500
 """Most calls that count as progress. A loop that deletes pods has a new target each time."""
 
+MAX_READS = 20_000
+"""Most reads of ``self.state`` or of the real clock between two calls."""
+
+MIN_CLOCK_POLLS = 10
+"""A line that reads the real clock less often is taken to log it."""
+
+USE_SIMULATED_TIME = "the cluster moves on only in a wait such as self.run_for(seconds)"
+
 
 class LoopDetector:
     """Watches the calls that a rule with these ``options`` makes in one run."""
@@ -29,9 +37,29 @@ class LoopDetector:
         self._known: set[tuple[CallSite, tuple[str, ...]]] = set()
         self._repeats: Counter[CallSite] = Counter()
         self._progress_at = 0
+        self._reads = 0
+        self._sleeps_by_second: Counter[int] = Counter()
+        self._clock_reads: Counter[CallSite] = Counter()
+
+    def note_read(self) -> str:
+        """Count a read of the state or of the real clock. Return why it is one too many, or ""."""
+        self._reads += 1
+        return f"it polls without waiting; {USE_SIMULATED_TIME}" if self._reads > MAX_READS else ""
+
+    def note_sleep(self, clock: int) -> str:
+        """Count a real sleep. Return why it is one too many, or ""."""
+        self._sleeps_by_second[clock] += 1
+        is_endless = self._sleeps_by_second[clock] > MAX_REPEATS
+        return "it polls with time.sleep instead of self.run_for" if is_endless else ""
+
+    def is_polling_clock(self, site: CallSite) -> bool:
+        """Count a read of the real clock. Return whether this one shows that its line polls."""
+        self._clock_reads[site] += 1
+        return self._clock_reads[site] == MIN_CLOCK_POLLS
 
     def note_call(self, targets: tuple[str, ...], site: CallSite, clock: int) -> str:
         """Count a call with targets such as ``n1``. Return why it is one too many, or ""."""
+        self._reads = 0
         is_new = (site, targets) not in self._known and len(self._known) < MAX_DISTINCT_CALLS
         if is_new:
             self._known.add((site, targets))

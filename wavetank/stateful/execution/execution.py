@@ -38,6 +38,7 @@ from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
     MachineFailure,
     RuleInvocation,
+    RuleLog,
     is_test_failure,
 )
 from wavetank.stateful.execution.shown_state import show_states
@@ -60,7 +61,6 @@ if TYPE_CHECKING:
     from wavetank.stateful.options.setup import MachineSetup
 
 W = TypeVar("W")
-T = TypeVar("T")
 
 RAFT_PLAY_OUT_SECONDS = 3
 """The time in which a fault has its effects in ``raft`` or ``etcd``: more than an election."""
@@ -185,6 +185,7 @@ class Execution(Generic[W]):
     - ``refusal``: the last call of ``take``, ``inject`` or ``kubectl`` that returned False.
     - ``kubectl_error``: why the last call of ``kubectl`` has failed, or None.
     - ``rule_run``: the user's rule that is running, unless it is atomic.
+    - ``procedures``: the name and the log of each call of a procedure, also by a plain test.
     - ``called_rules``: the names of the user's rules that have been called.
     - ``lists_places``: whether the log of each call lists the places inside it.
     - ``on_last_injection``: is called just before the last injection that a call has planned.
@@ -228,6 +229,7 @@ class Execution(Generic[W]):
         self.raft_schedule = self._new_raft_schedule()
         self.refusal: Refusal | None = None
         self.rule_run: RuleRun | None = None
+        self.procedures: list[tuple[str, RuleLog]] = []
         self.called_rules: set[str] = set()
         self.lists_places = False
         self.on_last_injection: Callable[[], None] = lambda: None
@@ -428,7 +430,8 @@ class Execution(Generic[W]):
         if schedule := self._schedule or self.raft_schedule:
             schedule.note(before, action, self.run.state)
         if self.outages is not None and is_disturbance(self.run.model, action):
-            self.outages.disturbances.append(Disturbance(control_plane_of(before), action))
+            is_own = self.rule_run is not None and self.rule_run.is_procedures_step
+            self.outages.disturbances.append(Disturbance(control_plane_of(before), action, is_own))
         self.events.note_step(before, self.run)
         if self.meter is not None:
             self.meter.observe(control_plane_of(self.run.state))
@@ -459,8 +462,8 @@ class Execution(Generic[W]):
             self.setup.watcher.note_everything(reason)
 
     def call_rule(
-        self, call: RuleInvocation, function: Callable[..., T], arguments: dict[str, Any]
-    ) -> T:
+        self, call: RuleInvocation, function: Callable[..., Any], arguments: dict[str, Any]
+    ) -> Any:
         """Run one of the user's rules as a single entry of the script."""
         start, self.running, self.phase = len(self.run.actions), call.rule, RunPhase.IN_RULE
         self._mark_stale()
@@ -479,6 +482,8 @@ class Execution(Generic[W]):
                 self._uninitialized.remove(call.rule)
                 self._add_instance_claims()
             self.spans.append(EntryActionSpan(call, start, len(self.run.actions), log))
+            if log is not None and options is not None and options.is_procedure:
+                self.machine._wavetank_test.determinism.compare(self, call.rule, log)
 
     @contextmanager
     def running_rule(self, rule_run: RuleRun) -> Iterator[None]:
@@ -622,6 +627,7 @@ class Execution(Generic[W]):
             outages=self.outages,
             refusal=self._refusal_behind_failure() or "; ".join(unsimulated_causes(self.gaps)),
             factory=None if factory is type(self.machine) else factory,
+            procedures=tuple(self.procedures),
         )
 
     def _refusal_behind_failure(self) -> str:

@@ -6,9 +6,10 @@ The rule is ordinary Python, and no thread suspends it. Each method that it call
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from inspect import unwrap
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
@@ -26,7 +27,8 @@ from wavetank.core.traces.places import (
 )
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.endless_loops import LoopDetector
+from wavetank.stateful.execution.call_records import CallRecord
+from wavetank.stateful.execution.endless_loops import USE_SIMULATED_TIME, LoopDetector
 from wavetank.stateful.execution.rule_places import PlaceList, early_repairs
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
@@ -34,6 +36,7 @@ from wavetank.stateful.execution.scripts import (
     copy_containers,
     is_test_failure,
 )
+from wavetank.stateful.execution.unwinding import Unwind, failure_of_exit
 from wavetank.stateful.options.own_invariants import invariant_that_raised
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.support.call_sites import (
@@ -42,21 +45,14 @@ from wavetank.stateful.support.call_sites import (
     describe_error,
     describe_injection,
 )
-from wavetank.stateful.support.pass_warnings import note_gap
+from wavetank.stateful.support.pass_warnings import is_plain_test, note_gap
+from wavetank.stateful.support.real_time import watching_real_time
 from wavetank.stateful.support.snapshots import restore_point
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
 
 T = TypeVar("T")
-
-
-class _Unwind(BaseException):
-    """Ends the rule, whatever it catches. ``error`` is its failure, or None if it is killed."""
-
-    def __init__(self, error: BaseException | None) -> None:
-        super().__init__()
-        self.error = error
 
 
 class _Call(NamedTuple):
@@ -86,6 +82,7 @@ class RuleRun:
         plan: Sequence[Injection] = (),
     ) -> None:
         self._execution = execution
+        self._rule = rule
         self._name = rule.__name__
         self._code = getattr(unwrap(rule), "__code__", None)
         self._options = options
@@ -96,7 +93,9 @@ class RuleRun:
         self._call: _Call | None = None
         self._calls_by_name: Counter[str] = Counter()
         self._loops = LoopDetector(options)
-        self._unwind: _Unwind | None = None
+        self._unwind: Unwind | None = None
+        self._runner: FrameType
+        self._forced_exit = ExitStack()
         self._undo_cleanup: Callable[[], None] = lambda: None
         self._list: PlaceList | None = None
         self._repair_steps: Iterator[Action] = iter(())
@@ -104,19 +103,24 @@ class RuleRun:
 
     # The rule.
 
-    def run(self, function: Callable[..., T], arguments: dict[str, Any]) -> T:
+    def run(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         """Call the rule's function, and again after a kill."""
         __tracebackhide__ = True
         execution = self._execution
         self._begin_listing()
+        is_procedure = self._options.is_procedure
+        if is_procedure:
+            execution.procedures.append((self._name, self.log))
+        real_time = watching_real_time(self._rule, self) if is_procedure else nullcontext()
         try:
-            with execution.running_rule(self):
+            with execution.running_rule(self), real_time:
                 result = self._run_to_end(function, arguments)
         except BaseException as error:
             if self._is_own_error(error):
                 self._handle_own_error(error)
             raise
-        if self._options.is_procedure and not self.log.injected:
+        self.log.seconds = execution.clock - self._began
+        if is_procedure and not self.log.injected:
             self._note_effect()
         self.log.places = [] if self._list is None else self._list.injections()
         return result
@@ -127,24 +131,44 @@ class RuleRun:
         gap = f"the procedure {self._name} always returned before it changed anything or waited"
         note_gap(self._execution.gaps, f"procedure {self._name}", "" if has_acted else gap)
 
-    def _run_to_end(self, function: Callable[..., T], arguments: dict[str, Any]) -> T:
+    def _run_to_end(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
         is_killed = any(each.event is Interruption.KILL for each in self._pending)
         unchanged = copy_containers(arguments) if is_killed else arguments
         try:
-            result = function(**arguments)
+            with self._forced_exit:
+                result = self._call_function(function, arguments)
             if self._unwind is None:  # it may have caught the exception
                 self._check_deadline()
                 return result
-        except (_Unwind, Exception):
-            if self._unwind is None:
+        except BaseException as raised:
+            if self._unwind is None or isinstance(raised, KeyboardInterrupt):
                 raise
         unwind = self._unwind
         self._unwind = None
+        if unwind.retried_line is not None:
+            self._warn(
+                "handler",
+                f"retries in a loop that catches every exception, even Ctrl-C "
+                f"({unwind.retried_line}); write `except Exception:`",
+            )
         if (error := unwind.error) is not None:
-            raise error.with_traceback(error.__traceback__ or unwind.__traceback__)
+            raise error.with_traceback(error.__traceback__ or unwind.origin or unwind.__traceback__)
         self._wait_for_restart()
         return self._run_to_end(function, unchanged)
+
+    def _call_function(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
+        __tracebackhide__ = True
+        self._runner = sys._getframe()
+        try:
+            return function(**arguments)
+        except SystemExit as request:
+            if not self._options.is_procedure:
+                raise
+            if request.code in (None, 0):
+                return None
+            is_plain = is_plain_test(self._execution.machine)
+            raise failure_of_exit(request, is_plain_test=is_plain) from None
 
     def _wait_for_restart(self) -> None:
         """Undo what ``finally`` blocks have stored, since a killed process runs none."""
@@ -153,11 +177,51 @@ class RuleRun:
         if seconds := self._options.restart_after:
             with self._in_call(RESTART_CALL, ()):
                 execution.take_fair_steps(execution.timing.run_for(seconds))
+                self.log.records[-1].result = ""
 
     def _stop(self, error: BaseException | None) -> NoReturn:
         __tracebackhide__ = True
-        self._unwind = _Unwind(error)
+        self._unwind = Unwind(error, self._runner)
         raise self._unwind
+
+    def _continue_unwinding(self, caller: FrameType) -> None:
+        __tracebackhide__ = True
+        if self._unwind is not None:
+            self._unwind.raise_again(caller, self._forced_exit)
+
+    def _warn(self, key: str, problem: str) -> None:
+        """Give a pass a warning, and a failure a line."""
+        text = self.log.warnings.setdefault(key, f"{self._name} {problem}")
+        self._execution.gaps[f"{key} in {self._name}"] = text
+
+    # What a procedure does between its calls.
+
+    def note_sleep(self, seconds: float, caller: FrameType) -> None:
+        """Record a real sleep. It is no place, since nothing happens in it."""
+        __tracebackhide__ = True
+        self._continue_unwinding(caller)
+        site = call_site(caller, self._code)
+        self._warn("sleep", f"sleeps in real time ({site[-1]}); {USE_SIMULATED_TIME}")
+        if problem := self._loops.note_sleep(self._execution.clock):
+            self._stop(AssertionError(f"it never finishes: {problem}"))
+        self._add_record(f"time.sleep({seconds})", site).result = "no simulated time passes"
+
+    def note_clock_read(self, caller: FrameType) -> None:
+        """Warn of a loop that reads the real clock, which is usually its timeout."""
+        __tracebackhide__ = True
+        site = call_site(caller, self._code)
+        if self._loops.is_polling_clock(site):
+            advice = "use self.state.clock, which self.run_for advances"
+            self._warn("clock", f"polls the real clock ({site[-1]}); {advice}")
+        self.note_read(caller)
+
+    def note_read(self, caller: FrameType) -> None:
+        """End a procedure that reads the state or the clock forever, and makes no call."""
+        __tracebackhide__ = True
+        if self._options.is_procedure and self.is_in_own_code:
+            self._continue_unwinding(caller)
+            if problem := self._loops.note_read():
+                self._stop(AssertionError(f"it never finishes: {problem}"))
 
     # Its calls.
 
@@ -166,12 +230,18 @@ class RuleRun:
         """Whether a call that is made now is the rule's, and not part of a call or an invariant."""
         return self._call is None and self._execution.running == self._running
 
+    @property
+    def is_procedures_step(self) -> bool:
+        """Whether the run's last step is a procedure's own doing, and was not injected."""
+        last = len(self._execution.run.actions) - 1
+        is_injected = any(e.step == last and e.interruption is None for e in self.log.injected)
+        return self._options.is_procedure and not is_injected
+
     @contextmanager
     def making_call(self, name: str, targets: tuple[str, ...], caller: FrameType) -> Iterator[None]:
         """Run the block as one call of the rule, after what is planned before it."""
         __tracebackhide__ = True
-        if self._unwind is not None:
-            raise self._unwind
+        self._continue_unwinding(caller)
         site = call_site(caller, self._code)
         self._check_progress(targets, site)
         try:
@@ -182,14 +252,27 @@ class RuleRun:
                 yield
         except Exception as error:
             if self._options.is_procedure and self._is_violation(error):
-                self._unwind = _Unwind(error)
+                self._unwind = Unwind(error, self._runner)
+            else:
+                self.log.records[-1].result = f"raised {type(error).__name__}"
             raise
+        except BaseException as error:  # such as Ctrl-C, which no handler may swallow
+            if self._options.is_procedure and not isinstance(error, Unwind | SystemExit):
+                self._unwind = Unwind(error, self._runner)
+            raise
+
+    def _add_record(self, name: str, site: CallSite) -> CallRecord:
+        execution = self._execution
+        record = CallRecord(name, site, execution.clock - self._began, len(execution.run.actions))
+        self.log.records.append(record)
+        return record
 
     @contextmanager
     def _in_call(self, name: str, site: CallSite) -> Iterator[_Call]:
         execution = self._execution
         self._calls_by_name[name] += 1
         self.log.calls.append(name)
+        self._add_record(name, site)
         number = self._calls_by_name[name]
         steps = len(execution.run.actions)
         self._call = call = _Call(name, number, site, execution.clock, steps)
@@ -238,11 +321,12 @@ class RuleRun:
         """Return the result of the present call, and remember it if it is a failure."""
         call = self._call
         assert call is not None
+        self.log.records[-1].note_result(result, self._execution.kubectl_error)
         has_verdict = isinstance(result, bool) or type(result).__module__.startswith("wavetank.")
         if has_verdict and not result:
             if self._list is not None:
                 self._list.note_failed_call()
-            reason = getattr(result, "error", "") or repr(result)
+            reason = self.log.records[-1].error or repr(result)
             self.log.failed_call = f"{call.name} on line {call.site[0].number} returned: {reason}"
         return result
 
@@ -325,6 +409,7 @@ class RuleRun:
         self.log.injected.append(
             InjectionRecord(injection.place, steps, interruption, text, source)
         )
+        self.log.records[-1].injected.append(injection)
         self._pending.remove(injection)
         if not self._pending:
             execution.on_last_injection()

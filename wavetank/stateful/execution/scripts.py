@@ -27,6 +27,7 @@ from wavetank.core.traces.places import Injection, InjectionRecord
 from wavetank.engine.acceptance.outages import RunOutages
 from wavetank.model.api.meta import ApiObject, key_of
 from wavetank.model.interface import Action
+from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.options.own_invariants import is_failed_assertion, is_invalid_invariant
 from wavetank.stateful.support.call_sites import CallSite
 from wavetank.stateful.support.strategy_values import sampled_from_values
@@ -180,6 +181,9 @@ class RuleLog:
     - ``faults_left``: the faults that were in place when a procedure failed, as sentences.
     - ``places``: for each place after the last injection, the further ones that are possible there.
       They are listed only on request (``Execution.lists_places``).
+    - ``records``: its calls and its real sleeps. Those of a procedure have their results.
+    - ``seconds``: how long it took, or None if it has not returned.
+    - ``warnings``: what its code does that a simulation cannot follow, by topic.
     """
 
     calls: list[str] = field(factory=list)
@@ -188,6 +192,9 @@ class RuleLog:
     last_change: tuple[str, CallSite] | None = None
     faults_left: tuple[str, ...] = ()
     places: list[list[Injection]] = field(factory=list)
+    records: list[CallRecord] = field(factory=list)
+    seconds: int | None = None
+    warnings: dict[str, str] = field(factory=dict)
 
 
 @frozen
@@ -215,6 +222,7 @@ class MachineFailure:
     - ``outages``: what names its failed requests as findings, if the machine can accept those.
     - ``refusal``: why a call of ``take`` or ``inject`` that may have caused it returned False.
     - ``factory``: what constructs the machine, if calling its class without arguments does not.
+    - ``procedures``: the name and the log of each procedure that has run.
     """
 
     machine: type[Any]
@@ -234,6 +242,7 @@ class MachineFailure:
     outages: RunOutages | None = field(default=None, eq=False, repr=False, kw_only=True)
     refusal: str = field(default="", eq=False, kw_only=True)
     factory: Callable[[], Any] | None = field(default=None, repr=False, kw_only=True)
+    procedures: tuple[tuple[str, RuleLog], ...] = field(default=(), repr=False, kw_only=True)
 
     @property
     def script(self) -> MachineScript:

@@ -22,6 +22,7 @@ from wavetank.engine.setups import Setups
 from wavetank.engine.slices import Reduction, Scope
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
+from wavetank.stateful.execution.determinism import DeterminismCheck
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.definitions import definitions_of
@@ -95,6 +96,7 @@ class MachineTest:
     - ``set_aside``: while all failing subjects are listed, those found so far, by invariant.
     - ``subject_causes``: the causes for each of them, by its ``deadline_key``.
     - ``ignored_claims``: the keys of the invariants and subjects that the trial of a fix skips.
+    - ``determinism``: what compares the calls of its procedures between runs.
     - ``claim_state``: what its claims can remember, once a timeline has asked.
     """
 
@@ -115,6 +117,7 @@ class MachineTest:
         self.ignored_claims: Collection[str] = ()
         self.set_aside: set[tuple[str, str]] | None = None
         self.setups = Setups(self._given_setup)
+        self.determinism = DeterminismCheck()
         self.claim_state: ClaimState | None = None
         self.has_played_shipped_traces = False
         self.shipped_failure: MachineFailure | None = None

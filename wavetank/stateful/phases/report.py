@@ -23,6 +23,8 @@ def attach_counterexample(machine: ModelMachine[Any], failure: MachineFailure) -
         attach_trace(failure, None if machine.defect is None else defect_named(machine.defect).id)
         add_model_violation(machine._wavetank.setup, failure)
         add_section(failure.error, "Ignored options", describe_late_options(machine))
+        differences = machine._wavetank_test.determinism.differences
+        add_section(failure.error, "Not repeatable", differences.values())
 
 
 def error_to_report(error: BaseException, failures: Sequence[CaseFailure]) -> BaseException:

@@ -11,7 +11,7 @@ from typing import NamedTuple, TypeAlias
 from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 
-_WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_")
+_WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_", "time.sleep(")
 """How the names of the calls that only wait begin."""
 
 
@@ -39,6 +39,11 @@ def call_site(caller: FrameType, rule: CodeType | None) -> CallSite:
     return tuple(dict.fromkeys(SourceLine(e.f_code.co_filename, e.f_lineno) for e in frames))
 
 
+def is_wait(call: str) -> bool:
+    """Return whether the call with this name only waits."""
+    return call.startswith(_WAITS)
+
+
 def describe_injection(injection: Injection, site: CallSite, *, is_second_run: bool) -> str:
     """Return a sentence such as ``host cp2 loses power while line 24 waits``."""
     place = injection.place
@@ -50,7 +55,7 @@ def describe_injection(injection: Injection, site: CallSite, *, is_second_run: b
         where = f"when {line} calls {place.call}, which fails without an effect"
     elif place.when is When.BEFORE:
         where = f"before {line} calls {place.call}"
-    elif place.when is When.AFTER and place.call.startswith(_WAITS):
+    elif place.when is When.AFTER and is_wait(place.call):
         where = f"after {line} has waited in {place.call}"
     elif place.when is When.AFTER:
         where = f"after {place.call} on {line} has taken effect"

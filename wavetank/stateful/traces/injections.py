@@ -25,6 +25,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.own_invariants import original_error
+from wavetank.stateful.traces.call_list import CALLS_TITLE, describe_calls
 
 INSIDE_TITLE = "Inside the rule"
 
@@ -44,14 +45,17 @@ def with_injections(trace: Trace, failure: MachineFailure) -> Trace:
         text = f"nothing was injected; its last change to the cluster was {call}"
         places = [(text, tuple(map(str, site)))]
     lines = (line for text, source in places for line in (text, *(f"  {e}" for e in source)))
-    return with_section(trace, INSIDE_TITLE, lines)
+    warnings = (each for _, log in failure.procedures for each in log.warnings.values())
+    return with_section(trace, INSIDE_TITLE, (*lines, *warnings))
+
+
+def with_calls(trace: Trace, failure: MachineFailure) -> Trace:
+    """Add the calls of each procedure that has run."""
+    return with_section(trace, CALLS_TITLE, describe_calls(failure.procedures))
 
 
 def _explain_procedure(failure: MachineFailure, log: RuleLog, trace: Trace) -> Iterator[str]:
-    """Yield its error, its last failed call, and the trace's cause in the cluster.
-
-    After a kill or a lost reply, the usual remedy for that cause would undo the procedure's work.
-    """
+    """Yield its error, its last failed call, and the trace's cause in the cluster."""
     error = original_error(failure.error)
     message = str(error).strip().partition("\n")[0][:MAX_MESSAGE_LENGTH]
     if not isinstance(error, AssertionError):
@@ -61,11 +65,9 @@ def _explain_procedure(failure: MachineFailure, log: RuleLog, trace: Trace) -> I
     yield f"the procedure {failure.name} fails: {message}"
     if log.failed_call:
         yield f"its last failed call: {log.failed_call}"
-    is_interrupted = any(each.interruption for each in log.injected)
     for line in next((e.lines for e in trace.explanation if e.title == CAUSE_TITLE), ()):
         is_repeated = log.failed_call.endswith(line.rpartition(", which fails: ")[2])
-        is_harmful = is_interrupted and line.startswith("usual remedy: ")
-        if not is_repeated and not is_harmful:
+        if not is_repeated:
             yield line
     if log.faults_left:
         yield f"not healed yet (fault_seconds ends a fault): {'; '.join(log.faults_left)}"

@@ -91,6 +91,7 @@ from wavetank.stateful.traces.injections import (
     INSIDE_TITLE,
     injections_of,
     replay_at_each_place,
+    with_calls,
     with_injections,
 )
 from wavetank.stateful.traces.notes import NOTES_TITLE, format_notes, recording_notes
@@ -265,6 +266,7 @@ def _build_trace(
         objects_read=observed[1].names() if observed else (),
     )
     trace = with_injections(_with_cause_of(failure, trace, observed), failure)
+    trace = with_calls(trace, failure)
     trace = with_section(trace, RECOVERY_TITLE, describe_recovery(run))
     claim = deadline_key(failure.name, failed_subject(failure.error) or "")
     entries = failure.outages.entries_for(claim) if failure.outages else ()
@@ -276,9 +278,10 @@ def _with_cause_of(
 ) -> Trace:
     if cluster_config(trace.config) is None and not failure.is_built_in:
         return trace
-    if observed:
-        return with_cause(trace, *observed)
-    return with_cause(trace, failure.run) if failure.is_built_in else trace
+    if not observed and not failure.is_built_in:
+        return trace
+    run, reads = observed or (failure.run, None)
+    return with_cause(trace, run, reads, has_remedy=not failure.procedures)
 
 
 def _present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section, ...]:
@@ -295,7 +298,7 @@ def _present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section
     now = _as_saved(evolve(trace, explanation=compared), failure.run.config)
     if (now.explanation, now.config) != (saved, trace.config):
         trace = evolve(trace, explanation=cause)
-    return with_section(trace, NOTES_TITLE, notes).explanation
+    return with_section(with_calls(trace, failure), NOTES_TITLE, notes).explanation
 
 
 def _as_saved(trace: Trace, config: Any) -> Trace:

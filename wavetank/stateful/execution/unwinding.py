@@ -1,0 +1,59 @@
+"""Ends a user's rule from inside one of its calls, whatever its handlers catch."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from itertools import takewhile
+from traceback import walk_stack, walk_tb
+from types import FrameType, TracebackType
+from typing import NoReturn
+
+from wavetank.stateful.support.call_sites import SourceLine
+from wavetank.stateful.support.forced_exit import forcing_exit
+
+MAX_CALLS_WHILE_UNWINDING = 100
+"""``finally`` blocks and bounded retries make fewer calls, and then end by themselves."""
+
+
+class Unwind(BaseException):
+    """Ends the rule that the frame ``runner`` has called.
+
+    - ``error``: its failure, or None if it is killed.
+    - ``origin``: the traceback with which it was first caught.
+    - ``retried_line``: the line in a loop that had to be ended by force, if there was one.
+    """
+
+    def __init__(self, error: BaseException | None, runner: FrameType) -> None:
+        super().__init__()
+        self.error = error
+        self.origin: TracebackType | None = None
+        self.retried_line: SourceLine | None = None
+        self._runner = runner
+        self._calls = 0
+
+    def raise_again(self, caller: FrameType, cleanup: ExitStack) -> NoReturn:
+        """Refuse a further call. ``cleanup`` must be closed once the rule has ended."""
+        __tracebackhide__ = True
+        self._calls += 1
+        self.origin = self.origin or self.__traceback__
+        if self._calls == MAX_CALLS_WHILE_UNWINDING:
+            catcher, line = next(walk_tb(self.__traceback__), (caller, caller.f_lineno))
+            self.retried_line = SourceLine(catcher.f_code.co_filename, line)
+            stack = (frame for frame, _ in walk_stack(caller))
+            frames = list(takewhile(lambda frame: frame is not self._runner, stack))
+            cleanup.enter_context(forcing_exit(frames, self))
+        raise self.with_traceback(None)
+
+
+class FailedExit(AssertionError, SystemExit):
+    """A procedure's ``sys.exit`` in a plain test, which may expect either exception."""
+
+
+def failure_of_exit(request: SystemExit, *, is_plain_test: bool) -> AssertionError:
+    """Return the failure that a ``sys.exit`` with a message or a non-zero status stands for."""
+    message = f"it exits with {request.code!r}"
+    error = AssertionError(message)
+    if is_plain_test:
+        error = FailedExit(message)
+        error.code = request.code
+    return error.with_traceback(request.__traceback__)

@@ -1,0 +1,84 @@
+"""Notices when a procedure sleeps or reads the real clock, neither of which the cluster follows."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import lru_cache
+from inspect import unwrap
+from types import FrameType
+from typing import Any, Protocol
+
+from wavetank.core.support.context_variables import setting
+from wavetank.stateful.support.user_source import is_users_module
+
+MAX_REAL_SLEEP = 0.001
+"""The seconds to which a sleep is cut, since a search repeats it in hundreds of runs."""
+
+_FRAMEWORKS = sys.stdlib_module_names | {"wavetank", "hypothesis", "_pytest"}
+
+
+class Listener(Protocol):
+    """The run of a procedure."""
+
+    @property
+    def is_in_own_code(self) -> bool: ...
+
+    def note_sleep(self, seconds: float, caller: FrameType) -> None: ...
+
+    def note_clock_read(self, caller: FrameType) -> None: ...
+
+
+_LISTENER: ContextVar[Listener | None] = ContextVar("real_time_listener", default=None)
+
+
+class _Watched:
+    """Stands in for a function of ``time``. Outside a procedure's own code, it only calls that."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.function = function
+
+    def __call__(self, *args: Any) -> Any:
+        __tracebackhide__ = True
+        listener = _LISTENER.get()
+        if listener is None or not listener.is_in_own_code:
+            return self.function(*args)
+        caller = sys._getframe(1)
+        if caller.f_globals.get("__name__", "").partition(".")[0] in _FRAMEWORKS:
+            return self.function(*args)
+        if args:  # only `sleep` takes one
+            listener.note_sleep(args[0], caller)
+            return self.function(min(args[0], MAX_REAL_SLEEP))
+        listener.note_clock_read(caller)
+        return self.function()
+
+
+_WATCHED = {id(e): _Watched(e) for e in (time.sleep, time.time, time.monotonic, time.perf_counter)}
+
+
+@contextmanager
+def watching_real_time(procedure: Callable[..., Any], listener: Listener) -> Iterator[None]:
+    """Report the block's uses of real time. A function that the test has replaced is left alone."""
+    replaced = []
+    for namespace, name in _bindings(unwrap(procedure)):
+        if watched := _WATCHED.get(id(namespace.get(name))):
+            namespace[name] = watched
+            replaced.append((namespace, name, watched.function))
+    try:
+        with setting(_LISTENER, listener):
+            yield
+    finally:
+        for namespace, name, function in replaced:
+            namespace[name] = function
+
+
+@lru_cache(maxsize=32)
+def _bindings(procedure: Callable[..., Any]) -> list[tuple[dict[str, Any], str]]:
+    """Return the names of the functions, also those from ``from time import sleep``."""
+    names = (each for each in list(sys.modules) if each.partition(".")[0] not in _FRAMEWORKS)
+    modules = (vars(sys.modules[each]) for each in names if is_users_module(each))
+    namespaces = (vars(time), getattr(procedure, "__globals__", {}), *modules)
+    return [(each, name) for each in namespaces for name in each if id(each[name]) in _WATCHED]

@@ -1,0 +1,106 @@
+"""The section of a report that lists the calls of each procedure, with loops folded."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import groupby
+from pathlib import Path
+
+from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.traces.places import Injection, When
+from wavetank.invariants.plurals import format_count
+from wavetank.report.step_text import truncate_line
+from wavetank.stateful.execution.call_records import CallRecord
+from wavetank.stateful.execution.scripts import RuleLog
+from wavetank.stateful.support.call_sites import is_wait
+
+CALLS_TITLE = "Calls"
+
+MAX_LOOP_LENGTH = 20
+"""Most calls in one iteration of a loop that is folded."""
+
+MIN_FOLDED_ITERATIONS = 4
+"""The first and the last iteration are always shown."""
+
+ROWS_AT_EACH_END = 20
+"""Between these, a long list has only the injections and the first failure of each line."""
+
+Row = CallRecord | str
+
+
+def describe_calls(procedures: Sequence[tuple[str, RuleLog]]) -> Iterator[str]:
+    """Yield the lines for these calls of procedures."""
+    for name, log in procedures:
+        if not log.records:
+            continue
+        file = log.records[0].site[0].file
+        yield f"{name} in {Path(file).name}"
+        rows = list(_shorten(list(_fold_loops(log.records))))
+        width = max(len(_position(each, file)) for each in log.records)
+        for row in rows:
+            lines = [f"{'...':>7}  {row}"] if isinstance(row, str) else _format(row, file, width)
+            yield from (truncate_line(hide_in_message(each)) for each in lines)
+        if log.seconds is not None:
+            yield f"{log.seconds:>5} s  it returns"
+
+
+def _position(call: CallRecord, file: str) -> str:
+    lines = (
+        str(each.number) if each.file == file else f"{Path(each.file).name}:{each.number}"
+        for each in call.site
+    )
+    return f"line {' > '.join(lines)}" if call.site else ""
+
+
+def _format(call: CallRecord, file: str, width: int) -> Iterator[str]:
+    def mark(injection: Injection) -> str:
+        place = injection.place
+        when = f", {place.second:,} s into that call" if place.when is When.DURING else ""
+        return f"{'>>>':>7}  injected: {injection.describe_event()}{when}"
+
+    yield from (mark(each) for each in call.injected if each.place.when is When.BEFORE)
+    result = call.result and f" -> {call.result}"
+    yield f"{call.second:>5} s  {_position(call, file):<{width}}  {call.name}{result}"
+    yield from (mark(each) for each in call.injected if each.place.when is not When.BEFORE)
+
+
+def _loop_key(call: CallRecord) -> Hashable:
+    """Iterations may differ in the length of a wait, and in a result such as a revision."""
+    if call.injected:
+        return id(call)
+    return call.site, is_wait(call.name) or call.name, bool(call.error)
+
+
+def _fold_loops(calls: Sequence[CallRecord]) -> Iterator[Row]:
+    keys = list(map(_loop_key, calls))
+    start = 0
+    while start < len(calls):
+        length, count = _loop_at(keys, start)
+        stop = start + length * count
+        yield from calls[start : start + length]
+        if count > 1:
+            yield f"{count - 2:,} more iterations of {format_count(length, 'call')}"
+            yield from calls[stop - length : stop]
+        start = stop
+
+
+def _loop_at(keys: Sequence[Hashable], start: int) -> tuple[int, int]:
+    """Return the length and the iterations of the loop that covers most calls, or (1, 1)."""
+    loops = [(1, 1)]
+    for length in range(1, MAX_LOOP_LENGTH + 1):
+        stop = start + length
+        while stop < len(keys) and keys[stop] == keys[stop - length]:
+            stop += 1
+        if (count := (stop - start) // length) >= MIN_FOLDED_ITERATIONS:
+            loops.append((length, count))
+    return max(loops, key=lambda loop: loop[0] * loop[1])
+
+
+def _shorten(rows: Sequence[Row]) -> Iterator[Row]:
+    calls = [(index, row) for index, row in enumerate(rows) if isinstance(row, CallRecord)]
+    first_failures = {call.site: index for index, call in reversed(calls) if call.error}
+    hidden = set(range(ROWS_AT_EACH_END, len(rows) - ROWS_AT_EACH_END))
+    hidden -= {*first_failures.values(), *(index for index, call in calls if call.injected)}
+    for is_hidden, indexes in groupby(range(len(rows)), hidden.__contains__):
+        group = [rows[index] for index in indexes]
+        yield from [f"{len(group):,} lines omitted"] if is_hidden and len(group) > 1 else group
