@@ -125,6 +125,18 @@ def test_rule_calls_of_a_machine_are_shown_and_users_text_stays_text(opened):
     assert tab.locator("img").count() == 0
 
 
+def test_a_procedures_calls_are_open_and_the_injection_is_marked(opened):
+    lines = [
+        "roll in roll.py",
+        f"    >>>  injected: {MARKUP}",
+        f"    0 s  line 3  get() -> {MARKUP}",
+    ]
+    tab = opened(with_section(shipped_trace("kube-B1-"), "Calls", lines))
+    assert tab.locator(".procedure-calls p").all_inner_texts() == lines
+    assert tab.locator(".procedure-calls mark").all_inner_texts() == [lines[1]]
+    assert tab.locator("img").count() == 0
+
+
 @pytest.mark.parametrize(("prefix", "scheme"), [("kube-B1-", "light"), ("full-R3-", "dark")])
 def test_axe_finds_nothing_serious(opened, prefix, scheme):
     tab = opened(prefix)

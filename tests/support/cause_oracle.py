@@ -82,8 +82,8 @@ def cause_complaints(tmp_path_factory):
         with path.open("a") as file:
             print(f"{trace.invariant}: {problem}\n{cause_text(trace)}", file=file)
 
-    def checked_with_cause(*arguments):
-        trace = with_cause(*arguments)
+    def checked_with_cause(*arguments, **options):
+        trace = with_cause(*arguments, **options)
         for action in unmentioned(trace):
             complain(trace, f"the cause does not mention that {action.sentence()}")
         return trace

@@ -13,7 +13,10 @@ from tests.stateful.apps import cause_of, counterexample, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank.stateful import WeakPassWarning, procedure
 
-pytestmark = pytest.mark.slow
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning"),
+]
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.stateful.apps import cause_of, counterexample, run_test
+from tests.stateful.apps import cause_of, counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
 from wavetank.core.support.secret_texts import HIDDEN_IN_MESSAGES
@@ -16,6 +16,14 @@ from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.traces.call_list import describe_calls
 
 slow = pytest.mark.slow
+
+SERVICE = """
+---
+apiVersion: v1
+kind: Service
+metadata: {name: web}
+spec: {selector: {app: web}, ports: [{port: 80}]}
+"""
 
 KILL = Injection(Place("run_for(5)", 1, When.DURING, 3), Interruption.KILL)
 
@@ -107,20 +115,21 @@ def test_a_pass_says_that_two_procedures_never_overlapped(base):
 
         @procedure
         def second(self):
-            assert self.kubectl.cordon("n2")
+            assert self.kubectl.cordon("n2") and self.serving()
 
     assert "concurrent procedures (first and second never overlapped)" in run_test(Shop)
 
 
 @pytest.fixture
 def accepting(base, tmp_path):
-    """The built-in example, whose team accepts the outage after the loss of a node."""
+    """A Service whose team accepts the outage after the loss of a node."""
+    (tmp_path / "service.yaml").write_text(deployment(replicas=3) + SERVICE)
     path = tmp_path / "accepted.yaml"
     entry = "{id: node-loss-outage, object: Service default/web, reason: rare}"
     path.write_text(f"version: 3\naccept: [{entry}]")
 
     class Accepting(base):
-        manifests = None
+        manifests = str(tmp_path / "service.yaml")
         accepted_findings = str(path)
         max_disturbances = 1
         web_answers = requests_succeed("web")
