@@ -23,6 +23,7 @@ from wavetank.model.scheduler.node_selection import select_node
 from wavetank.model.scheduler.queue import profile_for_pod
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.scheduler.snapshot import pod_requests
+from wavetank.model.scheduler.unschedulable import ERROR
 from wavetank.report.explanation.causes import (
     MORE_NODES,
     Cause,
@@ -119,6 +120,8 @@ def _scheduler_message(plane: ControlPlane, pod: Pod) -> str:
             if profile is not None and not select_node(pod, snapshot, (), profile).node:
                 return explain_unschedulable(pod, snapshot, profile)
     scheduled = condition(pod.status.conditions, "PodScheduled")
+    if scheduled is not None and scheduled.reason == ERROR:  # such as a failed binding
+        return ""
     return scheduled.message if scheduled is not None and scheduled.status == "False" else ""
 
 
