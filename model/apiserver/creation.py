@@ -42,7 +42,7 @@ from wavetank.model.apiserver.service_allocation import (
     release_ips_and_ports,
 )
 from wavetank.model.apiserver.strategies import apply_create_strategy
-from wavetank.model.apiserver.strict_validation import validate_new_object
+from wavetank.model.apiserver.strict_validation import validate_new_object, without_ambiguous_causes
 from wavetank.model.apiserver.transaction import prepare_create_txn, txn_success_response
 from wavetank.model.etcd.requests import TxnReply, range_replies_in
 from wavetank.model.evolve import evolve
@@ -148,6 +148,8 @@ def _validate_and_admit(
         *validate_new_object(obj, options.api_version, gates),
         *validate_custom_resource(obj, None, options),
     )
+    if options.is_simulated:
+        causes = without_ambiguous_causes(obj, causes)
     if obj.kind in CLAIM_KINDS and options.api_version:
         namespace = yield from etcd_get(store_key("Namespace", obj.metadata.namespace))
         labels = namespace.value.metadata.labels if namespace else {}

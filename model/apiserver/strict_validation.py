@@ -96,6 +96,13 @@ def validate_external_write(
             yield Cause(at, INVALID, "expected an API version like v1 or apps/v1")
 
 
+def without_ambiguous_causes(obj: Any, causes: tuple[Cause, ...]) -> tuple[Cause, ...]:
+    """Drop the error about a default that a Job built in Python has whether it is stated or not."""
+    if obj.kind != "Job" or obj.spec.pod_replacement_policy != "TerminatingOrFailed":
+        return causes
+    return tuple(each for each in causes if each.field != "spec.podReplacementPolicy")
+
+
 def _validate_csi_node_update(old: Any, new: Any) -> Iterator[Cause]:
     """Validate that the drivers that stay in a CSINode keep their node ID and topology keys."""
     old_drivers = {

@@ -31,7 +31,10 @@ from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, H
 from wavetank.model.apiserver.managed_fields import equal_ignoring_timestamps
 from wavetank.model.apiserver.requests import Bind, Response, Update, UpdateStatus
 from wavetank.model.apiserver.strategies import apply_status_strategy, apply_update_strategy
-from wavetank.model.apiserver.strict_validation import validate_external_write
+from wavetank.model.apiserver.strict_validation import (
+    validate_external_write,
+    without_ambiguous_causes,
+)
 from wavetank.model.apiserver.transaction import PreparedTxn, prepare_delete_txn, prepare_update_txn
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
@@ -114,6 +117,8 @@ def prepare_validated_update(
             else ()
         ),
     )
+    if terms.is_simulated:
+        causes = without_ambiguous_causes(changed, causes)
     if causes:
         # Count the kind's own validation passes over the metadata, each of which reports the same
         # errors again.

@@ -6,6 +6,8 @@ from hypothesis.stateful import invariant, rule
 from tests.stateful.apps import run_test
 from tests.stateful.traffic_apps import app, manifest, write
 from wavetank import BadInput, condition, encode_object
+from wavetank.model.api.batch import JobSpec, PodFailurePolicy
+from wavetank.model.cluster.config import batch_job
 from wavetank.stateful import FullMachine, KubeMachine, WeakPassWarning, procedure
 from wavetank.stateful.statistics import describe_plain_run
 
@@ -86,6 +88,12 @@ def test_a_job_can_ignore_a_drain(tank_simulation, tmp_path):
     cluster.kubectl.drain(cluster.state.pods_of("report")[0].spec.node_name)
     cluster.run_for(120)
     assert condition(cluster.state.get("Job", "report").status.conditions, "Complete")
+
+
+def test_a_job_built_in_python_needs_no_replacement_policy_for_its_failure_policy(start):
+    cluster = start()
+    assert cluster.kubectl.apply(batch_job(JobSpec(pod_failure_policy=PodFailurePolicy())))
+    assert cluster.kubectl.patch("job/work", {"spec": {"parallelism": 2}})
 
 
 def test_services_get_distinct_addresses_and_ports_and_keep_the_stated_ones(start_on_either_store):
