@@ -116,7 +116,7 @@ def undo_patch(plane: ControlPlane, kind: str, key: str, revision: int) -> Objec
         return not_found(kind, key)
     is_deployment = kind == "Deployment"
     records = plane.stored_objects("ReplicaSet" if is_deployment else "ControllerRevision")
-    owned: list[Any] = list(objects_controlled_by(records, workload.metadata.uid))
+    owned: list[Any] = list(objects_controlled_by(iter(records), workload.metadata.uid))
     history = {revision_of(each) if is_deployment else each.revision: each for each in owned}
     if not revision and len(history) > 1:
         revision = sorted(history)[-2]
@@ -132,6 +132,7 @@ def undo_patch(plane: ControlPlane, kind: str, key: str, revision: int) -> Objec
         restored = evolve(workload, spec=evolve(workload.spec, template=template))
     live = _without_load(workload)
     struct = struct_name_of_kind(kind_by_name(kind))
+    assert struct is not None
     body = three_way_patch(live, _without_load(restored), live, struct)
     return paused_error(workload) or ObjectPatch(kind, key, body, "strategic")
 
