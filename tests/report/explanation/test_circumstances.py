@@ -154,3 +154,21 @@ def test_the_node_that_holds_a_volume_is_named(tank_simulation):
     cluster.kubectl.delete(cluster.state.pods_of("web")[0], force=True)
     cluster.run_for(30)
     assert f"node {old}, which is not Ready, still holds it" in report(cluster)
+
+
+@pytest.mark.slow
+def test_a_deleted_node_is_named(tank_simulation):
+    cluster = start(tank_simulation, node("n1"), workload("web", 1))
+    cluster.kubectl.delete("node/n1")
+    cluster.run_for(90)
+    assert "Node n1 is gone; its kubelet registers only when it starts" in report(cluster)
+
+
+@pytest.mark.slow
+def test_a_restart_for_a_new_image_is_not_blamed_on_a_probe(tank_simulation):
+    slow = {"web:v2": Behaviour(opens_after=10)}
+    cluster = start(tank_simulation, *NODES, workload("web", 1), behaviours=slow)
+    patch = [{"op": "replace", "path": "/spec/containers/0/image", "value": "web:v2"}]
+    cluster.kubectl.patch(cluster.state.pods_of("web")[0], patch, type="json")
+    cluster.run_for(3)
+    assert "was stopped because its image changed to web:v2" in report(cluster)

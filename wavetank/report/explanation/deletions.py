@@ -72,8 +72,17 @@ def explain_deletion(history: History, pod: Pod) -> Iterator[Cause]:
             taints = [t.key for t in host.spec.taints if t.effect == "NoExecute"] if host else []
             text += f", because node {node} has the taint {taints[0]}" if taints else ""
             trigger = then.last_disturbance(lambda each: getattr(each, "node", None) == node)
+        elif write.by.startswith("pod-garbage-collector") and _runs_unregistered(plane, node):
+            text += f", because Node {node} is gone; its kubelet registers only when it starts"
+            if deletion := next(iter(then.writes("Node", node)), None):
+                trigger = then.operation_behind(*deletion)
         trigger = trigger or history.operation_behind(index, write)
         yield pod_cause(CauseKind.DELETED, plane, pod, text, trigger=trigger)
+
+
+def _runs_unregistered(plane: ControlPlane, node: str) -> bool:
+    machine = plane.machines.get(node)
+    return machine is not None and not machine.gone and plane.stored_object("Node", node) is None
 
 
 def _name_writer(write: ApiEvent) -> str:
