@@ -122,7 +122,10 @@ _FOLDER = tempfile.TemporaryDirectory(prefix="oracle-")
 def load_test(application, claim_source, **options):
     """Return the module of a test. It has a file, because wavetank reads a machine's source."""
     folder = Path(tempfile.mkdtemp(dir=_FOLDER.name))
-    path = write_test(application, claim_source, folder, **options)
+    return load_module(write_test(application, claim_source, folder, **options))
+
+
+def load_module(path):
     spec = spec_from_file_location(path.stem, path)
     modules[path.stem] = module = module_from_spec(spec)
     spec.loader.exec_module(module)

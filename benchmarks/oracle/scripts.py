@@ -7,6 +7,7 @@ machine's own places inside rules. The machine enforces its limits, and the faul
 
 from dataclasses import dataclass
 from functools import partial
+from inspect import isfunction, signature, unwrap
 from math import inf
 from typing import NamedTuple
 
@@ -14,9 +15,15 @@ from attrs import astuple
 
 from benchmarks.oracle.sampler import HEAL
 from wavetank.core.variants.restrictions import USER_OPERATIONS
+from wavetank.stateful.etcdctl import DEADLINE_EXCEEDED, EtcdAnswer
+from wavetank.stateful.hosts import HostAnswer
 
 LEADER = "leader"
 HOLDER = "holder"
+
+KILL = "kill"
+LOST_REQUEST = "lost request"
+LOST_REPLY = "lost reply"
 
 SHORTEST = {"startup": 0, "shutdown": 0, "endpoints": 0, "boot": 30}
 LONGEST = {"startup": 30, "shutdown": 30, "endpoints": 2, "boot": 180}
@@ -27,7 +34,7 @@ _RULE_NAMES = {"crash": "raft.crash", "crash_process": "crash", "crash_api_serve
 
 @dataclass(frozen=True)
 class Event:
-    """A fault, a user operation or a repair of all faults.
+    """A fault, a user operation, a repair of all faults, a kill, or the failure of a call.
 
     It comes ``seconds`` after the last event, or after the procedure reaches its ``call``-th call
     if that is later. Call 0 is the wait before the procedure. ``target`` is the host that has the
@@ -47,6 +54,7 @@ class Script:
     - ``leader``, ``holder``: the hosts that begin as etcd's leader and with the Leases.
     - ``is_slow``: whether all durations are longest, and not shortest.
     - ``lead``: the seconds before the procedure begins.
+    - ``restart_after``: the seconds between a kill and the second run.
     """
 
     leader: str
@@ -54,6 +62,7 @@ class Script:
     is_slow: bool = False
     lead: int = 0
     events: tuple = ()
+    restart_after: int = 0
 
     @classmethod
     def from_json(cls, fields):
@@ -61,10 +70,15 @@ class Script:
 
 
 class Call(NamedTuple):
-    """A call that the procedure has made, and the seconds that it took."""
+    """A call that the procedure has made, the seconds that it took, and whether it can fail."""
 
     text: str
     seconds: int
+    may_fail: bool
+
+
+class _Killed(BaseException):
+    """Ends the procedure's first run."""
 
 
 class ScriptedRun:
@@ -88,18 +102,19 @@ class ScriptedRun:
         self._call = 0
         self._place = ""
         self._due = None
+        self._failure = None
 
     @property
     def clock(self):
         return self.machine.state.clock
 
-    def play(self):
+    def play(self, procedure="runbook"):
         """Run until the procedure has returned, and the last event has happened."""
         self.machine.check_invariants()
         self._wait(self._run_for, self.script.lead)
-        if runbook := getattr(type(self.machine), "runbook", None):
+        if runbook := getattr(type(self.machine), procedure, None):
             self._note("the procedure begins")
-            runbook(_StandIn(self, self.machine))
+            self._run_to_end(unwrap(runbook))
             self._note("the procedure returns")
         self._call = inf
         self._place = ""
@@ -107,6 +122,16 @@ class ScriptedRun:
         while self._pending:
             self._wait(self._run_for, self._due - self.clock)
             self._play_due_events()
+
+    def _run_to_end(self, runbook):
+        try:
+            runbook(_StandIn(self, self.machine))
+            self._call += 1
+            self._place = "after the last call"
+            self._play_due_events()
+        except _Killed:
+            self._wait(self._run_for, self.script.restart_after)
+            self._run_to_end(runbook)
 
     def make_call(self, method, *args, **kwargs):
         """Make a call of the procedure, with the events that come before it and while it waits."""
@@ -117,13 +142,22 @@ class ScriptedRun:
         self._place = f"before call {self._call}, {text}"
         self._play_due_events()
         self._place = f"during call {self._call}, {text}"
-        if name == "run_for":
+        failure, self._failure = self._failure, None
+        timeout = _timeout_of(method, args)
+        if failure and timeout is not None:
+            if failure == LOST_REPLY:
+                method(*args, **kwargs)
+            if isinstance(timeout, EtcdAnswer):
+                self._wait(self._run_for, 5)
+            result = timeout
+        elif name == "run_for":
             result = self._wait(self._run_for, *args)
-        elif name.startswith("wait_until"):
-            result = self._wait(partial(method, *args), kwargs["within"])
+        elif name.startswith(("wait_until", "run_until")):
+            within = kwargs.get("within", signature(method).parameters["within"].default)
+            result = self._wait(partial(method, *args), within)
         else:
             result = method(*args, **kwargs)
-        self.calls.append(Call(text, self.clock - began))
+        self.calls.append(Call(text, self.clock - began, timeout is not None))
         return result
 
     def _run_for(self, within):
@@ -152,6 +186,12 @@ class ScriptedRun:
         if event.name == HEAL:
             self._note("all faults heal", self._place)
             self.machine.heal()
+        elif event.name == KILL:
+            self._note("the procedure is killed", self._place)
+            raise _Killed
+        elif event.name in (LOST_REQUEST, LOST_REPLY):
+            self._note(event.name, self._place)
+            self._failure = event.name
         elif action := self._action(event):
             self._note(action.sentence(), self._place)
             self.machine.take(action)
@@ -177,6 +217,16 @@ class ScriptedRun:
         return (aimed or actions or [None])[-1]
 
 
+def _timeout_of(method, args):
+    """Return the result of a call that has timed out, or None if it cannot."""
+    result = signature(method).return_annotation
+    if result == "EtcdAnswer":
+        return EtcdAnswer(DEADLINE_EXCEEDED)
+    if result == "HostAnswer" and not method.__name__.startswith("wait_until"):
+        return HostAnswer(args[0] if args else "", "the request timed out")
+    return False if method.__qualname__.startswith("Kubectl.") else None
+
+
 def _hits_spare(state, action):
     member = getattr(action, "member", None)
     return member is not None and not state.host_of(member)
@@ -200,6 +250,9 @@ class _StandIn:
 
     def __getattr__(self, name):
         value = getattr(self._real, name)
+        function = getattr(type(self._real), name, None)
+        if isfunction(function) and not function.__module__.startswith("wavetank."):
+            return partial(function, self)
         if callable(value):
             return partial(self._run.make_call, value)
-        return _StandIn(self._run, value)
+        return _StandIn(self._run, value) if name in ("etcdctl", "hosts", "kubectl") else value

@@ -24,7 +24,12 @@ def _stop(_machine, failure):
 def default_verdict(application, claim, cpu_seconds=600, **options):
     """Return the test's outcome, and a message unless it is clear. ``options`` weaken the test."""
     machine = load_test(application, claim.source, timeline_jobs=1, **options).Generated
-    case = seed(application.seed)(machine).TestCase
+    return verdict_of(machine, application.seed, cpu_seconds, ("claim",))
+
+
+def verdict_of(machine, number, cpu_seconds, claims):
+    """Return the outcome of a machine's test with this seed. One of ``claims`` must fail."""
+    case = seed(number)(machine).TestCase
     case.settings = settings(case.settings, database=None, derandomize=False)
     try:
         with (
@@ -35,7 +40,7 @@ def default_verdict(application, claim, cpu_seconds=600, **options):
             case().runTest()
     except _Found as found:
         failure = found.args[0]
-        if failure.name == "claim" and isinstance(failure.error, AssertionError):
+        if failure.name in claims and isinstance(failure.error, AssertionError):
             return REFUTED, ""
         return OTHER, f"{failure.name}: {failure.error!r:.300}"
     except OutOfTime:
