@@ -8,15 +8,11 @@ twice. The job then stops before it has freed any space. The fix treats that err
 from hypothesis.stateful import initialize
 
 from wavetank import ControlPlaneConfig
-from wavetank.stateful import FullMachine, procedure
+from wavetank.stateful import RunbookMachine, procedure
 
 
-class Defragment(FullMachine):
+class Defragment(RunbookMachine):
     control_plane = ControlPlaneConfig(hosts=3)
-    start_converged = True
-    faults = {}
-    user_operations = []
-    check_model = False
     vary = ()
 
     @initialize()

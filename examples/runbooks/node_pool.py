@@ -9,14 +9,11 @@ Source: https://github.com/kubernetes/kops/pull/7872
 
 from hypothesis.stateful import invariant
 
-from wavetank.stateful import KubeMachine, procedure
+from wavetank.stateful import RunbookMachine, procedure
 
 
-class NodePool(KubeMachine):
+class NodePool(RunbookMachine):
     manifests = "node_pool.yaml"
-    start_converged = True
-    faults = {}
-    user_operations = []
     durations = {"web": {"startup": 60, "shutdown": 0}}
     vary = ()
 

@@ -6,15 +6,12 @@ lets the new member join first. Four members tolerate one failure, as three do.
 """
 
 from wavetank import ControlPlaneConfig
-from wavetank.stateful import FullMachine, procedure, writes_succeed
+from wavetank.stateful import RunbookMachine, procedure, writes_succeed
 
 
-class ReplaceMember(FullMachine):
+class ReplaceMember(RunbookMachine):
     control_plane = ControlPlaneConfig(hosts=3)
-    start_converged = True
     faults = {"crash_host": 1}
-    user_operations = []
-    check_model = False
 
     writes_resume = writes_succeed(within=10)
 

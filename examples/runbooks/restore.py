@@ -10,17 +10,13 @@ restore has happened.
 from hypothesis.stateful import initialize
 
 from wavetank import ControlPlaneConfig
-from wavetank.stateful import FullMachine, controllers_reconcile, procedure
+from wavetank.stateful import RunbookMachine, controllers_reconcile, procedure
 
 BUMP = 1_000_000
 
 
-class Restore(FullMachine):
+class Restore(RunbookMachine):
     control_plane = ControlPlaneConfig(hosts=1)
-    start_converged = True
-    faults = {}
-    user_operations = []
-    check_model = False
     vary = ()
 
     controllers_resume = controllers_reconcile(within=30)

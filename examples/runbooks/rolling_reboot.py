@@ -6,15 +6,11 @@ is ready.
 """
 
 from wavetank import ControlPlaneConfig
-from wavetank.stateful import FullMachine, procedure, writes_succeed
+from wavetank.stateful import RunbookMachine, procedure, writes_succeed
 
 
-class RollingReboot(FullMachine):
+class RollingReboot(RunbookMachine):
     control_plane = ControlPlaneConfig(hosts=3)
-    start_converged = True
-    faults = {}
-    user_operations = []
-    check_model = False
     vary = ["boot"]
 
     writes_resume = writes_succeed(within=10)

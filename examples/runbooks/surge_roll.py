@@ -9,17 +9,13 @@ Source: https://github.com/kubernetes-sigs/cluster-api/pull/3977
 """
 
 from wavetank import ControlPlaneConfig
-from wavetank.stateful import FullMachine, procedure, writes_succeed
+from wavetank.stateful import RunbookMachine, procedure, writes_succeed
 
 OUTDATED_HOSTS = ("cp1",)  # list all three for a whole roll, whose search takes longer
 
 
-class SurgeRoll(FullMachine):
+class SurgeRoll(RunbookMachine):
     control_plane = ControlPlaneConfig(hosts=3)
-    start_converged = True
-    faults = {}
-    user_operations = []
-    check_model = False
     durations = {"boot": 30}
     vary = ()
 

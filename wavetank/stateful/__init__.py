@@ -49,6 +49,7 @@ from wavetank.stateful.machines import (
     KubeMachine,
     NetworkMachine,
     RaftMachine,
+    RunbookMachine,
 )
 from wavetank.stateful.node_operations import NodeOperationResult
 from wavetank.stateful.options.behaviours import UnusedBehaviourWarning
@@ -99,6 +100,7 @@ __all__ = [
     "RaftMachine",
     "ReadOptions",
     "RejectedRequestWarning",
+    "RunbookMachine",
     "UnusedBehaviourWarning",
     "WeakPassWarning",
     "atomic",

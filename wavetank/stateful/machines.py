@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.repository import ReadOptions
 from wavetank.stateful.api_client import ApiClient
@@ -25,6 +26,7 @@ from wavetank.stateful.options.request_claims import RequestClaim
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.real_components import replay_real_trace
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+from wavetank.stateful.support.user_source import is_library_class
 
 if TYPE_CHECKING:
     from wavetank.core.traces.replay import ReplayResult
@@ -299,6 +301,7 @@ class FullMachine(ClusterMachine["FullState"]):
         """Operations on etcd for your own rules."""
         from wavetank.stateful.etcdctl import Etcdctl  # Raft is slow to import
 
+        _require_etcd(self, "etcdctl")
         self._wavetank.built_in_attributes.add("etcdctl")
         return Etcdctl(self)
 
@@ -307,5 +310,41 @@ class FullMachine(ClusterMachine["FullState"]):
         """Operations on the hosts of the control plane for your own rules."""
         from wavetank.stateful.hosts import Hosts  # Raft is slow to import
 
+        _require_etcd(self, "hosts")
         self._wavetank.built_in_attributes.add("hosts")
         return Hosts(self)
+
+
+class RunbookMachine(ClusterMachine[Any]):
+    """The base of a runbook's test. It starts converged, has only the ``faults`` and
+    ``user_operations`` that you list, and checks only your claims.
+
+    With ``control_plane``, a ``FullConfig`` or ``model = "full"``, it runs like ``FullMachine``,
+    and has ``etcdctl`` and ``hosts``. Otherwise it runs like ``KubeMachine``, which is faster.
+    """
+
+    model = KubeMachine.model
+    start_converged = True
+    faults = {}
+    user_operations = ()
+    check_model = False
+
+    etcdctl = FullMachine.etcdctl
+    hosts = FullMachine.hosts
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        stated = {name for each in cls.__mro__ if not is_library_class(each) for name in vars(each)}
+        has_full_config = cluster_config(cls.config) not in (None, cls.config)
+        if "model" not in stated and (cls.control_plane is not None or has_full_config):
+            cls.model = FullMachine.model
+        if "default_examples" not in stated and cls.model == FullMachine.model:
+            cls.default_examples = FullMachine.default_examples
+        super().__init_subclass__(**kwargs)
+
+
+def _require_etcd(machine: ClusterMachine[Any], attribute: str) -> None:
+    if control_plane_of(machine._wavetank.run.state).etcd is None:
+        raise BadInput(
+            f"{attribute}: this test simulates no etcd members or hosts; "
+            "set control_plane = ControlPlaneConfig(hosts=3), or use workers for the nodes"
+        )
