@@ -323,7 +323,8 @@ class Checker(Generic[W]):
         """Return the rounds that each ``eventually`` invariant gets if recovery starts here."""
         parts = self._component_states(state)
         extra = 0
-        if getattr(parts.get("kube"), "infrastructure", None) is not None:
+        plane = parts.get("kube")
+        if getattr(plane, "infrastructure", None) or getattr(plane, "worker_stops", None):
             from wavetank.invariants.kube.oracle.convergence import (
                 rounds_for_back_offs,
                 rounds_for_boots,

@@ -55,6 +55,8 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane as ControlPlane
     from wavetank.model.assembled.full_state import FullState as FullState
     from wavetank.model.cluster.host_status import HostStatus as HostStatus
+    from wavetank.model.cluster.worker_status import WorkerStatus as WorkerStatus
+    from wavetank.model.api.config import StaleContainer as StaleContainer
     from wavetank.model.raft.group.group import RaftGroup as RaftGroup
     from wavetank.model.etcd.cluster import EtcdState as EtcdState
     from wavetank.model.raft.node import Role as Role
@@ -229,6 +231,9 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.host_operations import ShutDownHost as ShutDownHost
     from wavetank.model.cluster.host_operations import PowerOnHost as PowerOnHost
     from wavetank.model.cluster.host_operations import RemoveHost as RemoveHost
+    from wavetank.model.cluster.worker_operations import RebootWorker as RebootWorker
+    from wavetank.model.cluster.worker_operations import ShutDownWorker as ShutDownWorker
+    from wavetank.model.cluster.worker_operations import PowerOnWorker as PowerOnWorker
     from wavetank.model.cluster.stalls import StallServer as StallServer
     from wavetank.model.cluster.stalls import ResumeServer as ResumeServer
     from wavetank.model.cluster.servers import CrashServer as CrashServer
@@ -256,6 +261,7 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.observed import Corrupted as Corrupted
     from wavetank.model.cluster.observed import StoppedLeading as StoppedLeading
     from wavetank.model.cluster.host_outages import HostBooted as HostBooted
+    from wavetank.model.cluster.worker_status import WorkerBooted as WorkerBooted
     from wavetank.model.cluster.real_components import ComponentFailed as ComponentFailed
     from wavetank.model.cluster.real_components import ReleasesCompared as ReleasesCompared
     from wavetank.model.client.observed import NodesEvaluated as NodesEvaluated

@@ -45,6 +45,8 @@ def has_cluster_changed(before: ControlPlane, after: ControlPlane) -> bool:
     new = after.infrastructure
     if old is not new and old and new and old.planned_stops != new.planned_stops:
         return True
+    if before.worker_stops != after.worker_stops:
+        return True
     if old and old.restarts and _has_server_returned(before, after):
         return True
     if before.machines is not after.machines and before.machines != after.machines:

@@ -47,3 +47,16 @@ class Secret(ApiObject):
     data: FrozenMap[str, str] = FrozenMap()
     immutable: bool = False
     type: str = "Opaque"
+
+
+@frozen
+class StaleContainer:
+    """A running container that has outdated data of a ConfigMap or Secret.
+
+    - ``pod``, ``container``: the pod's key and the container's name.
+    - ``through``: how it got the data: ``env``, ``subPath`` or ``volume``.
+    """
+
+    pod: str
+    container: str
+    through: str

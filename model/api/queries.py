@@ -11,6 +11,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from wavetank.model.api.causes import did_you_mean
+from wavetank.model.api.config import ConfigMap, Secret, StaleContainer
 from wavetank.model.api.custom_resources import CustomKind, CustomResource
 from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name
 from wavetank.model.api.kind_table import KINDS
@@ -386,6 +387,22 @@ class ClusterQueries(Queries):
         return self._failing_requests(target, needs, allow_partial, connection_seconds)
 
     def _failing_requests(self, *arguments: Any) -> tuple[FailingRequest, ...]:
+        raise NotImplementedError
+
+    def stale_containers(
+        self, kind: AnyKind, name: str, namespace: str | None = None, *, rereads_files: bool = False
+    ) -> tuple[StaleContainer, ...]:
+        """Return the running containers that have outdated data of a Secret or ConfigMap.
+
+        Only the keys that a container uses count. It keeps the data from its start. With
+        ``rereads_files``, it sees the kubelet's updates of a volume, except through ``subPath``.
+        """
+        if kind_name(kind) not in (Secret.kind, ConfigMap.kind):
+            raise QueryError(f'expected the kind "Secret" or "ConfigMap", found {kind!r:.60}')
+        source = self._resolve(name, namespace, (kind_name(kind),))
+        return () if source is None else tuple(self._stale_containers(source, rereads_files))
+
+    def _stale_containers(self, source: KubeObject, rereads_files: bool) -> Iterable[Any]:
         raise NotImplementedError
 
     def _answers_at(self, endpoint: Endpoint) -> bool:

@@ -6,6 +6,7 @@ The control plane and etcd code is that of the ``kube`` and ``etcd`` models, and
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.kind_names import AnyKind
@@ -105,6 +106,9 @@ class FullState(ClusterQueries):
 
     def _failing_requests(self, *arguments: Any) -> tuple[FailingRequest, ...]:
         return self.plane._failing_requests(*arguments)
+
+    def _stale_containers(self, source: KubeObject, rereads_files: bool) -> Iterable[Any]:
+        return self.plane._stale_containers(source, rereads_files)
 
     def leaders(self) -> tuple[MemberId, ...]:
         """Return the etcd members that consider themselves leader; see ``RaftGroup.leaders``."""

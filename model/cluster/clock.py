@@ -3,7 +3,7 @@
 Each action's class, guard and step function are defined here. All clocks advance together. Timers
 that are due add their keys to the work queues, but no reconcile runs yet. The timers are in
 ``Process.later``: heartbeats, grace periods, retries, and the expiry of expectations, which adds no
-key. Only containers and node operations keep their own.
+key. Only containers, boots and node operations keep their own.
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from wavetank.model.cluster.initial_state import start_optional_controller
 from wavetank.model.cluster.leadership import next_attempt_times, terminate_expired_leaders
 from wavetank.model.cluster.processes import fire_due_timers
 from wavetank.model.cluster.responses import response_change_delays, update_responses
+from wavetank.model.cluster.worker_status import end_due_worker_boots
 from wavetank.model.controllers.pod_gc import (
     GC_THRESHOLD_FLAG,
     POD_GARBAGE_COLLECTOR,
@@ -84,6 +85,7 @@ def pending_timer_delays(plane: ControlPlane) -> tuple[int, ...]:
         for when, _ in process.later
     }
     delays |= {each.due - plane.clock for each in plane.node_operations if each.due is not None}
+    delays |= {e.boot_ends - plane.clock for e in plane.worker_stops.values() if e.boot_ends}
     delays |= set(_container_exit_delays(plane))
     if plane.config.simulates_cascades:
         delays.update(response_change_delays(plane))
@@ -130,6 +132,8 @@ def advance_clock(
     done = terminate_expired_leaders(
         cast, fire_due_timers(evolve(plane, clock=plane.clock + seconds))
     )
+    if plane.worker_stops:
+        done = end_due_worker_boots(done.state).preceded_by(*done.observed)
     return after_time_passed(cast, done.state).preceded_by(*done.observed) if is_timed else done
 
 

@@ -9,7 +9,7 @@ process name.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from operator import attrgetter
 from sys import intern
@@ -46,8 +46,9 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.delivery import is_powered_off as is_node_powered_off
 from wavetank.model.cluster.failing_requests import find_failing_requests
-from wavetank.model.cluster.infrastructure import BOOTING, POWER_LOSS, Infrastructure
+from wavetank.model.cluster.infrastructure import BOOTING, POWER_LOSS, Infrastructure, PlannedStop
 from wavetank.model.cluster.node_operation import NodeOperation
+from wavetank.model.cluster.stale_containers import find_stale_containers
 from wavetank.model.cluster.store_index import (
     AnswerCache,
     stored_dependents,
@@ -231,6 +232,7 @@ class ControlPlane(ClusterQueries):
     - ``infrastructure``: the hosts and the balancer, or None without ``config.control_plane``.
     - ``etcd_snapshots``: the snapshots that users have saved of a replicated etcd, oldest first.
     - ``known_missing``: the kind and key of each deleted Namespace and ServiceAccount, sorted.
+    - ``worker_stops``: by node, the stops of workers that users have caused.
     """
 
     config: KubeConfig
@@ -261,6 +263,7 @@ class ControlPlane(ClusterQueries):
     infrastructure: Infrastructure | None = None
     etcd_snapshots: tuple[Store, ...] = ()
     known_missing: tuple[tuple[str, str], ...] = ()
+    worker_stops: FrozenMap[NodeName, PlannedStop] = FrozenMap()
 
     def _short_repr(self) -> str:
         """Stand in for ``repr``, which pytest calls for every failed ``assert`` on a state."""
@@ -331,6 +334,9 @@ class ControlPlane(ClusterQueries):
 
     def _failing_requests(self, *arguments: Any) -> tuple[FailingRequest, ...]:
         return find_failing_requests(self, *arguments)
+
+    def _stale_containers(self, source: KubeObject, rereads_files: bool) -> Iterable[Any]:
+        return find_stale_containers(self, source, rereads_files)
 
     def _custom_prefix(self, kind: AnyKind) -> str:
         """Return the storage prefix of a kind that is not built in. Raises ``QueryError``."""
@@ -433,7 +439,7 @@ class ControlPlane(ClusterQueries):
         return infrastructure.has(POWER_LOSS, host) or host in infrastructure.planned_stops
 
     def has_power(self, name: str) -> bool:
-        """Return whether a node or a host has power. A host that is booting has."""
+        """Return whether a node or a host has power. One that is booting has."""
         topology = self.config.control_plane
         infrastructure = self.infrastructure
         hosts = []
@@ -446,7 +452,18 @@ class ControlPlane(ClusterQueries):
         if name not in self.machines:
             hint = valid_names_hint(str(name), {*self.nodes, *hosts})
             raise QueryError(f"no node or host {name!r:.100} exists{hint}")
-        return not is_node_powered_off(self, name)
+        return self.is_worker_booting(name) or not is_node_powered_off(self, name)
+
+    def is_worker_booting(self, node: str) -> bool:
+        """Return whether a worker that a user has rebooted or powered on is still booting."""
+        return node in self.worker_stops and self.worker_stops[node].phase == BOOTING
+
+    @property
+    def planned_stops(self) -> FrozenMap[str, PlannedStop]:
+        """By name, the hosts and workers that are down because of a user's operation."""
+        if self.infrastructure is None:
+            return self.worker_stops
+        return self.infrastructure.planned_stops.update(self.worker_stops)
 
     def is_real(self, process: str) -> bool:
         """Return whether a real program runs in place of this process's controller."""

@@ -236,7 +236,7 @@ class KubeConfig(LegacySwitches):
     - ``control_plane``: the hosts and the timing of the control plane. Machines set this field from
       their option of that name, and wherever there are several API servers, leader election or a
       replicated etcd. With None, elections, timeouts and reconnections take no time of their own.
-    - ``host_boot_seconds``: how long a host that a user adds, reboots or powers on takes to boot.
+    - ``host_boot_seconds``: how long a host or a worker that a user starts takes to boot.
     - ``boot_seconds_by_host``: that time for the hosts that differ.
       Machines set this field from their ``durations`` option.
     - ``template_hashes``: in a saved trace, the original hash of each pod template in which a

@@ -195,7 +195,9 @@ def _break_watch(plane: ControlPlane, action: BreakWatch) -> ClusterTransition:
 
 def _why_not_power_off(plane: ControlPlane, action: OfNode) -> str | None:
     is_up = plane.processes[kubelet_process_name(action.node)].up
-    return None if is_up else "the node's kubelet is already down"
+    if is_up or plane.is_worker_booting(action.node):
+        return None
+    return "the node's kubelet is already down"
 
 
 def _why_not_partition(plane: ControlPlane, action: CutNode) -> str | None:
@@ -236,6 +238,7 @@ def power_off_node(
     for sandbox in machine.pods.values():
         machine = checkpoint_allocation(machine, sandbox, plane.object("Pod", sandbox.key))
     plane = with_machine(plane, machine.powered_off())
+    plane = evolve(plane, worker_stops=plane.worker_stops.discard(node))  # a boot ends here
     return power_off_host(cast, plane, node).preceded_by(*observations)
 
 

@@ -72,7 +72,9 @@ def balanced_servers(plane: ControlPlane) -> tuple[str, ...]:
 
 
 def planned_stop_of(plane: ControlPlane, host: str) -> PlannedStop | None:
-    """Return the stop of a host that a user has caused, or None."""
+    """Return the stop of a host or a worker that a user has caused, or None."""
+    if plane.worker_stops and host in plane.worker_stops:
+        return plane.worker_stops[host]
     return None if plane.infrastructure is None else plane.infrastructure.planned_stops.get(host)
 
 

@@ -25,6 +25,7 @@ from wavetank.model.cluster.spot_nodes import SPOT_RECLAIM_RULE
 from wavetank.model.cluster.stalls import stall_rules
 from wavetank.model.cluster.suspension import suspension_rules
 from wavetank.model.cluster.users import drain_once_rule, user_rules
+from wavetank.model.cluster.worker_operations import worker_operation_rules
 from wavetank.model.cluster.zone_loss import zone_loss_rule
 from wavetank.model.interface import Row
 
@@ -55,4 +56,5 @@ def control_plane_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ..
         *NODE_SUPPLY_RULES,
         *host_fault_rules(cast),
         client_request_rule(cast),
+        *worker_operation_rules(cast),
     )

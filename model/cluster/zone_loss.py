@@ -47,12 +47,16 @@ def _zone_choices(plane: ControlPlane) -> tuple[tuple[str, ...]]:
 
 
 def _running_nodes(plane: ControlPlane, zone: str) -> list[NodeName]:
-    """Return the zone's nodes whose kubelet or pods are running."""
+    """Return the zone's nodes that are booting, or whose kubelet or pods are running."""
     return [
         name
         for name in plane.nodes
         if zone_of(plane.machines[name].node) == zone
-        and (plane.processes[kubelet_process_name(name)].up or plane.machines[name].pods)
+        and (
+            plane.processes[kubelet_process_name(name)].up
+            or plane.machines[name].pods
+            or plane.is_worker_booting(name)
+        )
     ]
 
 

@@ -93,12 +93,17 @@ def volume_references(pod: Pod, *, that_follow: bool = False) -> Iterator[Config
             for mount in container.rest.get("volumeMounts") or ()
         ):
             continue
-        projected = (volume.get("projected") or {}).get("sources") or ()
-        for source in (volume, *projected):
-            yield from _references_from_source(pod, ConfigMap.kind, source.get("configMap"), "name")
-            secret = source.get("secret")
-            name_field = "secretName" if source is volume else "name"
-            yield from _references_from_source(pod, Secret.kind, secret, name_field)
+        yield from references_of_volume(pod, volume)
+
+
+def references_of_volume(pod: Pod, volume: Any) -> Iterator[ConfigReference]:
+    """Yield the references of one of the pod's volumes."""
+    projected = (volume.get("projected") or {}).get("sources") or ()
+    for source in (volume, *projected):
+        yield from _references_from_source(pod, ConfigMap.kind, source.get("configMap"), "name")
+        secret = source.get("secret")
+        name_field = "secretName" if source is volume else "name"
+        yield from _references_from_source(pod, Secret.kind, secret, name_field)
 
 
 def env_references(pod: Pod, container: Container) -> Iterator[ConfigReference]:

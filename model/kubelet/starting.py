@@ -139,7 +139,10 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
                 given = prepared.given.get(run.name, FrozenMap())
                 run = evolve(run, hook_config=prepared.config_maps.get(run.name, FrozenMap()))
                 run = evolve(
-                    start_container_run(machine, pod, run, view.now), given=given, held_up_by=""
+                    start_container_run(machine, pod, run, view.now),
+                    given=given,
+                    mounted_at_start=prepared.mounted,
+                    held_up_by="",
                 )
                 if run.is_precise:
                     run = _with_precise_state(machine, pod, run, current.start_time)

@@ -59,6 +59,7 @@ class ContainerRun:
     - ``stopped_for``: why the kubelet is stopping it: the failed probe or hook, ``image``, or "".
     - ``held_up_by``: the reason why it is not started, as shown in its status.
     - ``given``: the revisions of the objects that its environment comes from, by kind and key.
+    - ``mounted_at_start``: those of the pod's volumes when it started; None if it was imported.
     - ``starting``: why a running container does not count as started yet:
       :data:`IN_POST_START_HOOK`, :data:`AWAITING_STARTUP_PROBE`, or "" for neither.
     - ``answered_in``: (until, seconds) for each earlier value of ``behaviour.answers_in``.
@@ -113,6 +114,9 @@ class ContainerRun:
     may_lose_readiness: bool = field(default=False, metadata={"digest": False})
     is_held_unready: bool = False
     image: str = field(default="", metadata={"digest": False})
+    mounted_at_start: FrozenMap[str, Revision] | None = field(
+        default=None, metadata={"digest": False}
+    )
 
 
 def container_type_of(container: Container, *, is_init: bool) -> str:

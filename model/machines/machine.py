@@ -135,6 +135,7 @@ class Machine:
       ``KubeConfig``.
     - ``shutdown_since``: when its graceful shutdown began, on the node's clock, or None.
     - ``quorum_members``: the images and workload keys whose scripted containers wait for a quorum.
+    - ``boots``: how often a user has rebooted it or powered it on, if it is a worker.
     """
 
     node: Node
@@ -157,6 +158,7 @@ class Machine:
     shutdown_since: Moment | None = None
     quorum_members: frozenset[str] = field(default=frozenset(), metadata={"digest": False})
     precise_outages: bool = field(default=False, metadata={"digest": False})
+    boots: int = 0
 
     @property
     def name(self) -> str:

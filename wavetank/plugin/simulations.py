@@ -91,6 +91,8 @@ class SimulationFactory(ExitStack):
     ) -> ModelMachine[Any]:
         """Return a new instance of ``machine``, with these manifests and options."""
         known = [name for name in dir(machine) if not name.startswith("_")]
+        if getattr(machine, "workers", None) is ClusterMachine.workers:
+            known.remove("workers")  # a number of them is no option
         for name in sorted(options.keys() - known):
             raise BadInput(f"tank_simulation: unknown option {name!r}{did_you_mean(name, known)}")
         causes = [] if self._function is None else check_function(self._function)

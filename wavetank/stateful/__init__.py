@@ -17,7 +17,7 @@ lists the phases of a test. Each line imports only from those below it:
 - ``machines.py``, ``base.py``, ``kubectl.py``: what users subclass, with its options and helpers.
 - ``procedures.py``: ``@procedure`` and ``@atomic``.
 - ``etcdctl.py``, ``api_client.py``: operations on etcd, and requests to one API server.
-- ``hosts.py``: operations on the hosts of the control plane.
+- ``hosts.py``, ``worker_nodes.py``: operations on the hosts of the control plane, and on workers.
 - ``kubectl_apply.py``, ``node_operations.py``: the longer calls of ``kubectl``.
 - ``unittest_case.py``: ``Machine.TestCase``, which starts the runner.
 - ``hypothesis_hooks.py``: what an instance does when Hypothesis calls it.
@@ -64,6 +64,7 @@ from wavetank.stateful.options.request_claims import requests_succeed
 from wavetank.stateful.options.subjects import for_each
 from wavetank.stateful.procedures import atomic, procedure
 from wavetank.stateful.support.pass_warnings import WeakPassWarning
+from wavetank.stateful.worker_nodes import WorkerAnswer, Workers
 
 if TYPE_CHECKING:
     from wavetank.stateful.etcdctl import EtcdAnswer, Etcdctl
@@ -103,6 +104,8 @@ __all__ = [
     "RunbookMachine",
     "UnusedBehaviourWarning",
     "WeakPassWarning",
+    "WorkerAnswer",
+    "Workers",
     "atomic",
     "controllers_reconcile",
     "for_each",

@@ -22,10 +22,9 @@ from wavetank.model.cluster.host_operations import (
 )
 from wavetank.model.cluster.host_status import HostStatus, host_status
 from wavetank.model.cluster.hosts import all_hosts, has_hosts, is_removed, topology_of
-from wavetank.search.assumptions.durations import DEFAULT_BOOT_RANGE
-from wavetank.stateful.execution.operations import take_extra_operation
+from wavetank.stateful.execution.operations import take_extra_operation, warn_if_boot_has_no_range
 from wavetank.stateful.node_operations import checked_count
-from wavetank.stateful.support.pass_warnings import is_plain_test, note_call, warn_if_test_passes
+from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_call, rule_calls
 
 if TYPE_CHECKING:
@@ -165,7 +164,10 @@ class Hosts:
     def _known(self, host: object) -> str:
         if not isinstance(host, str):
             raise BadInput(f"hosts: expected the name of a host, found {host!r:.60}")
-        require_known("host", host, [each.name for each in all_hosts(self._plane)])
+        names = [each.name for each in all_hosts(self._plane)]
+        if host in self._plane.machines and host not in names:
+            raise BadInput(f"hosts: {host} is a worker node; use workers")
+        require_known("host", host, names)
         return host
 
     def _perform(self, operation: HostOperation) -> HostAnswer:
@@ -173,16 +175,8 @@ class Hosts:
         if not error:
             take_extra_operation(self._execution, operation)
         if isinstance(operation, AddHost | RebootHost | PowerOnHost):
-            self._warn_if_boot_has_no_range()
+            warn_if_boot_has_no_range(self._execution)
         return self._noted(HostAnswer(operation.host, error), operation.sentence())
-
-    def _warn_if_boot_has_no_range(self) -> None:
-        machine = self._execution.machine
-        space = self._execution.setup.assumptions
-        if space is not None and space.ranges.boot is None and not is_plain_test(machine):
-            least, most, _ = DEFAULT_BOOT_RANGE
-            remedy = f'set durations = {{"boot": ({least}, {most})}}'
-            warn_if_test_passes(machine, f"hosts always booted in {least} s; {remedy}")
 
     def _wait(
         self, host: str, within: int, goal: str, is_reached: Callable[[HostStatus], bool]

@@ -27,6 +27,7 @@ from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.real_components import replay_real_trace
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.user_source import is_library_class
+from wavetank.stateful.worker_nodes import Workers
 
 if TYPE_CHECKING:
     from wavetank.core.traces.replay import ReplayResult
@@ -114,7 +115,7 @@ class ClusterMachine(ModelMachine[W]):
     "report": {"run": 600}, "endpoints": 5}``. By default, start-up and shutdown take 0 to 30
     seconds, a container's ``creation`` 0 to 4, a Job's run 0 to 900, and the propagation of
     endpoints 0 to 2. A workload may also set ``accepts_after_sigterm`` and ``probe_phase``. A host
-    that ``hosts`` adds, reboots or powers on takes 30 to 180 seconds to ``boot``.
+    or a node that ``hosts`` or ``workers`` starts takes 30 to 180 seconds to ``boot``.
     """
 
     vary: ClassVar[Sequence[str]] = ("durations", "placement")
@@ -227,6 +228,12 @@ class ClusterMachine(ModelMachine[W]):
     def kubectl(self) -> Kubectl:
         """User operations for your own rules."""
         return Kubectl(self)
+
+    @cached_property
+    def workers(self) -> Workers:
+        """Reboots and shutdowns of worker nodes for your own rules."""
+        self._wavetank.built_in_attributes.add("workers")
+        return Workers(self)
 
     def api_client(self, server: str | None = None) -> ApiClient:
         """Return an outside client of an API server (``api-2``, or its host) or of the balancer."""

@@ -78,7 +78,7 @@ def rounds_to_converge(plane: ControlPlane) -> int:
 
 def rounds_for_boots(plane: ControlPlane) -> int:
     """Return the rounds until every host has booted. Recovery may depend on any of them."""
-    stops = plane.infrastructure.planned_stops.values() if plane.infrastructure else ()
+    stops = plane.planned_stops.values()
     waits = (each.boot_ends - plane.clock for each in stops if each.boot_ends is not None)
     return ceil(max(waits, default=0) / SECONDS_PER_ROUND)
 

@@ -42,7 +42,7 @@ def is_process_up(plane: ControlPlane, name: str) -> bool:
 @mark_as_public
 def stays_off(plane: ControlPlane, node: str) -> bool:
     """Return whether no repair starts a node, because it is gone or a user has shut it down."""
-    stop = plane.infrastructure and plane.infrastructure.planned_stops.get(node)
+    stop = plane.planned_stops.get(node)
     return plane.machines[node].gone or bool(stop and stop.boot_ends is None)
 
 

@@ -18,6 +18,7 @@ from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
+from wavetank.model.cluster.worker_operations import WorkerOperation
 from wavetank.model.fault_impact import impact_of
 from wavetank.model.interface import Action, Model
 
@@ -49,7 +50,7 @@ class ActiveOutages:
                 end = control_plane_of(after).clock + seconds
                 self._heal_times |= {repair: end for repair in self.held if repair not in earlier}
             return True
-        if isinstance(action, OfHost):  # a user's stop of a host ends the crashes on that host
+        if isinstance(action, OfHost | WorkerOperation):  # a user's stop ends the crashes there
             for repair in {*all_repairs(self._model, before)} - {*all_repairs(self._model, after)}:
                 self.release(repair)
             return True

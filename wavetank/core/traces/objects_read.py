@@ -33,6 +33,7 @@ REQUEST_QUERY = "failing_requests"
 FAILED_WAIT, REJECTED_CALL, BLOCKED_DRAIN = "failed wait", "rejected call", "blocked drain"
 FAILED_ETCD_CALL = "failed etcd call"
 FAILED_HOST_CALL = "failed host call"
+FAILED_WORKER_CALL = "failed worker call"
 API_CALL = "API call"
 """This is recorded even if the call has succeeded, because it may have been slow or stale."""
 
@@ -48,6 +49,7 @@ FAILED_CALLS = (
     BLOCKED_DRAIN,
     FAILED_ETCD_CALL,
     FAILED_HOST_CALL,
+    FAILED_WORKER_CALL,
     API_CALL,
     *CONTROL_PLANE_CLAIMS,
 )

@@ -56,7 +56,7 @@ def pending_work(state: Any) -> list[str]:
         pending = [line for _, line in pending_objects(plane)]
         if not pending and any(propagation_delays(plane)):
             return ["endpoint changes have not reached kube-proxy"]
-        stops = plane.infrastructure.planned_stops.items() if plane.infrastructure else ()
+        stops = plane.planned_stops.items()
         pending += [f"host {host} is booting" for host, stop in stops if stop.boot_ends]
         return [*pending, *_pending_restarts(plane)]
     group = getattr(state, "group", state)

@@ -67,8 +67,11 @@ ETCD_OPERATIONS = {
 USER_OPERATIONS = COMMON_OPERATIONS | RARE_OPERATIONS | MAINTENANCE_OPERATIONS | ETCD_OPERATIONS
 """The action name of each user operation. All but the common ones happen only if they are named."""
 
-HOST_OPERATIONS = ("add_host", "shut_down_host", "power_on_host", "reboot_host", "remove_host")
-"""The actions of a machine's ``hosts``. No search performs them."""
+HOST_OPERATIONS = (
+    *("add_host", "shut_down_host", "power_on_host", "reboot_host", "remove_host"),
+    *("shut_down_worker", "power_on_worker", "reboot_worker"),
+)
+"""The actions of a machine's ``hosts`` and ``workers``. No search performs them."""
 
 OPERATION_NAMES = {action: name for name, action in USER_OPERATIONS.items()} | {
     "drain_once": "drain",

@@ -31,6 +31,7 @@ from wavetank.model.cluster.node_pool import DeleteNode, ReplaceNode, UpgradeNod
 from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.request_paths import NODE_DOWN
 from wavetank.model.cluster.users import Drain
+from wavetank.model.cluster.worker_operations import WORKER_STOPS
 from wavetank.model.fault_impact import stops
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action
@@ -168,8 +169,10 @@ class RunOutages:
             nodes = (p.spec.node_name for e in (each.before, plane) for p in _pods(e, service))
             is_hit = not node or failure.reason == NODE_DOWN or node in nodes
             kind = _type_of(each, after, service) if is_hit else None
-            if each.is_by_procedure and all(e.service != service for e in requests(each.before)):
-                if kind is not None:
+            is_stop = is_hit and isinstance(each.action, WORKER_STOPS)
+            is_own = each.is_by_procedure or is_stop
+            if is_own and all(e.service != service for e in requests(each.before)):
+                if kind is not None or is_stop:
                     break
                 # A loss of power fails requests at once, so only an operation can still do so.
                 has_recovered = True

@@ -239,7 +239,8 @@ def _closure_of(history: History, node: Node, pod: Pod) -> Action | None:
     name = node.metadata.name
 
     def is_connected(plane: ControlPlane) -> bool:
-        return name in plane.machines and plane.has_power(name) and name not in plane.cut
+        is_away = name in plane.cut or name in plane.worker_stops
+        return name in plane.machines and plane.has_power(name) and not is_away
 
     def is_closed(version: Node) -> bool:
         taint = find_untolerated_taint(version.spec.taints, pod.spec.tolerations)

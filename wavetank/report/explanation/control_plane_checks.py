@@ -9,6 +9,7 @@ from wavetank.core.traces.objects_read import (
     CONTROLLERS_RECONCILE,
     FAILED_ETCD_CALL,
     FAILED_HOST_CALL,
+    FAILED_WORKER_CALL,
     NO_LOST_WRITE,
     REJECTED_CALL,
     WRITES_SUCCEED,
@@ -30,6 +31,7 @@ from wavetank.report.explanation.lost_writes import (
     explain_restore,
     explain_rollback,
 )
+from wavetank.report.explanation.nodes import explain_unready_worker
 from wavetank.report.explanation.outages import (
     components_named_by,
     explain_latest_stall,
@@ -56,6 +58,9 @@ def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
 
         text, host = query.args
         return text, explain_unready_host(history, host)
+    if query.name == FAILED_WORKER_CALL:
+        text, node = query.args
+        return text, explain_unready_worker(history, node)
     if query.name == API_CALL:
         text, error, name, server, sent, ended = query.args
         causes = explain_blocking_webhook(history, error)

@@ -16,6 +16,8 @@ from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.cluster.kubectl import is_drainable
 from wavetank.model.cluster.memory_exhaustion import MemoryExhausted
 from wavetank.model.cluster.node_copies import zone_of
+from wavetank.model.cluster.worker_operations import WORKER_STOPS
+from wavetank.model.cluster.worker_status import worker_status
 from wavetank.model.controllers.taint_eviction import min_toleration_seconds, toleration_seconds_for
 from wavetank.model.fault_impact import stopped_by
 from wavetank.model.interface import Action
@@ -50,10 +52,14 @@ def explain_lost_node(history: History, pod: Pod) -> Iterator[Cause]:
             step = history.steps[index]
             what = "went down" if step.is_disturbance else "was shut down"
             text = f"ran on node {name}, which {what}{history.ago(index)}"
+            if plane.is_worker_booting(name):
+                text += f" and needs {plane.config.boot_seconds_of(name)} s to boot"
             trigger = step.action if step.is_disturbance else drain_of(history, name)
             yield pod_cause(CauseKind.NODE_DOWN, plane, pod, text, trigger=trigger)
         elif is_down or name in plane.cut:
             state = "whose kubelet is down" if is_down else "which cannot reach the API server"
+            if stop := plane.worker_stops.get(name):
+                state = f"which is {stop.phase}"
             text = f"is bound to node {name}, {state}"
             yield pod_cause(CauseKind.NODE_DOWN, plane, pod, text, trigger=fault_of(history, name))
         return
@@ -62,6 +68,17 @@ def explain_lost_node(history: History, pod: Pod) -> Iterator[Cause]:
         text = f"is not Ready, because node {name} stopped reporting its status"
         fault = fault_of(history, name)
         yield pod_cause(CauseKind.NODE_UNREACHABLE, plane, pod, text, trigger=fault)
+
+
+def explain_unready_worker(history: History, node: str) -> list[Cause]:
+    """Return why a worker is not ready; [] if it is, or if the node itself works."""
+    plane = history.plane
+    if is_process_up(plane, kubelet_process_name(node)) and node not in plane.cut:
+        return []
+    text = worker_status(plane, node).why_not_ready
+    if plane.is_worker_booting(node):
+        text += f", which takes {plane.config.boot_seconds_of(node)} s in this run"
+    return [Cause(CauseKind.NODE_DOWN, text, trigger=fault_of(history, node))]
 
 
 def explain_toleration(plane: ControlPlane, pod: Pod) -> Iterator[Cause]:
@@ -99,7 +116,7 @@ def _has_stayed_down(history: History, index: int, node: str) -> bool:
 
 
 def fault_of(history: History, node: str) -> Action | None:
-    """Return the latest fault that has stopped or cut off a node, its kubelet or its zone."""
+    """Return the latest disturbance that has stopped or cut off a node, its kubelet or zone."""
     for index, seen in history.observations(MemoryExhausted):
         if seen.hangs and seen.node == node and _has_stayed_down(history, index, node):
             return history.steps[index].action
@@ -108,6 +125,7 @@ def fault_of(history: History, node: str) -> Action | None:
     return history.last_disturbance(
         lambda each: (
             stopped_by(each, "node") == node
+            or (isinstance(each, WORKER_STOPS) and each.node == node)
             or stopped_by(each, "process") == kubelet
             or (zone and stopped_by(each, "zone") == zone)
         )

@@ -138,8 +138,10 @@ def _lost_node_wait(plane: ControlPlane, pod: Pod) -> Wait | None:
     node = plane.stored_object("Node", name) if name else None
     if node is None:
         return None
+    if plane.is_worker_booting(name) and is_node_unreachable(node):
+        return _wait_of(plane, pod, f"is on node {name}, which is booting")
     if not is_node_unreachable(node):
-        if name not in plane.machines or plane.has_power(name):
+        if name not in plane.machines or (plane.has_power(name) and name not in plane.worker_stops):
             return None
         text = f"node {name} is down, but not yet marked NotReady"
         return evolve(_wait_of(plane, pod, "", "node-lifecycle"), text=text, is_timer=True)

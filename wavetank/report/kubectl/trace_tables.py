@@ -78,6 +78,8 @@ def _actual_state(plane: ControlPlane, pod: Pod) -> str:
     machine = plane.machines.get(pod.spec.node_name)
     if not is_deleting(pod) or not pod.status.ready or machine is None:
         return describe_actual_pod_state(plane, pod)
+    if stop := plane.worker_stops.get(machine.name):
+        return f"really down: {machine.name} is {stop.phase}"
     if is_powered_off(plane, pod.spec.node_name):
         return f"really down: {pod.spec.node_name} has no power"
     sandbox = machine.pods.get(pod.metadata.uid)

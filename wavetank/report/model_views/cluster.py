@@ -75,7 +75,9 @@ def _node_status_facts(plane: ControlPlane, name: NodeName) -> Iterator[tuple[st
     if name in plane.cut:
         yield "partitioned", True
     kubelet = plane.processes.get(kubelet_process_name(name))
-    if kubelet is not None and not kubelet.up:
+    if stop := plane.worker_stops.get(name):
+        yield stop.phase, True
+    elif kubelet is not None and not kubelet.up:
         yield "no power" if is_powered_off(plane, name) else "kubelet down", True
 
 

@@ -31,6 +31,8 @@ def describe_actual_pod_state(plane: ControlPlane, pod: Any) -> str:
         return ""
     if is_serving:
         return "really serving"
+    if stop := plane.worker_stops.get(node):
+        return f"really down: {node} is {stop.phase}"
     return (
         f"really down: {node} has no power" if is_powered_off(plane, node) else "really not serving"
     )

@@ -158,7 +158,7 @@ class AssumptionSpace:
     - ``leaders``: who can lead etcd and hold the Leases. By default, only the first host does.
     - ``drawn_from``: a wider space whose values a random run draws and ignores, because the cases
       that 0.6.0 stored for the test begin with those draws.
-    - ``boots_hosts``: the test's code may boot a host of the control plane.
+    - ``boots_hosts``: the test's code may boot a host of the control plane, or a worker.
     """
 
     def __init__(

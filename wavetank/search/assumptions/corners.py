@@ -87,6 +87,10 @@ def further_corners(space: AssumptionSpace) -> list[Assumptions]:
     if alternatives and PROBE_PHASE in (slow := alternatives[0].longest) and space.may_restart():
         # A late probe delays readiness, but an early one is the first to restart a container.
         corners.append(Assumptions(tuple(name for name in slow if name != PROBE_PHASE)))
+    if varying and BOOT in space.varying():
+        # A procedure may rely on a boot to outlast a container's start, or the reverse.
+        corners.append(Assumptions(tuple(name for name in space.varying() if name != BOOT)))
+        corners.append(Assumptions((BOOT,)))
     return [each for each in corners if each != LUCKIEST]
 
 

@@ -7,16 +7,15 @@ from collections.abc import Iterable
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.host_operations import AddHost, PowerOnHost, RebootHost
+from wavetank.model.cluster.worker_operations import PowerOnWorker, RebootWorker
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.corners import Peer
 from wavetank.search.assumptions.durations import BOOT, RUN, SHUTDOWN, STARTUP
 
-_BOOTS = (AddHost, PowerOnHost, RebootHost)
-
 
 def peers_in_run(first: ControlPlane, actions: Iterable[Action], last: ControlPlane) -> list[Peer]:
     """Return the pods and hosts of each duration that several of them have gone through."""
-    hosts = dict.fromkeys(each.host for each in actions if isinstance(each, _BOOTS))
+    hosts = dict.fromkeys(filter(None, map(_booted_by, actions)))
     names: dict[str, list[str]] = {BOOT: list(hosts), STARTUP: [], RUN: [], SHUTDOWN: []}
     for number, key in enumerate(last.pods):
         old = first.object("Pod", key)
@@ -28,6 +27,12 @@ def peers_in_run(first: ControlPlane, actions: Iterable[Action], last: ControlPl
         if old is not None and _is_gone(old, new):
             names[SHUTDOWN].append(key)
     return [Peer(duration, name) for duration, own in names.items() if len(own) > 1 for name in own]
+
+
+def _booted_by(action: Action) -> str | None:
+    if isinstance(action, AddHost | PowerOnHost | RebootHost):
+        return action.host
+    return action.node if isinstance(action, PowerOnWorker | RebootWorker) else None
 
 
 def _is_gone(old: Pod, new: Pod | None) -> bool:

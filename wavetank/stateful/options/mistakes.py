@@ -142,6 +142,7 @@ def _suspects(
     machine: type[Any], cls: type, definition: ast.ClassDef | None, has_checks: bool
 ) -> Iterator[tuple[str, _Suspect]]:
     inherited = {name for each in machine.__mro__ if is_library_class(each) for name in vars(each)}
+    inherited -= {"hosts", "workers"}  # a number of them is no option
     options, is_local = option_names(machine), cls.__module__ == machine.__module__
     body = definition.body if definition else ()
     methods = {each.name: each for each in body if isinstance(each, ast.FunctionDef)}

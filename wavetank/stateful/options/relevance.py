@@ -20,7 +20,10 @@ from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.support.side_effects import SharedState
 from wavetank.stateful.support.user_source import is_library_class
 
-_POD_NAMES = "pod|endpoints|object|requests|machine|^store$|kubectl|converge|claim|^take$"
+_POD_NAMES = (
+    "pod|endpoints|object|requests|machine|^store$|kubectl|converge|claim|^take$"
+    "|^workers$|stale_containers"
+)
 """Parts of the names by which code can read pods, or wait for them."""
 
 _HOST_NAMES = (
@@ -72,6 +75,12 @@ class Relevance:
             return False
         names = self._code.names
         return "hosts" in names and any(each in names for each in ("add", "reboot", "power_on"))
+
+    @property
+    def boots_workers(self) -> bool:
+        """Whether the code names ``workers`` and a method that boots one."""
+        names = self._code.names
+        return "workers" in names and ("reboot" in names or "power_on" in names)
 
     def leader_space(self, *, loses_zones: bool, has_custom_faults: bool = False) -> LeaderSpace:
         """Return the leaders that are worth trying. A custom fault may hit only certain hosts."""

@@ -384,9 +384,11 @@ def _assumption_space(
             loses_zones=_may_lose_zone(machine, model, config),
             has_custom_faults=_allows_custom_faults(machine, model, config),
         )
-        boots_hosts = relevance.boots_hosts
+        boots_hosts = relevance.boots_hosts or relevance.boots_workers
         if not relevance.has_pods and not _asks_to_vary(machine):
             vary = (LEADERS, BOOT)
+    elif not is_plain and definitions_of(machine).has_assertions:
+        boots_hosts = Relevance(machine, model, cluster).boots_workers
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
     new_space = partial(
         AssumptionSpace, model, config, restrict, durations, warm_ups=warm_ups, leaders=leaders

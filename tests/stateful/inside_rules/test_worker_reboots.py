@@ -1,0 +1,84 @@
+"""``workers`` reboots nodes. The plain tests also check the built-in invariants."""
+
+import pytest
+
+from tests.support.paths import ROOT
+from wavetank import ControlPlaneConfig
+from wavetank.core.support.errors import BadInput
+from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine
+
+EXAMPLES = ROOT / "examples" / "runbooks"
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize(
+    ("machine", "boot"),
+    [(KubeMachine, 0), (KubeMachine, 400), (NetworkMachine, 30), (FullMachine, 70)],
+)
+def test_a_wait_outlasts_the_old_ready_condition(tank_simulation, machine, boot):
+    cluster = tank_simulation(machine=machine, durations={"boot": boot})
+    start = cluster.state.clock
+    assert cluster.workers.reboot("n1")
+    assert cluster.state.get("Node", "n1").status.ready == "True"
+    assert not cluster.workers.is_ready("n1")
+    assert len(cluster.state.serving_pods("web")) == 2
+    assert cluster.workers.wait_until_ready("n1")
+    assert boot <= cluster.state.clock - start <= boot + 10
+    assert cluster.workers.status("n1").boots == 1
+    assert cluster.converge()
+    assert len(cluster.state.serving_pods("web")) == 3
+
+
+def test_pods_have_a_fresh_status_after_the_wait(tank_simulation):
+    cluster = tank_simulation(EXAMPLES / "node_pool.yaml", durations={"startup": 20})
+    cluster.workers.reboot("n1")
+    assert cluster.workers.wait_until_ready("n1")
+    assert len(cluster.state.ready_pods("web")) == 2
+
+
+def test_a_shutdown_is_no_fault(tank_simulation):
+    cluster = tank_simulation()
+    assert cluster.workers.shut_down("n1")
+    assert not cluster.heal()
+    answer = cluster.workers.wait_until_booted("n1", within=90)
+    assert answer.error == "after 90 s, node n1 is shut down"
+    assert cluster.state.get("Node", "n1").status.ready == "Unknown"
+    assert not cluster.workers.reboot("n1")
+    assert cluster.workers.power_on("n1")
+    assert cluster.workers.wait_until_ready("n1")
+
+
+def test_a_node_that_fails_in_its_boot_stays_down(tank_simulation):
+    cluster = tank_simulation()
+    workers = cluster.workers
+    workers.reboot("n1")
+    assert cluster.inject("crash_node", "n1")
+    for verb in (workers.reboot, workers.shut_down, workers.power_on):
+        assert verb("n1").error == "node n1 is down"
+    assert not workers.wait_until_ready("n1", within=60)
+    assert cluster.heal()
+    assert workers.wait_until_ready("n1")
+
+
+def test_a_reboot_ends_the_crash_of_a_kubelet_but_no_partition(tank_simulation):
+    cluster = tank_simulation()
+    cluster.inject("crash_process", "kubelet-n1")
+    cluster.inject("cut_node", "n2")
+    assert cluster.workers.reboot("n1")
+    assert cluster.workers.reboot("n2")
+    assert cluster.workers.wait_until_ready("n1")
+    assert not cluster.workers.wait_until_ready("n2", within=30)
+
+
+def test_wrong_names_are_reported(tank_simulation):
+    cluster = tank_simulation(machine=FullMachine, control_plane=ControlPlaneConfig(hosts=1))
+    assert cluster.workers.names() == ("n1", "n2", "n3")
+    with pytest.raises(BadInput, match="use hosts"):
+        cluster.workers.reboot("cp1")
+    with pytest.raises(BadInput, match="use workers"):
+        cluster.hosts.reboot("n1")
+    with pytest.raises(BadInput, match="unknown node 'n9'"):
+        cluster.workers.reboot("n9")
+    with pytest.raises(BadInput, match="unknown option 'workers'"):
+        tank_simulation(workers=5)
