@@ -26,7 +26,7 @@ INCIDENTS = (
     *("api_server_restart", "slow_disk", "lease_webhook"),
 )
 
-RUNBOOKS = ("rolling_reboot", "surge_roll", "defragment", "restore", "node_pool")
+RUNBOOKS = ("rolling_reboot", "surge_roll", "defragment", "restore", "node_pool", "worker_reboot")
 
 INCLUDED_BLOCK = re.compile(r"(?ms)^(<!-- from (\S+) -->\n```\w+\n).*?^```$")
 

@@ -1,4 +1,4 @@
-"""Each runbook of the guide works undisturbed, fails as the guide shows, and passes when fixed."""
+"""Each runbook of the guide fails as shown, and passes when fixed. Most work undisturbed."""
 
 import re
 import shutil

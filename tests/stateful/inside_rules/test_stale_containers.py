@@ -2,8 +2,9 @@
 
 import pytest
 
+from tests.stateful.apps import cause_of, counterexample
 from wavetank.model.api.kind_names import QueryError
-from wavetank.stateful import FullMachine, KubeMachine
+from wavetank.stateful import FullMachine, KubeMachine, RunbookMachine, procedure
 
 pytestmark = pytest.mark.slow
 
@@ -73,3 +74,21 @@ def test_a_config_map_is_compared_by_its_data(tank_simulation, manifests):
         cluster.state.stale_containers("Secret", "dbb")
     with pytest.raises(QueryError, match="expected the kind"):
         cluster.state.stale_containers("Deployment", "web")
+
+
+def test_a_final_assertion_finds_an_ignored_restart(manifests, no_margins):
+    class Rotation(RunbookMachine):
+        vary = ()
+
+        @procedure(lost_replies=True)
+        def rotate(self):
+            if not self.kubectl.patch("secret/db", {"stringData": {"password": "second-value"}}):
+                return
+            self.kubectl.rollout_restart("web")
+            if not self.kubectl.rollout_status("web"):
+                return
+            self.run_for(60)
+            assert not self.state.stale_containers("Secret", "db")
+
+    Rotation.manifests = str(manifests)
+    assert "rollout_restart('web')" in cause_of(counterexample(Rotation))

@@ -2,10 +2,18 @@
 
 import pytest
 
+from tests.stateful.apps import cause_of, counterexample
 from tests.support.paths import ROOT
 from wavetank import ControlPlaneConfig
 from wavetank.core.support.errors import BadInput
-from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine
+from wavetank.stateful import (
+    FullMachine,
+    KubeMachine,
+    NetworkMachine,
+    RunbookMachine,
+    procedure,
+    requests_succeed,
+)
 
 EXAMPLES = ROOT / "examples" / "runbooks"
 
@@ -82,3 +90,57 @@ def test_wrong_names_are_reported(tank_simulation):
         cluster.workers.reboot("n9")
     with pytest.raises(BadInput, match="unknown option 'workers'"):
         tank_simulation(workers=5)
+
+
+class Cheap(RunbookMachine):
+    vary = ["boot"]
+    max_disturbances = 1
+
+
+def test_the_search_refutes_a_short_wait(no_margins):
+    class Impatient(Cheap):
+        @procedure
+        def reboot(self):
+            self.workers.reboot("n1")
+            assert self.workers.wait_until_ready("n1", within=100)
+
+    cause = cause_of(counterexample(Impatient))
+    assert "node n1 is booting, which takes" in cause
+    assert "a user reboots node n1" in cause
+
+
+def test_one_worker_boots_slowly(no_margins):
+    class WaitsForTheLast(Cheap):
+        @procedure
+        def reboot(self):
+            self.workers.reboot("n1")
+            self.workers.reboot("n2")
+            assert self.workers.wait_until_ready("n2")
+            self.run_for(15)
+            assert self.workers.is_ready("n1")
+
+    assert "node n1 is booting" in cause_of(counterexample(WaitsForTheLast))
+
+
+def test_a_reboot_may_fail_without_an_effect(no_margins):
+    class Unchecked(Cheap):
+        @procedure(lost_replies=True)
+        def reboot(self):
+            self.workers.reboot("n1")
+            assert self.workers.status("n1").boots
+
+    assert "the request timed out" in cause_of(counterexample(Unchecked))
+
+
+def test_an_accepted_node_loss_does_not_excuse_a_reboot(tank_simulation, tmp_path):
+    path = tmp_path / "accepted.yaml"
+    entry = "{id: node-loss-outage, object: Service default/web, reason: rare}"
+    path.write_text(f"version: 3\naccept: [{entry}]")
+    cluster = tank_simulation(
+        EXAMPLES / "node_pool.yaml", accepted_findings=path, durations={"endpoints": 0}
+    )
+    cluster.claim(requests_succeed("web"))
+    cluster.inject("crash_node", "n1")
+    cluster.run_for(90)
+    with pytest.raises(AssertionError, match="node n2"):
+        cluster.workers.reboot("n2")

@@ -78,7 +78,7 @@ def explain_unready_worker(history: History, node: str) -> list[Cause]:
     text = worker_status(plane, node).why_not_ready
     if plane.is_worker_booting(node):
         text += f", which takes {plane.config.boot_seconds_of(node)} s in this run"
-    return [Cause(CauseKind.NODE_DOWN, text, trigger=fault_of(history, node))]
+    return [Cause(kind=CauseKind.NODE_DOWN, text=text, trigger=fault_of(history, node))]
 
 
 def explain_toleration(plane: ControlPlane, pod: Pod) -> Iterator[Cause]:
