@@ -91,4 +91,6 @@ def test_a_final_assertion_finds_an_ignored_restart(manifests, no_margins):
             assert not self.state.stale_containers("Secret", "db")
 
     Rotation.manifests = str(manifests)
-    assert "rollout_restart('web')" in cause_of(counterexample(Rotation))
+    cause = cause_of(counterexample(Rotation))
+    assert "rollout_restart('web')" in cause
+    assert "container env: its environment is set only at its start" in cause

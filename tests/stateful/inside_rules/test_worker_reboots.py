@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.stateful.apps import cause_of, counterexample
+from tests.stateful.apps import cause_of, counterexample, run_test
 from tests.support.paths import ROOT
 from wavetank import ControlPlaneConfig
 from wavetank.core.support.errors import BadInput
@@ -144,3 +144,32 @@ def test_an_accepted_node_loss_does_not_excuse_a_reboot(tank_simulation, tmp_pat
     cluster.run_for(90)
     with pytest.raises(AssertionError, match="node n2"):
         cluster.workers.reboot("n2")
+
+
+def test_a_pass_gives_a_range_only_for_what_it_has_varied():
+    class Patient(Cheap):
+        @procedure
+        def reboot(self):
+            assert self.workers.reboot("n1")
+            assert self.workers.wait_until_ready("n1")
+
+    summary = run_test(Patient)
+    assert "start-up 0 s" in summary
+    assert "boot 30 to 180 s" in summary
+
+
+def test_a_short_boot_is_tried_with_a_slow_start(no_margins):
+    class ReliesOnTheBoot(Cheap):
+        manifests = str(EXAMPLES / "node_pool.yaml")
+        durations = {"web": {"startup": (0, 90), "shutdown": 0}}
+        vary = ["durations"]
+
+        @procedure
+        def reboot(self):
+            self.kubectl.drain("n1")
+            self.run_for(5)
+            self.workers.reboot("n1")
+            self.workers.wait_until_ready("n1")
+            assert len(self.state.serving_pods("web")) == 3
+
+    assert "does not listen yet" in cause_of(counterexample(ReliesOnTheBoot))

@@ -29,6 +29,7 @@ MAX_OBJECTS_READ = 500
 WORKLOAD_QUERIES = ("pods_of", "ready_pods", "serving_pods")
 SERVICE_QUERIES = ("endpoints", "ready_endpoints", "serving_endpoints")
 REQUEST_QUERY = "failing_requests"
+STALE_QUERY = "stale_containers"
 
 FAILED_WAIT, REJECTED_CALL, BLOCKED_DRAIN = "failed wait", "rejected call", "blocked drain"
 FAILED_ETCD_CALL = "failed etcd call"
@@ -58,7 +59,13 @@ FAILED_CALLS = (
 _MODEL_SHARED_QUERIES = ("objects", "get", "pods_on_node")
 """Queries that the model also uses. They count only if the user's code calls them."""
 
-_WATCHED_QUERIES = (*WORKLOAD_QUERIES, *SERVICE_QUERIES, REQUEST_QUERY, *_MODEL_SHARED_QUERIES)
+_WATCHED_QUERIES = (
+    *WORKLOAD_QUERIES,
+    *SERVICE_QUERIES,
+    REQUEST_QUERY,
+    STALE_QUERY,
+    *_MODEL_SHARED_QUERIES,
+)
 
 _SIMULATOR_MODULES = ("wavetank.model.", "wavetank.core.runs.", "wavetank.stateful.execution.")
 
@@ -73,7 +80,9 @@ class Query(NamedTuple):
     result: Any
 
     def results(self) -> tuple[Any, ...]:
-        """Return the result as a tuple."""
+        """Return the result as a tuple. Stale containers are represented by their pods."""
+        if self.name == STALE_QUERY:
+            return tuple(control_plane_of(self.state).object("Pod", e.pod) for e in self.result)
         return self.result if isinstance(self.result, tuple) else (self.result,)
 
     def subject(self) -> Any:

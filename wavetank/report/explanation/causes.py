@@ -76,6 +76,7 @@ class CauseKind(Enum):
     INACTIVE_AUTOSCALER = "inactive autoscaler"
     DELETED = "deleted"
     COMPONENT_DOWN = "component down"
+    STALE_CONFIG = "outdated Secret or ConfigMap"
     STALE_ROUTE = "stale route"
     LATE_ROUTE = "a new pod serves, but gets no requests yet"
     NO_ENDPOINTS = "no endpoints"

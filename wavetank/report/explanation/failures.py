@@ -24,6 +24,7 @@ from wavetank.core.traces.objects_read import (
     REJECTED_CALL,
     REQUEST_QUERY,
     SERVICE_QUERIES,
+    STALE_QUERY,
     Query,
     Reads,
 )
@@ -81,6 +82,7 @@ from wavetank.report.explanation.services import (
     explain_service,
     workloads_behind,
 )
+from wavetank.report.explanation.stale_containers import explain_stale_containers
 from wavetank.report.explanation.topics import Question, Topic
 from wavetank.report.explanation.workloads import (
     desired_pods,
@@ -279,12 +281,16 @@ def _returns_only_workloads(query: Query) -> bool:
 def _explain_failed_call(
     history: History, queries: Sequence[Query], question: Question, *, is_alone: bool
 ) -> Explanation | None:
-    """Explain a rejected call, a blocked drain, or a wait whose condition made no query."""
+    """Explain a rejected call, stale containers, a blocked drain, or a wait that made no query."""
     for query in queries:
         if query.name == REJECTED_CALL:
             action, response = query.args
             cause = explain_rejected_call(history, action, response)
             return Explanation(f"a request fails with {response.code} {response.reason}", (cause,))
+        if query.name == STALE_QUERY and query.result:
+            causes = tuple(explain_stale_containers(history, query.result))
+            count = format_count(len(query.result), "container")
+            return Explanation(f"a change of data has not reached {count}", causes)
         if query.name == BLOCKED_DRAIN:
             return _explain_blocked_drain(history, query.result)
         if query.name == FAILED_WAIT and is_alone:

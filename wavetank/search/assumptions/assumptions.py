@@ -402,7 +402,14 @@ class AssumptionSpace:
 
     def describe_each_range(self) -> tuple[str, ...]:
         """Return a phrase for each duration, such as ``start-up 0 to 30 s``."""
-        ranges = self.ranges.describe(lambda key, name, possible: possible)
+
+        def tried(key: str, name: str, possible: Range) -> Range:
+            if self._may_vary(name):
+                return possible
+            seconds = self.seconds(LUCKIEST, key, name, possible)
+            return Range(seconds, seconds)
+
+        ranges = self.ranges.describe(tried)
         return (*ranges, *self._describe_interruptions())
 
     def _describe_interruptions(self) -> Iterator[str]:
