@@ -62,6 +62,12 @@ def test_a_long_list_keeps_the_injection_and_a_failure(name):
     assert any(each.endswith("refused") for each in lines)
 
 
+def test_only_keywords_with_a_number_or_a_name_are_shown():
+    record = call("add('a')")
+    record.note_keywords({"learner": True, "host": "cp4", "TOKEN": "hunter2"})
+    assert listed([record]) == ["0 s line 1 add('a', learner=True, host='cp4')"]
+
+
 def test_the_value_of_a_secret_is_hidden_before_a_line_is_cut(monkeypatch):
     monkeypatch.setitem(HIDDEN_IN_MESSAGES, "hunter2-hunter2", "hunter2-hunter2")
     (line,) = listed([call("get('hunter2-hunter2')", result="hunter2-hunter2 " * 30)])

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from attrs import define, field, fields, has
 
 from wavetank.core.traces.places import Injection
 from wavetank.model.apiserver.requests import Response
 from wavetank.stateful.support.call_sites import CallSite
+
+_NAMING_KEYWORDS = ("host", "node", "name", "namespace", "zone")
+"""The text of any other keyword argument may be a credential."""
 
 
 @define
@@ -18,6 +23,7 @@ class CallRecord:
     - ``result``: what it returned or raised, or "" for None.
     - ``error``: the error that it reported, or "".
     - ``injected``: what the search injected before, during and after it.
+    - ``keywords``: its keyword arguments that are numbers or names, such as ``endpoint=3``.
     """
 
     name: str
@@ -27,10 +33,28 @@ class CallRecord:
     result: str = "did not return"
     error: str = ""
     injected: list[Injection] = field(factory=list)
+    keywords: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        if not self.keywords:
+            return self.name
+        separator = "" if self.name.endswith("()") else ", "
+        return f"{self.name.removesuffix(')')}{separator}{', '.join(self.keywords)})"
+
+    def note_keywords(self, keywords: Mapping[str, object]) -> None:
+        """Record the keyword arguments that a report may show."""
+        self.keywords = tuple(
+            f"{name}={value!r}"
+            for name, value in keywords.items()
+            if isinstance(value, int) or (isinstance(value, str) and name in _NAMING_KEYWORDS)
+        )
 
     def note_result(self, result: object, kubectl_error: Response | None) -> None:
         """Record what the call returns. A result of ``kubectl`` does not hold its own error."""
         error = getattr(result, "error", "")
+        is_response = getattr(result, "code", None) is not None
+        if (is_response or hasattr(result, "reason")) and not result:
+            error = error or repr(result)
         is_bare_refusal = self.name.startswith("kubectl.") and result in (False, "")
         if is_bare_refusal and kubectl_error is not None:
             status = f"{kubectl_error.code or ''} {kubectl_error.reason}".strip()

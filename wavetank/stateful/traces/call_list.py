@@ -60,7 +60,7 @@ def _format(call: CallRecord, file: str, width: int) -> Iterator[str]:
 
     yield from (mark(each) for each in call.injected if each.place.when is When.BEFORE)
     result = call.result and f" -> {call.result}"
-    yield f"{call.second:>5} s  {_position(call, file):<{width}}  {call.name}{result}"
+    yield f"{call.second:>5} s  {_position(call, file):<{width}}  {call}{result}"
     yield from (mark(each) for each in call.injected if each.place.when is not When.BEFORE)
 
 
@@ -68,7 +68,7 @@ def _loop_key(call: CallRecord) -> Hashable:
     """Iterations may differ in the length of a wait, and in a result such as a revision."""
     if call.injected:
         return id(call)
-    return call.site, is_wait(call.name) or call.name, bool(call.error)
+    return call.site, is_wait(call.name) or str(call), bool(call.error)
 
 
 def _fold_loops(calls: Sequence[CallRecord]) -> Iterator[Row]:
