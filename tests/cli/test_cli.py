@@ -148,8 +148,8 @@ def test_disabled_step_is_explained_and_rebase_repairs_the_trace(
     parts["digests"] = []
     stale = folder / "stale.json"
     stale.write_text(json.dumps(parts))
-    assert main(["replay", str(stale)]) == 3
-    assert "(step 2): member 1 restarts: member 1 is already running" in capsys.readouterr().out
+    assert main(["replay", str(stale)]) == 1
+    assert "no longer possible, first step 2: member 1 restarts" in capsys.readouterr().out
     assert main(["replay", str(stale), "--rebase"]) == 1
     assert "rebased to " in capsys.readouterr().out
     assert stale.exists()

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from tests.compat.fixtures import FIFTH
+from tests.compat.fixtures import EIGHTH, EXHAUSTIVE, FIFTH
+from tests.support.apart import run_pytest_in_fork
 
 pytestmark = pytest.mark.slow
 
@@ -15,3 +16,17 @@ def test_an_old_trace_replays_on_its_machine_with_its_own_configuration(wavetank
     trace = folder / "traces" / "kube-replaced-6e8dc885.json"
     done = wavetank("replay", str(trace), "--json", "--with", f"{folder}/stored_machines.py")
     assert json.loads(done.stdout)["explanation"] == json.loads(trace.read_text())["explanation"]
+
+
+@pytest.mark.skipif(not EXHAUSTIVE, reason="runs eight incidents")
+def test_the_plain_tests_of_the_incidents_still_miss_their_deadlines(tmp_path):
+    """Only these tests can check the verdicts of their traces."""
+    EIGHTH.unpack(tmp_path, "examples/incidents")
+    EIGHTH.unpack(tmp_path, "incident_traces")
+    run_pytest_in_fork(tmp_path, "plain_incidents.py", "--tank-fix-seconds=0")
+
+    def failed_claims(folder):
+        traces = (json.loads(each.read_text()) for each in folder.glob("*.json"))
+        return {each["invariant"]: each["explanation"][0]["lines"][0] for each in traces}
+
+    assert failed_claims(tmp_path / "traces") == failed_claims(tmp_path / "plain")

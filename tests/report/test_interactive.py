@@ -9,6 +9,7 @@ from http.client import HTTPConnection
 from threading import Thread
 
 import pytest
+from attrs import evolve
 
 from tests.report.browser import layout_problems, serious_axe_findings
 from tests.support.clock import HANG_SECONDS
@@ -18,6 +19,7 @@ from wavetank.cli import main
 from wavetank.core.models import model_named
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.report.viewer.server import ViewerServer
 from wavetank.report.viewer.session import InteractiveSession, empty_trace
 
@@ -215,3 +217,14 @@ def test_branching_by_keyboard(tab, tmp_path):
         position_when_idle(tab)
     (saved,) = map(read_trace, tmp_path.iterdir())
     assert [(action.kind(), action.member) for action in saved.actions] == [("time_out", 2)]
+
+
+@pytest.mark.slow
+def test_a_branch_after_a_skipped_step_is_saved_without_it(tmp_path):
+    trace = shipped_trace("kube-B1-")
+    stale = evolve(trace, actions=(Restart("scheduler"), *trace.actions), digests=())
+    with InteractiveSession(stale, tmp_path) as session:
+        take_action(session, len(trace.actions), trace.actions[-1])
+        session.save(len(stale.actions))
+    (path,) = tmp_path.iterdir()
+    assert read_trace(path).actions == trace.actions

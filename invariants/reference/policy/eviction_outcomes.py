@@ -43,8 +43,8 @@ def _evicts_healthy_pod(event: ApiEvent) -> bool:
 def _healthy_pod_evictions(
     plane: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[tuple[ApiEvent, PodDisruptionBudget]]:
-    """Yield each write that evicts a healthy pod, with each budget that selects the pod."""
-    for event in filter(_evicts_healthy_pod, observed):
+    """Yield the last write of each eviction of a healthy pod, with each budget that selects it."""
+    for event in {each.key: each for each in observed if _evicts_healthy_pod(each)}.values():
         for budget in plane.objects(PodDisruptionBudget.kind):
             if pods_covered_by(budget, (event.before,)):
                 yield event, budget

@@ -9,6 +9,7 @@ from tests.compat.fixtures import EIGHTH, SEVENTH
 from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import Extension
 from wavetank.core.traces.replay import rebase_trace, replay
 from wavetank.core.traces.trace_file import read_trace, save_trace
 from wavetank.model.cluster.process_actions import Restart
@@ -112,3 +113,12 @@ def test_a_machine_that_the_user_has_changed_holds_despite_drift(
         result = replay_resize()
     assert result["outcome"] == "holds"
     assert result["drifted"] is not None
+
+
+def test_a_change_in_an_imported_module_is_not_taken_for_a_correction(trace, wavetank, tmp_path):
+    (tmp_path / "limits.py").write_text("MOST = 4\n")
+    (tmp_path / "mine.py").write_text("import limits\n")
+    content = Extension.of(str(tmp_path / "mine.py")).content
+    made_by = trace.made_by | {"extensions": "mine.py", "extension_contents": content}
+    path = save_trace(evolve(trace, defect=None, made_by=made_by), tmp_path)
+    assert wavetank("replay", str(path), "--with", "mine.py").returncode == 0

@@ -43,8 +43,8 @@ from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.drift import (
     DriftDetector,
     SkippedStep,
-    are_extensions_unchanged,
     first_drifted_step,
+    is_users_code_unchanged,
 )
 from wavetank.core.traces.machines import find_machine, placeholder_invariant
 from wavetank.core.traces.record import build_trace
@@ -165,7 +165,7 @@ def _with_drift(trace: Trace, result: ReplayResult) -> ReplayResult:
     if trace.has_real_components and drifted is not None and result.outcome == "holds":
         why = "the recorded requests of the real components belong to other states"
         result = (
-            ReplayResult("not_enabled", drifted, why) if are_extensions_unchanged(trace) else result
+            ReplayResult("not_enabled", drifted, why) if is_users_code_unchanged(trace) else result
         )
     return attrs.evolve(result, drifted=drifted)
 
@@ -176,8 +176,10 @@ def _replay_on_model(trace: Trace) -> ReplayResult:
         return own
     others = _replay(trace, only=False)
     has_changed = own.drifted is not None or bool(own.skipped)
+    if trace.earlier_release and _is_liveness_trace(trace, model_named(trace.model)):
+        has_changed = True  # perhaps only in the recovery phase, which has no digests
     has_lost_violation = trace.verdict != "held" and others.outcome != "same"
-    if has_changed and has_lost_violation and are_extensions_unchanged(trace):
+    if has_changed and has_lost_violation and is_users_code_unchanged(trace):
         if (extended := extended_trace(trace)) is not None:
             result = _replay(extended, only=True)
             taken = {id(e) for n, e in enumerate(extended.actions, 1) if n not in result.skipped}

@@ -7,15 +7,12 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.extensions import Extension
 from wavetank.core.models import model_named
 from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.runs.run import Run
-from wavetank.core.traces.drift import are_extensions_unchanged, first_drifted_step
+from wavetank.core.traces.drift import first_drifted_step, is_users_code_unchanged
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
-from wavetank.core.traces.trace_file import needed_extensions
-from wavetank.search.explore.user_code import find_imported_files
 from wavetank.stateful.execution.script_replay import (
     new_machine_from,
     new_template_machine,
@@ -41,6 +38,8 @@ def is_due_to_correction(
         return first_drifted_step(trace) is not None
     if not _is_code_unchanged(machine, trace) or _may_be_accepted(machine, trace):
         return False
+    if trace.machine is not None and trace.machine.ends:  # the recovery phase has no digests
+        return True
     is_same_run = tuple(run.actions[: len(trace.actions)]) == trace.actions
     return not is_same_run or first_drifted_step(trace) is not None
 
@@ -72,13 +71,9 @@ def _has_lost_event(trace: Trace, skipped: tuple[int, ...]) -> bool:
 def _is_code_unchanged(machine: Any, trace: Trace) -> bool:
     """Return whether the trace has the digest of each file that its steps and its check run."""
     assert trace.machine is not None
-    if not are_extensions_unchanged(trace):
-        return False
-    if not (trace.is_own_check or trace.machine.calls):
-        return True
-    saved = {content for _, content in needed_extensions(trace.made_by)}
-    files = find_imported_files([machine.__module__])
-    return all(Extension.of(str(file)).content in saved for file in files)
+    if trace.is_own_check or trace.machine.calls:
+        return is_users_code_unchanged(trace, machine.__module__)
+    return is_users_code_unchanged(trace)
 
 
 def _may_be_accepted(machine: Any, trace: Trace) -> bool:
