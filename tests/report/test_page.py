@@ -90,7 +90,7 @@ def test_page_warns_if_the_trace_cannot_be_replayed(trace: Trace) -> None:
 
     stale = evolve(trace, actions=(Apply(1), *trace.actions), digests=())
     assert "skips 1 step, first step 1" in build_page_data(stale)["warning"]
-    warning = build_page_data(evolve(stale, actions=stale.actions[:-1]))["warning"]
+    warning = build_page_data(evolve(stale, actions=stale.actions[:1]))["warning"]
     assert warning.startswith("Step 1 is not enabled in the current model: ")
 
 
