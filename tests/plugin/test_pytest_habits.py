@@ -160,9 +160,13 @@ def test_replay_prints_a_command_that_runs_the_test(records, tmp_path, wavetank)
     assert wavetank("show", path, "--with", "test_habits.py", "-o", "page.html").returncode == 0
 
 
-def test_a_trace_follows_a_later_xfail_mark(records, tmp_path):
-    source = HABITS.replace("= Bad.TestCase", "= pytest.mark.xfail(Bad.TestCase)")
-    run_tests(tmp_path, source, "traces").assert_outcomes(failed=2, xfailed=1, skipped=7)
+@pytest.mark.parametrize(
+    ("condition", "xfailed"), [("", 1), ("'sys.maxsize > 0'", 1), ("'not sys'", 0), ("'1 +'", 0)]
+)
+def test_a_trace_follows_a_later_xfail_mark(records, tmp_path, condition, xfailed):
+    source = HABITS.replace("= Bad.TestCase", f"= pytest.mark.xfail({condition})(Bad.TestCase)")
+    result = run_tests(tmp_path, source, "traces")
+    result.assert_outcomes(failed=3 - xfailed, xfailed=xfailed, skipped=7)
 
 
 def test_notes_and_labelled_draws_are_shown(failed):

@@ -6,10 +6,12 @@ the result of a replay would say nothing about the test.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from inspect import signature
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from _pytest.skipping import evaluate_xfail_marks
 
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
@@ -64,9 +66,9 @@ def with_origin(item: pytest.Item, trace: Trace) -> Trace:
 
 
 def expects_failure(item: pytest.Item) -> bool:
-    """Return whether a test has ``expectedFailure``, or ``xfail`` without a false condition."""
-    for mark in item.iter_markers("xfail"):
-        if any(mark.args or [mark.kwargs.get("condition", True)]):
+    """Return whether a test has ``expectedFailure``, or an ``xfail`` mark that pytest applies."""
+    with suppress(pytest.fail.Exception):  # pytest reports an invalid condition at setup
+        if not item.config.getoption("runxfail", True) and evaluate_xfail_marks(item):
             return True
     owners = getattr(item, "cls", None), getattr(item, "function", None)
     return any(getattr(each, "__unittest_expecting_failure__", False) for each in owners)
