@@ -18,7 +18,8 @@ from typing import Any, TypeAlias
 
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.statements import (
-    MessageWithFacts,
+    MessageFacts,
+    facts_of,
 )
 from wavetank.invariants.step_diff import StepDiff
 from wavetank.invariants.triggers import is_excused
@@ -56,7 +57,7 @@ reads exactly one, their names if it reads several, and the indexes of its obser
 def unexcused_evidence(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
     """Return the evidence that no trigger excuses, as plain strings or statements."""
     return [
-        (inv, message if isinstance(message, MessageWithFacts) else str(message))
+        (inv, str(message) if facts_of(message) == MessageFacts() else message)
         for inv, message in said
         if inv.unless is None or not is_excused(message, ghosts[inv.unless.name])
     ]

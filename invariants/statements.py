@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from enum import Enum, auto
 from typing import Any, NamedTuple
 
+from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.denial import AdmissionDenial, DenialReason
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.services.outcome import LOST, Called, Requested
@@ -110,6 +111,17 @@ class Overdue(NamedTuple):
         """Return the message that says so, with this as its details."""
         text = f"false for {self.seconds} s, and the limit is {self.limit} s"
         return attach_facts(text, details=self)
+
+
+class Stuck(NamedTuple):
+    """The ``name``, as kind and key, of a workload or pod that makes no progress."""
+
+    name: str
+
+
+def stuck(obj: Any, message: str) -> str:
+    """Return the message of a liveness invariant, with the object that a report should explain."""
+    return attach_facts(message, details=Stuck(f"{obj.kind} {key_of(obj)}"))
 
 
 def with_facts_of_error(message: str, error: BaseException) -> str:

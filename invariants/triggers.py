@@ -30,6 +30,7 @@ from collections.abc import Callable, Container, Hashable, Iterable
 from typing import Any, TypeAlias
 
 from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.statements import MessageWithFacts, facts_of
 from wavetank.invariants.topics import NO_FILTER, Only, build_exact_filter
 from wavetank.invariants.validation import describe_function
 
@@ -40,7 +41,7 @@ ExcusedSubjects: TypeAlias = bool | frozenset[Hashable]
 """The value of a trigger: True for the whole run, or the subjects for which it has fired."""
 
 
-class SubjectEvidence(str):
+class SubjectEvidence(MessageWithFacts):
     """An evidence message with the ``subject`` that it concerns."""
 
     subject: Hashable
@@ -50,6 +51,7 @@ def with_subject(subject: Hashable, message: str) -> str:
     """Return the message, marked so that only a trigger for this subject excuses it."""
     evidence = SubjectEvidence(message)
     evidence.subject = subject
+    evidence.facts = facts_of(message)
     return evidence
 
 

@@ -21,6 +21,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import (
     attach_facts,
     describe_failed_request,
+    stuck,
 )
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import Job
@@ -53,11 +54,11 @@ def workload_pods_are_created_and_scheduled(plane: ControlPlane) -> Iterator[str
         yield from describe_missing_pods(plane, owner)
     for job in plane.objects(Job.kind):
         if not (job.status.active or job.status.succeeded or job.status.failed):
-            yield f"Job {key_of(job)} has no pods"
+            yield stuck(job, f"Job {key_of(job)} has no pods")
     for pod in plane.objects(Pod.kind):
         pod_owner = controller_of(pod)
         if pod.status.phase == "Pending" and (pod_owner is None or pod_owner.kind == Job.kind):
-            yield f"Pod {key_of(pod)} does not start"
+            yield stuck(pod, f"Pod {key_of(pod)} does not start")
             yield from explain_missing_pods(plane, (pod,))
 
 
@@ -151,7 +152,9 @@ def liveness_probe_restarts_hung_container(plane: ControlPlane) -> Iterator[str]
             declared = declared_fields(plane.config.behaviours, pod, each)
             hangs = declared.get("hangs_after") is not None
             if hangs and restarts.get(each.name) == 0:
-                yield f"container {each.name} of pod {key_of(pod)} hangs and is not restarted"
+                yield stuck(
+                    pod, f"container {each.name} of pod {key_of(pod)} hangs and is not restarted"
+                )
 
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
@@ -235,7 +238,9 @@ def deletion_is_not_stuck_on_finalizer(plane: ControlPlane) -> Iterator[str]:
         obj = stored.value
         if is_deleting(obj) and obj.metadata.finalizers:
             held_by = " and ".join(obj.metadata.finalizers)
-            yield f"{obj.kind} {key_of(obj)} is stuck in Terminating, blocked by {held_by}"
+            yield stuck(
+                obj, f"{obj.kind} {key_of(obj)} is stuck in Terminating, blocked by {held_by}"
+            )
 
 
 @eventually("operations", source="Kubernetes documentation: DaemonSet", within=ROUNDS_PER_MINUTE)

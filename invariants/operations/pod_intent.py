@@ -17,6 +17,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import (
     FailureReason,
     attach_facts,
+    stuck,
 )
 from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import Job
@@ -46,7 +47,7 @@ def job_eventually_completes(plane: ControlPlane) -> Iterator[str]:
         if failure := reasons.get("Failed") or reasons.get("FailureTarget"):
             yield attach_facts(f"Job {key_of(job)} fails: {failure}", names=[failure])
         else:
-            yield f"Job {key_of(job)} does not complete"
+            yield stuck(job, f"Job {key_of(job)} does not complete")
         pods = [pod for pod in plane.objects(Pod.kind) if _belongs_to_job(pod)]
         yield from _explain_unfinished_pod(pods[0]) if pods else ()
 

@@ -39,6 +39,7 @@ from wavetank.invariants.kube.oracle.state import (
     runs_controllers,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
@@ -158,16 +159,20 @@ def daemonset_converges_to_one_pod_per_node(
                 continue  # a node that registers again triggers no sync if it has a pod
             if not min_pods <= len(node_pods) <= max_pods:
                 count = format_count(len(node_pods), "pod")
-                yield f"DaemonSet {key_of(owner)} has {count} for node {name}; expected {max_pods}"
+                yield stuck(
+                    owner,
+                    f"DaemonSet {key_of(owner)} has {count} for node {name}; expected {max_pods}",
+                )
             for pod in node_pods:
                 if (
                     must_update
                     and pod not in edited
                     and [c.image for c in pod.spec.containers] != images
                 ):
-                    yield (
+                    yield stuck(
+                        pod,
                         f"pod {key_of(pod)} has not been updated to the current template of "
-                        f"DaemonSet {key_of(owner)}"
+                        f"DaemonSet {key_of(owner)}",
                     )
 
 

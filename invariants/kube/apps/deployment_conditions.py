@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     owned_replica_sets,
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.statements import stuck
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
@@ -75,7 +76,8 @@ def deployment_completes_or_reports_deadline_exceeded(
         if is_stuck_scaling(deployment, replica_sets):  # anomaly B20
             continue
         if condition.reason not in (DEADLINE_EXCEEDED, COMPLETE):
-            yield (
+            yield stuck(
+                deployment,
                 f"the rollout of Deployment {key_of(deployment)} is stuck, but its Progressing "
-                f"condition has reason {condition.reason}; expected {DEADLINE_EXCEEDED}"
+                f"condition has reason {condition.reason}; expected {DEADLINE_EXCEEDED}",
             )

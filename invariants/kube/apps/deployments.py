@@ -32,6 +32,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
@@ -83,16 +84,20 @@ def deployment_rollout_completes(
             continue
         count = sum(rs.spec.replicas for rs in new_sets)
         if not new_sets:
-            yield f"Deployment {key_of(deployment)} has no ReplicaSet for its current pod template"
+            yield stuck(
+                deployment,
+                f"Deployment {key_of(deployment)} has no ReplicaSet for its current pod template",
+            )
         elif count != deployment.spec.replicas:
-            yield (
+            yield stuck(
+                deployment,
                 f"the new ReplicaSet of Deployment {key_of(deployment)} has "
-                f"spec.replicas={count}; expected {deployment.spec.replicas}"
+                f"spec.replicas={count}; expected {deployment.spec.replicas}",
             )
         for rs in owned:
             if rs not in new_sets and rs.spec.replicas:
                 replicas = format_count(rs.spec.replicas, "replica")
-                yield f"old ReplicaSet {key_of(rs)} still has {replicas}; expected 0"
+                yield stuck(rs, f"old ReplicaSet {key_of(rs)} still has {replicas}; expected 0")
 
 
 def _has_unhealthy_pod(plane: ControlPlane, replica_sets: list[ReplicaSet]) -> bool:
@@ -166,9 +171,13 @@ def deployment_rollout_resumes_after_scaling(plane: ControlPlane) -> Iterator[st
             if rs.spec.replicas and not has_current_template(rs, deployment):
                 yield with_subject(
                     key_of(deployment),
-                    f"the rollout of Deployment {key_of(deployment)} has stopped: its old "
-                    f"ReplicaSet {key_of(rs)} keeps {format_count(rs.spec.replicas, 'replica')}, "
-                    "and a desired-replicas annotation is never updated",
+                    stuck(
+                        deployment,
+                        f"the rollout of Deployment {key_of(deployment)} has stopped: its old "
+                        f"ReplicaSet {key_of(rs)} keeps "
+                        f"{format_count(rs.spec.replicas, 'replica')}, "
+                        "and a desired-replicas annotation is never updated",
+                    ),
                 )
 
 

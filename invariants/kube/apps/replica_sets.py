@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import has_real_components, runs_controllers
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, key_of
@@ -63,8 +64,11 @@ def describe_unconverged_replica_sets(
         if len(owned) > rs.spec.replicas or (len(owned) < rs.spec.replicas and may_grow):
             yield with_subject(
                 rs.metadata.uid,
-                f"ReplicaSet {key_of(rs)} has {format_count(len(owned), 'active pod')}, but "
-                f"spec.replicas={rs.spec.replicas}",
+                stuck(
+                    rs,
+                    f"ReplicaSet {key_of(rs)} has {format_count(len(owned), 'active pod')}, but "
+                    f"spec.replicas={rs.spec.replicas}",
+                ),
             )
 
 

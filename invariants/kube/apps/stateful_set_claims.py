@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     parse_ordinal,
 )
 from wavetank.invariants.kube.oracle.volumes import claim_keys
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -82,7 +83,10 @@ def statefulset_eventually_creates_claims(
         for ordinal in (each for each in desired_ordinals(owner) if each in pods):
             for key in claim_keys_for(owner, ordinal):
                 if key in claim_keys(pods[ordinal]) and key not in stored:
-                    yield f"claim {key} of pod {key_of(pods[ordinal])} has never been created"
+                    yield stuck(
+                        pods[ordinal],
+                        f"claim {key} of pod {key_of(pods[ordinal])} has never been created",
+                    )
 
 
 @transition(

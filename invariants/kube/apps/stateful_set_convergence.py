@@ -52,6 +52,7 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     parse_ordinal,
 )
 from wavetank.invariants.kube.oracle.volumes import claim_keys, has_volume_binder
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -196,16 +197,20 @@ def _find_convergence_errors(plane: ControlPlane, owner: StatefulSet) -> Iterato
     for ordinal in desired:
         pod = pods.get(ordinal)
         if pod is None:
-            yield f"StatefulSet {key_of(owner)} is missing pod {owner.metadata.name}-{ordinal}"
+            yield stuck(
+                owner, f"StatefulSet {key_of(owner)} is missing pod {owner.metadata.name}-{ordinal}"
+            )
         elif ordinal in ordinals_to_update(owner) and not _has_update_revision(pod, owner):
-            yield (
+            yield stuck(
+                pod,
                 f"pod {key_of(pod)} has not been updated to the current template of StatefulSet "
-                f"{key_of(owner)}"
+                f"{key_of(owner)}",
             )
     for ordinal in sorted(pods.keys() - set(desired)):
-        yield (
+        yield stuck(
+            pods[ordinal],
             f"surplus pod {key_of(pods[ordinal])} still exists, although its StatefulSet has "
-            f"spec.replicas={owner.spec.replicas}"
+            f"spec.replicas={owner.spec.replicas}",
         )
     counts = (
         expected_status_counts(owner, list(pods.values()), plane.clock)
@@ -217,9 +222,10 @@ def _find_convergence_errors(plane: ControlPlane, owner: StatefulSet) -> Iterato
         counts.pop("available_replicas", None)
     for name, count in counts.items():
         if (reported := getattr(owner.status, name)) != count:
-            yield (
+            yield stuck(
+                owner,
                 f"StatefulSet {key_of(owner)} reports status.{json_field_name(name)}={reported}, "
-                f"but the stored objects imply {count}"
+                f"but the stored objects imply {count}",
             )
 
 
@@ -436,8 +442,11 @@ def statefulset_updates_all_ordinals_from_partition(
             if ordinal >= update.partition and not _has_update_revision(pod, owner):
                 yield with_subject(
                     key_of(owner),
-                    f"pod {key_of(pod)} has not been updated, although its ordinal {ordinal} is at "
-                    f"or above partition={update.partition}",
+                    stuck(
+                        pod,
+                        f"pod {key_of(pod)} has not been updated, although its ordinal {ordinal} "
+                        f"is at or above partition={update.partition}",
+                    ),
                 )
 
 

@@ -24,6 +24,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
     process_clock,
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import CronJob, Job
@@ -90,9 +91,10 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
         elapsed = plane.clock - last
         # Allow two intervals, and a margin of 20 s for the sync.
         if elapsed > 2 * interval + 20:
-            yield (
+            yield stuck(
+                cron,
                 f"CronJob {key_of(cron)} is scheduled every {interval} s, but has not started a "
-                f"Job for {elapsed} s"
+                f"Job for {elapsed} s",
             )
 
 
@@ -132,9 +134,10 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         for type in ("Complete", "Failed") if syncs_soon else ():
             ended = sum(find_true_condition(job.status, type) is not None for job in jobs)
             if ended > history_limit_of(cron, type) + 1:  # the next sync may still be pending
-                yield (
+                yield stuck(
+                    cron,
                     f"CronJob {key_of(cron)} keeps {ended} {type} Jobs, exceeding its history "
-                    f"limit of {history_limit_of(cron, type)}"
+                    f"limit of {history_limit_of(cron, type)}",
                 )
         deadline = spec.starting_deadline_seconds
         if _is_blocked(plane, cron) or (deadline is not None and deadline < MAX_START_DELAY):
@@ -153,9 +156,10 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         if (existing and existing.metadata.name in lost) or any(t and t > due for t in times):
             continue  # it has started, or a later one in its place, but the status does not say so
         if not is_name_taken and not _may_skip_missed_schedule(cron, since, due):
-            yield (
+            yield stuck(
+                cron,
                 f"CronJob {key_of(cron)} has not started a Job for the scheduled time "
-                f"{format_time(due)}"
+                f"{format_time(due)}",
             )
 
 

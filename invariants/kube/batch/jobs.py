@@ -34,6 +34,7 @@ from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.oracle.volumes import is_claim_unavailable
+from wavetank.invariants.statements import stuck
 from wavetank.model.api.batch import Job
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -133,7 +134,10 @@ def job_finishes_when_containers_succeed(
         elif _can_complete(plane, job) and all(
             pod.spec.node_name and not is_claim_unavailable(plane, pod) for pod in owned
         ):
-            yield f"Job {key_of(job)} has not completed, although its containers exit successfully"
+            yield stuck(
+                job,
+                f"Job {key_of(job)} has not completed, although its containers exit successfully",
+            )
 
 
 @eventually(

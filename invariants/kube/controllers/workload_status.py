@@ -30,6 +30,7 @@ from wavetank.invariants.kube.oracle.revisions import revision_matches_template
 from wavetank.invariants.kube.oracle.rollouts import has_current_template
 from wavetank.invariants.kube.oracle.stale_reads import delivered_dependents
 from wavetank.invariants.kube.oracle.state import is_status_write
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
@@ -91,9 +92,10 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
                 if not count <= reported <= max_counts[name] and not _lacks_revision(
                     plane, owner, dependents
                 ):
-                    yield (
+                    yield stuck(
+                        owner,
                         f"{owner.kind} {key_of(owner)} reports status.{json_field_name(name)}="
-                        f"{reported}, but the stored objects imply {count}"
+                        f"{reported}, but the stored objects imply {count}",
                     )
 
 

@@ -30,6 +30,7 @@ from wavetank.invariants.kube.oracle.state import (
     machines,
     was_fault_injected,
 )
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
@@ -171,8 +172,10 @@ def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
         if plane.clock <= meta.deletion_timestamp + SECONDS_PER_ROUND:
             continue
         if not meta.finalizers:
-            yield f"pod {key_of(pod)} is still Terminating after its grace period"
+            yield stuck(pod, f"pod {key_of(pod)} is still Terminating after its grace period")
         elif is_static_pod(machine, key_of(pod)):
             continue  # a limit of the model: its kubelet takes this pod for a mirror pod
         elif not is_terminal(pod) and MIRROR_ANNOTATION not in meta.annotations:
-            yield f"deleted pod {key_of(pod)} is still {pod.status.phase} after its grace period"
+            yield stuck(
+                pod, f"deleted pod {key_of(pod)} is still {pod.status.phase} after its grace period"
+            )

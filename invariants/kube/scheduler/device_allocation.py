@@ -26,6 +26,7 @@ from wavetank.invariants.kube.oracle.public_facts import delivered_objects
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes, is_scheduler, is_scheduler_up
 from wavetank.invariants.kube.oracle.state import ApiEvents
 from wavetank.invariants.kube.scheduler.placement import pods_created_with_node_name
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -348,7 +349,8 @@ def pod_with_free_devices_is_eventually_bound(plane: ControlPlane) -> Iterator[s
             fitting = feasible_nodes(plane, evolve(pod, spec=spec))
             nodes = (each for each in plane.objects(Node.kind) if each.metadata.name in fitting)
             if node := next((e for e in nodes if devices.has_devices_for(plane, pod, e)), None):
-                yield (
+                yield stuck(
+                    pod,
                     f"pod {key_of(pod)} is still Pending, although it fits on node "
-                    f"{node.metadata.name}, which has devices for its claims"
+                    f"{node.metadata.name}, which has devices for its claims",
                 )

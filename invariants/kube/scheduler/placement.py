@@ -68,6 +68,7 @@ from wavetank.invariants.kube.oracle.volumes import (
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.kinds import store_key
@@ -97,9 +98,10 @@ def scheduler_eventually_binds_pod_that_fits(plane: ControlPlane) -> Iterator[st
             continue
         fitting = feasible_nodes(plane, pod)
         if fitting and not is_new_cron_pod(plane, pod):
-            yield (
+            yield stuck(
+                pod,
                 f"pod {key_of(pod)} is still Pending, although it fits on these nodes: "
-                f"{', '.join(fitting)}"
+                f"{', '.join(fitting)}",
             )
 
 
@@ -385,7 +387,7 @@ def pod_stays_pending_only_if_infeasible(plane: ControlPlane) -> Iterator[str]:
             record_built_in_answer(problem, solution or refutation)
         if solution is not None and not is_new_cron_pod(plane, pod):
             (_, node), *_ = solution.assignment
-            yield f"pod {key_of(pod)} is still Pending, although it fits on node {node}"
+            yield stuck(pod, f"pod {key_of(pod)} is still Pending, although it fits on node {node}")
 
 
 @eventually(

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.scheduler.placement import find_placement_conflict
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
@@ -74,6 +75,9 @@ def topology_spread_leaves_no_pod_pending(plane: ControlPlane) -> Iterator[str]:
         }:
             yield with_subject(
                 pod.metadata.uid,
-                f"pod {key_of(pod)} is still Pending: every node violates one of its topology "
-                "spread constraints",
+                stuck(
+                    pod,
+                    f"pod {key_of(pod)} is still Pending: every node violates one of its topology "
+                    "spread constraints",
+                ),
             )

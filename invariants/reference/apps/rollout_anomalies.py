@@ -38,6 +38,7 @@ from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -264,7 +265,10 @@ def deployment_that_fits_can_roll_out(plane: ControlPlane) -> Iterator[str]:
         if waiting and len(pods) > each.spec.replicas:
             yield with_subject(
                 key_of(waiting[0]),
-                f"the rollout of Deployment {key_of(each)} is stuck: surge pod "
-                f"{key_of(waiting[0])} cannot be scheduled, and no old pod may be deleted until "
-                "it is ready",
+                stuck(
+                    each,
+                    f"the rollout of Deployment {key_of(each)} is stuck: surge pod "
+                    f"{key_of(waiting[0])} cannot be scheduled, and no old pod may be deleted "
+                    "until it is ready",
+                ),
             )

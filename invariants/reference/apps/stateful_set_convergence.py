@@ -19,6 +19,7 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import claim_keys
+from wavetank.invariants.statements import stuck
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -112,5 +113,9 @@ def statefulset_pvcs_eventually_exist(plane: ControlPlane, gone: frozenset[str])
                 if not exists and key not in configured | gone and not is_deleting(pod):
                     yield with_subject(
                         pod.metadata.uid,
-                        f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} does not",
+                        stuck(
+                            pod,
+                            f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} "
+                            "does not",
+                        ),
                     )

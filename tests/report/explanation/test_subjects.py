@@ -28,11 +28,13 @@ from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace_file import dump_trace, read_trace, save_trace
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.statements import copy_facts
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.users import Drain
 from wavetank.plugin.simulations import traces_of_failure
 from wavetank.report.explanation.causes import CauseKind
-from wavetank.report.explanation.failures import explain_trace
+from wavetank.report.explanation.failures import explain_no_convergence, explain_trace
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.rejections import explain_rejected_call
 from wavetank.report.page_data import build_page_data
@@ -287,6 +289,13 @@ def test_built_in_convergence_invariant_gets_the_cause_of_its_workload(tank_simu
     trace = explain_trace(build_trace(alone, None, "test", None))
     assert "Deployment gate (1 replica) has 0 pods" in cause(trace)
     assert "the webhook intercepts its own pods (app.yaml:" in cause(trace)
+
+    (finding,) = alone.findings
+    assert yaml.safe_load(yaml.safe_dump(finding.evidence)) == list(finding.evidence)
+    explanation = explain_no_convergence(alone)
+    reworded = tuple(copy_facts("other words", each) for each in finding.evidence)
+    alone.findings = (Finding(invariant, reworded),)
+    assert explanation is not None and explain_no_convergence(alone) == explanation
 
 
 @pytest.mark.slow

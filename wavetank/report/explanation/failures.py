@@ -34,9 +34,10 @@ from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count, join_first
+from wavetank.invariants.statements import Stuck, facts_of
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import origin_of
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
@@ -88,7 +89,6 @@ from wavetank.report.explanation.workloads import (
     is_pod_ready,
     pods_of_workload,
 )
-from wavetank.report.relevance import EvidenceMatcher
 
 MAX_SUBJECTS = 50
 
@@ -333,8 +333,9 @@ def explain_no_convergence(run: Run[Any]) -> Explanation | None:
     finding = run.findings[0]
     if finding.invariant.kind is not Kind.EVENTUALLY or not isinstance(plane, ControlPlane):
         return None
-    evidence = EvidenceMatcher(finding.evidence)
-    names = _workloads(plane, lambda obj: evidence.names(key_of(obj)))
+    facts = [facts_of(each) for each in finding.evidence]
+    subjects = {e.details.name if isinstance(e.details, Stuck) else e.about for e in facts}
+    names = _workloads(plane, lambda obj: kind_and_key_of(obj) in subjects)
     # The model's own configurations have no manifest that a cause could point at.
     given = {kind_and_key_of(each) for each in plane.config.objects if origin_of(each, "")}
     if not (names := [each for each in names if each in given]):
