@@ -76,6 +76,10 @@ SECTIONS = {
         "Watch": Row("etcd.running_server(member).watches[client, watch_id]"),
         "EtcdClientState": Row("etcd.clients[client]"),
         "InFlightCall": Row("etcd.clients[client].calls[call_id]"),
+        "Range": Row("returned.request.request"),
+        "Put": Row("returned.request.request"),
+        "RangeReply": Row("returned.result"),
+        "PutReply": Row("returned.result"),
         "WatchSubscription": Row("etcd.clients[client].watches[watch_id]"),
     },
     "API server": {
@@ -112,7 +116,10 @@ Kubernetes objects.
 
 ## From a machine's state
 
-The path to each class begins with `group`, `etcd` or `plane`. A function with `@always("raft")` \
+The path to a request or reply of etcd begins with `returned`, a `Returned` \
+[observation](../invariants.md#observations). Test its class with `isinstance`.
+
+Every other path begins with `group`, `etcd` or `plane`. A function with `@always("raft")` \
 receives `group`, one with `@always("etcd")` receives `etcd`, and one with `@always("kube")` \
 receives `plane`. A machine reaches them like this:
 """

@@ -21,7 +21,7 @@ from wavetank.model.etcd.leases import Lease
 from wavetank.model.etcd.member_requests import Peer
 from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.etcd.requests import KeyValue, Put, PutReply, Range, RangeReply
 from wavetank.model.etcd.server import Server
 from wavetank.model.etcd.watch import Watch
 from wavetank.model.network.messages import Network
@@ -67,7 +67,11 @@ __all__ = [
     "PersistentState",
     "Progress",
     "ProgressState",
+    "Put",
+    "PutReply",
     "RaftGroup",
+    "Range",
+    "RangeReply",
     "Role",
     "Server",
     "Snapshot",

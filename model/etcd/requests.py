@@ -88,7 +88,7 @@ class OfKeyRange:
 
 @frozen(cache_hash=True)
 class Range(OfKeyRange):
-    """Request to read keys.
+    """Request to read ``key``, or the keys from there to ``range_end`` if that is set.
 
     - ``serializable``: the read may be served from the local store, even if that is stale.
     - ``revision``: the revision to read at; 0 for the current one.

@@ -17,10 +17,12 @@ from wavetank import (
     EtcdConfig,
     FullConfig,
     RaftConfig,
+    Returned,
     model_named,
     stateful,
     states,
 )
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.search.walks.random_walk import generate_episodes
@@ -63,13 +65,21 @@ def values_at(path, names):
         "client": etcd.clients if etcd else (),
         "call_id": [call for each in clients for call in each.calls],
         "watch_id": [watch for each in clients for watch in each.watches],
+        "returned": names["responses"],
         "process": plane.processes if plane else (),
     }
-    used = [name for name in choices if re.search(rf"[(\[ ]{name}[)\],]", path)]
+    used = [name for name in choices if re.search(rf"[(\[ ]{name}[)\],]|^{name}\.", path)]
     for values in product(*(choices[name] for name in used)):
         # This machine lacks the root, or this state lacks the item.
         with suppress(NameError, LookupError, AssertionError, AttributeError):
             yield eval(path, names | dict(zip(used, values, strict=True)))
+
+
+def responses_in(run):
+    again = Run(run.model, run.config, run.checker)
+    for action in run.actions:
+        again.step(action)
+        yield from (each for each in again.observed if isinstance(each, Returned))
 
 
 def test_every_exported_class_has_a_section(tool):
@@ -91,6 +101,8 @@ def test_every_path_leads_to_its_class(tool):
         runs = generate_episodes(model, config, Checker.of(model, ()), Random(1))
         for run in islice(runs, 5 if model is FULL else 60):
             names = roots(tool, machine, run.state)
+            is_wanted = model is ETCD and any("returned" in each for each in unreached.values())
+            names["responses"] = list(responses_in(run)) if is_wanted else []
             unreached = {
                 name: path
                 for name, path in unreached.items()
