@@ -38,7 +38,6 @@ from collections.abc import Callable, Hashable
 from enum import Enum
 from functools import cache
 from inspect import isgeneratorfunction, unwrap
-from pathlib import Path
 from typing import Any, TypeVar
 
 from attrs import evolve, field, frozen
@@ -355,11 +354,10 @@ def is_user_declared(invariant: Invariant) -> bool:
 
 
 def _is_same_function(left: Callable[..., Any], right: Callable[..., Any]) -> bool:
-    """Return whether both are the same function of a file that has been imported again."""
-    first, second = left.__code__, right.__code__
+    """Return whether both are the same function of one module, which may have been re-imported."""
     if left.__module__ != right.__module__:
-        is_same_file = Path(first.co_filename).resolve() == Path(second.co_filename).resolve()
-        return is_same_file and left.__module__.startswith(_BUILTIN_PACKAGE_PREFIX)
+        return False
+    first, second = left.__code__, right.__code__
     return first.co_filename != second.co_filename or (
         first.co_firstlineno == second.co_firstlineno
     )

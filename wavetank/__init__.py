@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from wavetank.compat import imports as _compat
+from wavetank.core.support import added_invariants as _added_invariants
 from wavetank.version import __version__ as __version__
 
 # isort: off
@@ -481,4 +482,5 @@ _HERE = Path(__file__).parent
 if not (_HERE / "model").is_dir():  # a clone on a file system without symbolic links
     __path__.append(str(_HERE.parent))
 
+_added_invariants.install()
 _compat.install(sys.modules[__name__])

@@ -52,7 +52,8 @@ def test_names_are_imported_on_first_use():
     ).splitlines()
     assert before.replace("wavetank.", "").split() == [
         *("compat", "compat.imports", "compat.members"),
-        *("core", "core.support", "core.support.deprecation", "version"),
+        *("core", "core.support", "core.support.added_invariants", "core.support.deprecation"),
+        "version",
     ]
     assert "wavetank.model.api.pod" in after
     assert "wavetank.model.cluster" not in after

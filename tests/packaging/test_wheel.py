@@ -132,13 +132,14 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
     assert "LOADED: []" in done.stdout, done.stdout
     modules = (
         *("compat", "compat.imports", "compat.members"),
-        *("core", "core.support", "core.support.context_variables", "core.support.deprecation"),
+        *("core", "core.support", "core.support.added_invariants"),
+        *("core.support.context_variables", "core.support.deprecation"),
         *("core.support.errors", "core.support.failure_listener", "core.support.fix_limit"),
         *("core.support.interrupts", "core.support.jobs", "core.support.log_commands"),
         *("core.support.model_checks", "core.support.safe_text", "core.support.secret_annotations"),
         *("core.support.secret_texts", "core.support.status_line"),
         *("plugin", "plugin.interrupts", "plugin.patch_file", "plugin.plugin", "plugin.progress"),
-        *("plugin.safe_reports", "plugin.settings", "plugin.trace_files"),
+        *("plugin.safe_reports", "plugin.settings", "plugin.trace_files", "plugin.trace_origins"),
         *("report", "report.patch_file", "search", "search.hunts", "version"),
     )
     ours = ["wavetank", *(f"wavetank.{each}" for each in modules)]

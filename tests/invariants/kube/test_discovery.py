@@ -13,7 +13,7 @@ from tests.support.paths import ROOT
 from wavetank.cli import main
 from wavetank.core.models import all_models, invariant_modules_of
 from wavetank.core.registration import CUSTOM_CONTROLLER_INVARIANTS
-from wavetank.core.support.discovery import added_files
+from wavetank.core.support.added_invariants import added_files
 from wavetank.stateful import KubeMachine
 
 pytestmark = pytest.mark.slow
@@ -47,7 +47,7 @@ def call_with_new_file(tmp_path, file, text, function):
     The file is in a temporary folder that extends the package's path.
     """
     extension = tmp_path / "extension"
-    (extension / file).parent.mkdir(parents=True)
+    (extension / file).parent.mkdir(parents=True, exist_ok=True)
     (extension / file).write_text(text)
 
     def run() -> int:
@@ -136,6 +136,51 @@ def test_a_new_file_can_import_its_neighbours(tmp_path):
     text = f"from . import evidence{ASSERTING}"
     done = call_with_new_file(tmp_path, "raft/mine.py", text, lambda: main(RAFT_HUNT))
     assert done.returncode == 1, done.stderr
+
+
+SHARED = """
+from wavetank import always, ghost
+
+
+@ghost("raft", start=lambda group: 0)
+def steps(count, before, action, after):
+    return count + 1
+
+
+@always("raft", ghosts=(steps,))
+def steps_are_counted(group, count):
+    assert count >= 0
+
+
+def require_no_leader(group):
+    assert not group.leaders(), "a leader"
+"""
+USES_SHARED = """
+from wavetank import always
+
+
+@always("raft", ghosts=(shared.steps,))
+def nobody_leads(group, count):
+    assert count >= 0
+    shared.require_no_leader(group)
+"""
+
+
+@pytest.mark.parametrize(
+    ("file", "statement"),
+    [
+        ("earlier.py", "from . import shared"),
+        ("earlier.py", "import shared"),
+        ("then.py", "import shared"),
+        ("new/__init__.py", "import wavetank.invariants.shared as shared"),
+    ],
+)
+def test_new_files_can_import_each_other(tmp_path, file, statement):
+    (tmp_path / "extension").mkdir()
+    (tmp_path / "extension/shared.py").write_text(SHARED)
+    done = call_with_new_file(tmp_path, file, statement + USES_SHARED, lambda: main(RAFT_HUNT))
+    assert done.returncode == 1, done.stderr
+    assert "a leader" in done.stdout
 
 
 @pytest.mark.parametrize("is_imported", [False, True])

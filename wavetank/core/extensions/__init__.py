@@ -44,9 +44,10 @@ from wavetank.core.models import (
 from wavetank.core.proofs.refinement import is_refinement, refinement_invariant, refinement_names
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.support.add_ons import LABORATORY, is_installed
+from wavetank.core.support.added_invariants import added_files
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.deprecation import FORMER_TOP_LEVEL
-from wavetank.core.support.discovery import added_files, import_definitions
+from wavetank.core.support.discovery import import_definitions
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.input_warnings import report_warning
 from wavetank.invariants.invariant import (
@@ -147,7 +148,15 @@ def load_extensions(names: Iterable[str] = ()) -> None:
 
 
 def _load_added_files() -> None:
-    _load(relative_filename(str(path)) for path in added_files() if path not in _module_names)
+    for path in added_files():
+        load_added_file(path)
+
+
+def load_added_file(path: Path) -> ModuleType:
+    """Return the module of a file that was added to ``invariants/``, which is loaded once."""
+    if path not in _module_names:
+        _load([relative_filename(str(path))])
+    return sys.modules[_module_names[path]]
 
 
 def _load(names: Iterable[str]) -> None:
@@ -315,7 +324,7 @@ def _import_file(path: Path) -> None:
     if not sys.warnoptions and all(each[0] != "error" for each in warnings.filters):
         # Python shows deprecation warnings only in the main script, which this file stands in for.
         warnings.filterwarnings("default", category=DeprecationWarning, module=re.escape(name))
-    # A file in ``invariants/`` keeps its place in the package, for imports from and of it.
+    # A file in ``invariants/`` keeps its place in the package, for its relative imports.
     packaged_name = added_files().get(path.resolve(), name)
     spec = importlib.util.spec_from_file_location(packaged_name, path)
     assert spec is not None and spec.origin is not None
@@ -335,7 +344,6 @@ def _import_file(path: Path) -> None:
     finally:
         for folder in folders:
             del sys.path[max(n for n, each in enumerate(sys.path) if each == folder)]
-    sys.modules.setdefault(packaged_name, module)
 
 
 @keyword_aliases(layer="model")

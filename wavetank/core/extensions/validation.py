@@ -29,7 +29,7 @@ from wavetank.core.runs.step_failures import (
     hang_watchdog,
     running_step,
 )
-from wavetank.core.support.discovery import added_files
+from wavetank.core.support.added_invariants import added_files
 from wavetank.core.support.errors import (
     BadInput,
     did_you_mean,

@@ -1,20 +1,16 @@
-"""Discovery of invariants and checks by folder: a new file needs no registration.
-
-A file of ``invariants/`` is built in if ``built_in.txt`` lists it. Any other is a user's extension.
-"""
+"""Discovery of invariants and checks by folder: a new file needs no registration."""
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Iterable
 from functools import cache
-from glob import iglob
 from importlib import import_module
 from pathlib import Path
 
 from wavetank import invariants
 from wavetank.core.support.add_ons import LABORATORY, is_installed
+from wavetank.core.support.added_invariants import added_files
 from wavetank.invariants.invariant import Invariant, guarantee_module_name
 
 _BUILT_IN_PACKAGE_PREFIX = "wavetank.invariants."
@@ -34,21 +30,6 @@ def invariant_modules(name: str) -> tuple[str, ...]:
     mirrored = (each for each in checks if f"{guarantee_module_name(each)}.".startswith(f"{name}."))
     added = added_files().values()
     return tuple(each for each in (name, *modules_below(name), *mirrored) if each not in added)
-
-
-@cache
-def added_files() -> dict[Path, str]:
-    """Return the Python files that a user has added to ``invariants/``, with their module names."""
-    listing = Path(invariants.__file__).with_name("built_in.txt")
-    built_in = set(listing.read_text(encoding="utf-8").splitlines())
-    added = {}
-    for folder in invariants.__path__:
-        # Unlike Path.glob, this skips hidden files and follows links.
-        files = iglob("**/*.py", root_dir=folder, recursive=True)  # noqa: PTH207
-        for file in sorted({each.replace(os.sep, "/") for each in files} - built_in):
-            module = file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-            added[Path(folder, file).resolve()] = _BUILT_IN_PACKAGE_PREFIX + module
-    return added
 
 
 def modules_below(name: str) -> tuple[str, ...]:
