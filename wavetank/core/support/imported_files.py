@@ -1,0 +1,46 @@
+"""Finds the user's source files that some modules import."""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Iterable, Iterator
+from importlib.util import resolve_name
+from pathlib import Path
+from types import ModuleType
+
+
+def find_imported_files(names: Iterable[str]) -> list[Path]:
+    """Return the files of these loaded modules, and of their non-library imports."""
+    modules = sys.modules.copy()
+    pending = list(names)
+    packages = {name.partition(".")[0] for name in pending}
+    files: set[Path] = set()
+    while pending:
+        name = pending.pop()
+        package, file = name.partition(".")[0], Path(module_file(modules.get(name)))
+        is_library = package in sys.stdlib_module_names or "site-packages" in file.parts
+        if package == "wavetank" or (is_library and package not in packages):
+            continue
+        if file.suffix == ".py" and file.is_file() and file not in files:
+            files.add(file)
+            pending += _imported_names(modules[name], file)
+    return sorted(files)
+
+
+def module_file(module: object) -> str:
+    return getattr(module, "__dict__", {}).get("__file__") or ""
+
+
+def _imported_names(module: ModuleType, file: Path) -> Iterator[str]:
+    """Yield every name in the module's import statements that may be a module."""
+    for _, node in walk_ast([file]):
+        if isinstance(node, ast.Import):
+            yield from (each.name for each in node.names)
+        elif isinstance(node, ast.ImportFrom) and (module.__package__ or not node.level):
+            name = resolve_name("." * node.level + (node.module or ""), module.__package__)
+            yield from (name, *(f"{name}.{each.name}" for each in node.names))
+
+
+def walk_ast(files: list[Path]) -> Iterator[tuple[Path, ast.AST]]:
+    return ((file, node) for file in files for node in ast.walk(ast.parse(file.read_bytes())))
