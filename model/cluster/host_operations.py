@@ -13,7 +13,7 @@ from __future__ import annotations
 from functools import partial
 
 from wavetank.model.apiserver.api_server import ApiServer
-from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
+from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.etcd_endpoints import etcd_members
 from wavetank.model.cluster.etcdctl import allows_etcd_operation, spend_user_operation
@@ -27,6 +27,7 @@ from wavetank.model.cluster.host_outages import (
 )
 from wavetank.model.cluster.hosts import (
     all_hosts,
+    balanced_servers,
     has_outage,
     infrastructure_of,
     is_removed,
@@ -44,6 +45,7 @@ from wavetank.model.cluster.infrastructure import (
 )
 from wavetank.model.cluster.initial_state import add_standby_replicas, start_optional_controller
 from wavetank.model.cluster.rare_user_operations import SwitchOff, decommission_node
+from wavetank.model.cluster.servers import move_process
 from wavetank.model.cluster.users import within_operation_budget
 from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.evolve import evolve
@@ -174,6 +176,12 @@ class RemoveHost(HostOperation):
         if self.host not in plane.machines:
             return Transition(plane, stopped.observed)
         plane = start_optional_controller(plane, registry, POD_GARBAGE_COLLECTOR.name)
+        running = [
+            name for name in balanced_servers(plane) if plane.servers[name].cache is not None
+        ]
+        if running and plane.connections[KUBECTL] not in running:
+            # This stands for the retries of the cloud provider that deletes the Node.
+            plane = move_process(registry, plane, KUBECTL, running[0])
         # The removal has paid for the deletion of the Node.
         prepaid = evolve(plane, user_operations_left=plane.user_operations_left + 1)
         deleted = decommission_node(registry, prepaid, SwitchOff(self.host))
