@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.field_changes import (
 )
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Bind, Patch, Update, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
@@ -53,6 +54,8 @@ def generation_increments_on_spec_change(
         old, new = was.metadata.generation, now.metadata.generation
         if not old or _is_binding(event.request) or event.kind == "PriorityClass":  # it has no spec
             continue
+        if event.kind in KINDS and not KINDS[event.kind].has_generation:
+            continue  # it keeps the number with which a client has created it
         may_increment = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
         spec_changed = _spec_of(was) != _spec_of(now)
         if isinstance(now, CustomResource):
