@@ -8,6 +8,7 @@ request.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import reduce
 from typing import Any
 
 from attrs import frozen
@@ -23,7 +24,7 @@ from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.service import Service
+from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
@@ -34,26 +35,21 @@ from wavetank.model.semantic_types import Moment
 from wavetank.model.services.outcome import ANSWERED, Requested
 
 PodUidsByService = FrozenMap[str, frozenset[str]]
-"""The UIDs of all pods that each Service has ever selected, by Service key."""
+"""By Service key, the UIDs of the pods that it has selected, and the addresses listed for it."""
 
 
 def _add_selected_pods(
     members: PodUidsByService, services: Iterable[Service], pods: Sequence[Pod]
 ) -> PodUidsByService:
-    """Return ``members`` extended with the ``pods`` that these Services select.
-
-    The endpoints of a Service without a selector are the user's, and may name any pod.
-    """
+    """Return ``members`` extended with the ``pods`` that these Services select."""
     for service in services:
         selector = dict(service.spec.selector).items()
         uids = {
             pod.metadata.uid
             for pod in pods
-            if not selector
-            or (
-                pod.metadata.namespace == service.metadata.namespace
-                and selector <= dict(pod.metadata.labels).items()
-            )
+            if selector
+            and pod.metadata.namespace == service.metadata.namespace
+            and selector <= dict(pod.metadata.labels).items()
         }
         known = members.get(key_of(service), frozenset())
         if not uids <= known:
@@ -61,8 +57,19 @@ def _add_selected_pods(
     return members
 
 
+def _add_listed_addresses(members: PodUidsByService, listed: EndpointSlice) -> PodUidsByService:
+    """Return ``members`` extended with a slice's addresses, unless a selector has chosen them."""
+    labels = listed.metadata.labels
+    if labels.get("endpointslice.kubernetes.io/managed-by") == "endpointslice-controller.k8s.io":
+        return members
+    key = f"{listed.metadata.namespace}/{labels.get(SERVICE_NAME_LABEL)}"
+    addresses = {address for each in listed.endpoints for address in each.addresses}
+    return members.set(key, members.get(key, frozenset()) | addresses)
+
+
 def _initially_selected_pods(plane: ControlPlane) -> PodUidsByService:
-    return _add_selected_pods(FrozenMap(), plane.objects(Service.kind), plane.objects(Pod.kind))
+    members = _add_selected_pods(FrozenMap(), plane.objects(Service.kind), plane.objects(Pod.kind))
+    return reduce(_add_listed_addresses, plane.objects(EndpointSlice.kind), members)
 
 
 @ghost("network", start=_initially_selected_pods, sees=(ApiEvent,))
@@ -71,6 +78,8 @@ def pods_ever_selected(
 ) -> PodUidsByService:
     """The UIDs of all pods that each Service has ever selected, by Service key."""
     obj = seen.obj
+    if seen.verb != "deleted" and seen.kind == EndpointSlice.kind:
+        return _add_listed_addresses(members, obj)
     if seen.verb == "deleted" or seen.kind not in (Pod.kind, Service.kind):
         return members
     if seen.kind == Service.kind:
@@ -96,20 +105,48 @@ def service_routes_only_to_selected_pods(
     """A request to a Service reaches only a pod that the Service selects or has selected."""
     for request in observed:
         outcome = request.outcome
-        if outcome.uid and outcome.uid not in members.get(request.service, ()):
+        if outcome.uid and {outcome.uid, outcome.address}.isdisjoint(
+            members.get(request.service, ())
+        ):
             yield (
                 f"{request.sentence()}, but Service {request.service} "
                 f"has never selected pod {outcome.pod}"
             )
 
 
+LocalPolicies = FrozenMap[str, tuple[str, ...]]
+
+
+def _keep_local_policies(local: LocalPolicies, service: Service) -> LocalPolicies:
+    earlier = local.get(key_of(service), ("internalTrafficPolicy", "externalTrafficPolicy"))
+    kept = tuple(each for each in earlier if service.spec.rest.get(each) == "Local")
+    return local.set(key_of(service), kept)
+
+
+def _initial_local_policies(plane: ControlPlane) -> LocalPolicies:
+    return reduce(_keep_local_policies, plane.objects(Service.kind), FrozenMap())
+
+
+@ghost("network", start=_initial_local_policies, sees=(ApiEvent,))
+def always_local_policies(
+    local: LocalPolicies, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> LocalPolicies:
+    """The traffic policies that were Local in each stored version of a Service, by its key."""
+    return _keep_local_policies(local, seen.obj) if isinstance(seen.obj, Service) else local
+
+
 @transition(
     "network",
     source="Kubernetes documentation: Service Internal Traffic Policy; externalTrafficPolicy",
     sees=(Requested,),
+    ghosts=(always_local_policies,),
 )
 def service_local_traffic_policy_stays_on_node(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Requested, ...],
+    local: LocalPolicies,
 ) -> Iterator[str]:
     """If a Service's traffic policy has always been Local, requests stay on the node they enter."""
     for request in observed:
@@ -117,22 +154,12 @@ def service_local_traffic_policy_stays_on_node(
         if not request.entry or not backend_node or backend_node == request.entry:
             continue
         policy = "internalTrafficPolicy" if request.client else "externalTrafficPolicy"
-        versions = _service_versions(after, request.service, policy)
-        if versions and all(each.spec.rest.get(policy) == "Local" for each in versions):
+        if policy in local.get(request.service, ()):
             yield (
                 f"{request.sentence()}; the request entered "
                 f"at node {request.entry} and went to node "
                 f"{backend_node}, although {policy} is Local"
             )
-
-
-def _service_versions(plane: ControlPlane, key: str, field: str) -> list[Service]:
-    """Return the manifests of a Service, or none if a patch may give this field another value."""
-    config = plane.config
-    if any((p.kind, p.name) == (Service.kind, key) and p.mentions(field) for p in config.patches):
-        return []
-    manifests = (*config.objects, *config.edits)
-    return [each for each in manifests if isinstance(each, Service) and key_of(each) == key]
 
 
 LatestRequests = FrozenMap[str, Requested]
@@ -195,21 +222,29 @@ class SessionAffinityState:
     """The session affinity of all clients.
 
     ``pods`` holds the last pod by client, entry node and destination. ``broken`` holds a message
-    for each request that went to a different pod.
+    for each request that went to a different pod. ``timeouts`` holds the shortest timeout of any
+    stored version of each Service, in seconds; 0 means no affinity.
     """
 
     pods: FrozenMap[str, _SessionAffinityEntry] = FrozenMap()
     broken: tuple[str, ...] = ()
+    timeouts: FrozenMap[str, int] = FrozenMap()
 
 
-@ghost("network", start=lambda plane: SessionAffinityState(), sees=(Requested, RulesWritten))
+def _initial_affinity(plane: ControlPlane) -> SessionAffinityState:
+    return reduce(_with_affinity_timeout, plane.objects(Service.kind), SessionAffinityState())
+
+
+@ghost("network", start=_initial_affinity, sees=(Requested, RulesWritten, ApiEvent))
 def session_affinity_targets(
     known: SessionAffinityState,
     before: ControlPlane,
-    seen: Requested | RulesWritten,
+    seen: Requested | RulesWritten | ApiEvent,
     after: ControlPlane,
 ) -> SessionAffinityState:
     """The pod that last served each client. Rewriting a node's rules resets its entries."""
+    if isinstance(seen, ApiEvent):
+        return _with_affinity_timeout(known, seen.obj) if isinstance(seen.obj, Service) else known
     if isinstance(seen, RulesWritten):
         # A key is "client entry-node destination".
         remaining = {
@@ -220,8 +255,8 @@ def session_affinity_targets(
         return (
             known if len(remaining) == len(known.pods) else evolve(known, pods=FrozenMap(remaining))
         )
-    timeout = _affinity_timeout(after, seen)
-    if not timeout or not seen.outcome.uid:
+    timeout = known.timeouts.get(seen.service)
+    if not timeout or not seen.entry or not seen.outcome.uid:
         return known
     client_key = f"{seen.client} {seen.entry} {seen.to}"
     previous = known.pods.get(client_key)
@@ -233,23 +268,22 @@ def session_affinity_targets(
             "client before",
         )
     return SessionAffinityState(
-        known.pods.set(client_key, _SessionAffinityEntry(seen.outcome.uid, after.clock)), violations
+        known.pods.set(client_key, _SessionAffinityEntry(seen.outcome.uid, after.clock)),
+        violations,
+        known.timeouts,
     )
 
 
-def _affinity_timeout(plane: ControlPlane, request: Requested) -> int:
-    """Return the shortest session affinity timeout of any version of the Service, in seconds.
-
-    0 means no affinity.
-    """
-    timeouts = []
-    for each in _service_versions(plane, request.service, "sessionAffinity"):
-        fields: Any = each.spec.rest
+def _with_affinity_timeout(known: SessionAffinityState, service: Service) -> SessionAffinityState:
+    """Lower a Service's timeout to that of this version."""
+    fields: Any = service.spec.rest
+    timeout = 0
+    if fields.get("sessionAffinity") == "ClientIP":
         # The API's default timeout is three hours.
-        config = fields.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
-        has_affinity = fields.get("sessionAffinity") == "ClientIP" and bool(request.entry)
-        timeouts.append(config["clientIP"]["timeoutSeconds"] if has_affinity else 0)
-    return min(timeouts, default=0)
+        config = fields.get("sessionAffinityConfig") or {}
+        timeout = (config.get("clientIP") or {}).get("timeoutSeconds") or 10800
+    shortest = min(timeout, known.timeouts.get(key_of(service), timeout))
+    return evolve(known, timeouts=known.timeouts.set(key_of(service), shortest))
 
 
 @always(

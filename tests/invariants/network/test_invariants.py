@@ -10,6 +10,7 @@ from attrs import evolve
 from wavetank.core.variants.network import VARIANTS
 from wavetank.invariants.network.kube_proxy import kube_proxy_rules_converge
 from wavetank.invariants.network.requests import (
+    always_local_policies,
     last_requests,
     pods_ever_selected,
     service_routes_only_to_selected_pods,
@@ -19,6 +20,8 @@ from wavetank.invariants.network.requests import (
 )
 from wavetank.model.assembled.network import NETWORK
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.traffic import Ask
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import NO_RULES
@@ -64,6 +67,37 @@ def test_broken_session_affinity_is_reported() -> None:
             None, session_affinity_targets(clients, DOORS, other, DOORS)
         )
     )
+
+
+def after_update(ghost, obj):
+    event = ApiEvent("updated", obj.kind, "", obj.metadata.uid, 1, "user", obj, None, None, 0)
+    return ghost(ghost.start(DOORS), DOORS, event, DOORS)
+
+
+def test_only_a_stored_change_excuses_affinity_and_local_policies() -> None:
+    spec = {"sessionAffinity": "None", "externalTrafficPolicy": "Cluster"}
+    patch = ObjectPatch("Service", "default/web", {"spec": spec})
+    unpatched = evolve(DOORS, config=evolve(DOORS.config, patches=(patch,)))
+    assert session_affinity_targets.start(unpatched).timeouts["default/web"]
+    web = DOORS.object("Service", "default/web")
+    web = evolve(web, spec=evolve(web.spec, rest=FrozenMap(spec)))
+    assert not after_update(session_affinity_targets, web).timeouts["default/web"]
+    key = next(key for key, local in always_local_policies.start(unpatched).items() if local)
+    changed = evolve(DOORS.object("Service", key), spec=web.spec)
+    assert not after_update(always_local_policies, changed)[key]
+
+
+def test_a_service_without_a_selector_may_reach_only_the_addresses_listed_for_it() -> None:
+    seen = evolve(observed_request(), service="default/manual")
+    web = DOORS.object("Service", "default/web")
+    labels = FrozenMap({"kubernetes.io/service-name": "manual"})
+    metadata = evolve(web.metadata, name="manual", labels=labels)
+    manual = evolve(web, metadata=metadata, spec=evolve(web.spec, selector=FrozenMap()))
+    members = after_update(pods_ever_selected, manual)
+    assert list(service_routes_only_to_selected_pods(DOORS, ASK, DOORS, (seen,), members))
+    listed = evolve(DOORS.objects("EndpointSlice", owner=web)[0], metadata=metadata)
+    members = after_update(pods_ever_selected, listed)
+    assert not list(service_routes_only_to_selected_pods(DOORS, ASK, DOORS, (seen,), members))
 
 
 def test_node_without_proxy_rules_is_reported() -> None:
