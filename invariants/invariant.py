@@ -435,6 +435,10 @@ def _register_invariant(
         if "only" in options:
             filters = (options[each] for each in ("sees", "by", "of", "only"))
             options["only"] = build_exact_filter(function, *filters, sees_all=kind is Kind.HISTORY)
+    if component in _COMPONENTS_WITH_CLOCK and not function.__module__.startswith("wavetank."):
+        from wavetank.invariants.shown_queries import show_objects_to_invariants  # not for Raft
+
+        show_objects_to_invariants()
     if yields and (is_users or not isgeneratorfunction(function)):
         is_monitor = kind is Kind.HISTORY
         has_result = is_monitor or kind is Kind.EVENTUALLY

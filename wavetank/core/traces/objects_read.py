@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import ast
-import sys
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from functools import lru_cache, wraps
+from functools import lru_cache
 from inspect import unwrap
 from itertools import islice
 from traceback import walk_tb
@@ -17,18 +15,22 @@ from typing import Any, NamedTuple
 from wavetank.core.traces.check_inputs import CheckInputs, is_users_code
 from wavetank.core.traces.source_tree import source_tree_of
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.model.api.kind_names import kind_name
+from wavetank.invariants.query_hooks import REQUEST_QUERY as REQUEST_QUERY
+from wavetank.invariants.query_hooks import SERVICE_QUERIES as SERVICE_QUERIES
+from wavetank.invariants.query_hooks import WORKLOAD_QUERIES as WORKLOAD_QUERIES
+from wavetank.invariants.query_hooks import Query as Query
+from wavetank.invariants.query_hooks import QueryListener as QueryListener
+from wavetank.invariants.query_hooks import is_listening as is_listening
+from wavetank.invariants.query_hooks import listening_to_queries as listening_to_queries
+from wavetank.invariants.query_hooks import report_failed_call as report_failed_call
+from wavetank.invariants.query_hooks import result_size
+from wavetank.invariants.query_hooks import unrecorded_queries as unrecorded_queries
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.queries import WORKLOAD_DEPENDENTS, ClusterQueries
 from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.cluster.request_targets import resolve_target
 
 MAX_OBJECTS_READ = 500
 """Maximum number of names that a trace stores, and of distinct queries that are kept."""
-
-WORKLOAD_QUERIES = ("pods_of", "ready_pods", "serving_pods")
-SERVICE_QUERIES = ("endpoints", "ready_endpoints", "serving_endpoints")
-REQUEST_QUERY = "failing_requests"
 
 FAILED_WAIT, REJECTED_CALL, BLOCKED_DRAIN = "failed wait", "rejected call", "blocked drain"
 FAILED_ETCD_CALL = "failed etcd call"
@@ -53,132 +55,7 @@ FAILED_CALLS = (
 )
 """Calls of a machine whose false result an assertion may test. They are recorded like queries."""
 
-_MODEL_SHARED_QUERIES = ("objects", "get", "pods_on_node")
-"""Queries that the model also uses. They count only if the user's code calls them."""
-
-_WATCHED_QUERIES = (*WORKLOAD_QUERIES, *SERVICE_QUERIES, REQUEST_QUERY, *_MODEL_SHARED_QUERIES)
-
 _SIMULATOR_MODULES = ("wavetank.model.", "wavetank.core.runs.", "wavetank.stateful.execution.")
-
-
-class Query(NamedTuple):
-    """A call of the method ``name`` of a ``state``, and its ``result``."""
-
-    name: str
-    state: Any
-    args: tuple[Any, ...]
-    options: Mapping[str, Any]
-    result: Any
-
-    def results(self) -> tuple[Any, ...]:
-        """Return the result as a tuple."""
-        return self.result if isinstance(self.result, tuple) else (self.result,)
-
-    def subject(self) -> Any:
-        """Return the workload or Service that was asked about, or None."""
-        if self.name not in (*WORKLOAD_QUERIES, *SERVICE_QUERIES):
-            return None
-        names = ("service" if self.name in SERVICE_QUERIES else "workload", "namespace")
-        given = {**dict(zip(names, self.args, strict=False)), **self.options}
-        target, kind = given[names[0]], given.get("kind")
-        if not isinstance(target, str):
-            return target
-        kinds = ("Service",) if names[0] == "service" else tuple(WORKLOAD_DEPENDENTS)
-        if namespace := given.get("namespace"):
-            target = f"{namespace}/{target.rpartition('/')[2]}"
-        return self.state._find(target, (kind_name(kind),) if kind else kinds)
-
-
-QueryListener = Callable[[Query, FrameType], None]
-"""Is given each query, and the frame that made it."""
-
-_listeners: list[QueryListener] = []
-_presenters: dict[str, Callable[[Query, FrameType], Any]] = {}
-_originals: dict[str, Any] = {}
-_listener_counts: Counter[str] = Counter()
-
-
-@contextmanager
-def listening_to_queries(
-    listener: QueryListener, names: Sequence[str] = _WATCHED_QUERIES
-) -> Iterator[None]:
-    """Call ``listener`` after each query of a cluster, except those that the model makes.
-
-    Queries that are in no listener's ``names`` are left out, and cost nothing.
-    """
-    _watch(names)
-    _listeners.append(listener)
-    try:
-        yield
-    finally:
-        _listeners.remove(listener)
-        _listener_counts.subtract(names)
-        for name in (each for each in names if not _listener_counts[each]):
-            if (original := _originals.pop(name)) is None:
-                delattr(ClusterQueries, name)
-            else:
-                setattr(ClusterQueries, name, original)
-
-
-def _watch(names: Sequence[str]) -> None:
-    for name in names:
-        _listener_counts[name] += 1
-        if name not in _originals:
-            _originals[name] = vars(ClusterQueries).get(name)
-            setattr(ClusterQueries, name, _watched(name))
-
-
-def present_queries_with(presenter: Callable[[Query, FrameType], Any]) -> None:
-    """From now on, let ``presenter`` give the result of each query for objects in a user's code."""
-    if not _presenters:
-        _presenters.update(dict.fromkeys((*WORKLOAD_QUERIES, *_MODEL_SHARED_QUERIES), presenter))
-        _watch(tuple(_presenters))
-
-
-@contextmanager
-def unrecorded_queries() -> Iterator[None]:
-    """Keep the block's queries from the listeners, since no check depends on them."""
-    outer, _listeners[:] = _listeners[:], []
-    try:
-        yield
-    finally:
-        _listeners[:] = outer
-
-
-def is_listening(listener: QueryListener) -> bool:
-    """Return whether an enclosing block has registered this listener."""
-    return listener in _listeners
-
-
-def report_failed_call(name: str, state: Any, *args: Any, objects: tuple[Any, ...] = ()) -> None:
-    """Notify the listeners of one of the ``FAILED_CALLS``, and of the objects that it waits for."""
-    for listener in _listeners:
-        listener(Query(name, state, args, {}, objects), sys._getframe(1))
-
-
-def _watched(name: str) -> Callable[..., Any]:
-    query = getattr(ClusterQueries, name)
-    ignored = "wavetank." if name in _MODEL_SHARED_QUERIES else ("wavetank.model.", __name__)
-
-    @wraps(query)
-    def notify(state: Any, /, *args: Any, **options: Any) -> Any:
-        result = query(state, *args, **options)
-        frame = sys._getframe(1)
-        while "FORWARDS_QUERIES" in frame.f_globals and frame.f_back is not None:
-            frame = frame.f_back
-        module = frame.f_globals.get("__name__", "")
-        if module.startswith(ignored):
-            return result
-        call = Query(name, state, args, options, result)
-        if name in _presenters and not module.startswith("wavetank."):
-            result = _presenters[name](call, frame)
-            if _size(shown := Query(name, state, args, options, result)) != _size(call):
-                call = shown  # otherwise the listeners get the same objects as they are stored
-        for listener in _listeners:
-            listener(call, frame)
-        return result
-
-    return notify
 
 
 class Site(NamedTuple):
@@ -327,7 +204,7 @@ class Reads:
         arguments = map(_identify, (*query.args, *query.options.values()))
         key = (sites, query.name, *arguments)
         earlier = self._reads.pop(key, None)
-        is_lowest = earlier is None or _size(query) <= _size(earlier.lowest)
+        is_lowest = earlier is None or result_size(query) <= result_size(earlier.lowest)
         lowest = query if earlier is None or is_lowest else earlier.lowest
         self._reads[key] = Read(sites, query, lowest)
         if len(self._reads) > MAX_OBJECTS_READ:
@@ -376,12 +253,6 @@ def _identify(argument: Any) -> object:
     if isinstance(argument, str | type):
         return argument
     return key_of(argument) if hasattr(argument, "metadata") else repr(argument)
-
-
-def _size(query: Query) -> int:
-    if query.name == REQUEST_QUERY:
-        return not query.result
-    return len(query.result) if isinstance(query.result, tuple) else query.result is not None
 
 
 def _objects_read(query: Query) -> Iterator[Any]:

@@ -241,7 +241,7 @@ class Execution(Generic[W]):
         self.unrecovered = ""
         self.gaps: Gaps = {}
         self.events = EventLog()
-        show_states()
+        show_states(self)
         self.has_seen_blocked_drain = False
         self.random_waits = self.steps_before_read = self.skipped_actions = 0
         self.steps_before_claim: int | None = None

@@ -1,0 +1,155 @@
+"""Intercepts the queries that a user's code makes of a cluster, to record or to present them."""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import wraps
+from types import FrameType
+from typing import Any, NamedTuple
+
+from wavetank.model.api.kind_names import kind_name
+from wavetank.model.api.queries import WORKLOAD_DEPENDENTS, ClusterQueries
+
+WORKLOAD_QUERIES = ("pods_of", "ready_pods", "serving_pods")
+SERVICE_QUERIES = ("endpoints", "ready_endpoints", "serving_endpoints")
+REQUEST_QUERY = "failing_requests"
+
+_MODEL_SHARED_QUERIES = ("objects", "get", "pods_on_node")
+"""Queries that the model also uses. They count only if the user's code calls them."""
+
+_PRESENTED_QUERIES = (*WORKLOAD_QUERIES, *_MODEL_SHARED_QUERIES)
+
+_UNRECORDED_MODULES = ("wavetank.model.", "wavetank.core.traces.objects_read", __name__)
+
+_WATCHED_QUERIES = (*WORKLOAD_QUERIES, *SERVICE_QUERIES, REQUEST_QUERY, *_MODEL_SHARED_QUERIES)
+
+
+class Query(NamedTuple):
+    """A call of the method ``name`` of a ``state``, and its ``result``."""
+
+    name: str
+    state: Any
+    args: tuple[Any, ...]
+    options: Mapping[str, Any]
+    result: Any
+
+    def results(self) -> tuple[Any, ...]:
+        """Return the result as a tuple."""
+        return self.result if isinstance(self.result, tuple) else (self.result,)
+
+    def subject(self) -> Any:
+        """Return the workload or Service that was asked about, or None."""
+        if self.name not in (*WORKLOAD_QUERIES, *SERVICE_QUERIES):
+            return None
+        names = ("service" if self.name in SERVICE_QUERIES else "workload", "namespace")
+        given = {**dict(zip(names, self.args, strict=False)), **self.options}
+        target, kind = given[names[0]], given.get("kind")
+        if not isinstance(target, str):
+            return target
+        kinds = ("Service",) if names[0] == "service" else tuple(WORKLOAD_DEPENDENTS)
+        if namespace := given.get("namespace"):
+            target = f"{namespace}/{target.rpartition('/')[2]}"
+        return self.state._find(target, (kind_name(kind),) if kind else kinds)
+
+
+QueryListener = Callable[[Query, FrameType], None]
+"""Is given each query, and the frame that made it."""
+
+_listeners: list[QueryListener] = []
+_presenters: list[Callable[[Query, FrameType], Any]] = []
+_originals: dict[str, Any] = {}
+_listener_counts: Counter[str] = Counter()
+
+
+@contextmanager
+def listening_to_queries(
+    listener: QueryListener, names: Sequence[str] = _WATCHED_QUERIES
+) -> Iterator[None]:
+    """Call ``listener`` after each query of a cluster, except those that the model makes.
+
+    Queries that are in no listener's ``names`` are left out, and cost nothing.
+    """
+    _watch(names)
+    _listeners.append(listener)
+    try:
+        yield
+    finally:
+        _listeners.remove(listener)
+        _listener_counts.subtract(names)
+        for name in (each for each in names if not _listener_counts[each]):
+            if (original := _originals.pop(name)) is None:
+                delattr(ClusterQueries, name)
+            else:
+                setattr(ClusterQueries, name, original)
+
+
+def _watch(names: Sequence[str]) -> None:
+    for name in names:
+        _listener_counts[name] += 1
+        if name not in _originals:
+            _originals[name] = vars(ClusterQueries).get(name)
+            setattr(ClusterQueries, name, _watched(name))
+
+
+def present_queries_with(presenter: Callable[[Query, FrameType], Any]) -> None:
+    """From now on, let ``presenter`` give the result of each query for objects in a user's code."""
+    if presenter not in _presenters:
+        _presenters.append(presenter)
+        _watch(_PRESENTED_QUERIES)
+
+
+@contextmanager
+def unrecorded_queries() -> Iterator[None]:
+    """Keep the block's queries from the listeners, since no check depends on them."""
+    outer, _listeners[:] = _listeners[:], []
+    try:
+        yield
+    finally:
+        _listeners[:] = outer
+
+
+def is_listening(listener: QueryListener) -> bool:
+    """Return whether an enclosing block has registered this listener."""
+    return listener in _listeners
+
+
+def report_failed_call(name: str, state: Any, *args: Any, objects: tuple[Any, ...] = ()) -> None:
+    """Notify the listeners of a call that has failed, and of the objects that it waits for."""
+    for listener in _listeners:
+        listener(Query(name, state, args, {}, objects), sys._getframe(1))
+
+
+def _watched(name: str) -> Callable[..., Any]:
+    query = getattr(ClusterQueries, name)
+    ignored = "wavetank." if name in _MODEL_SHARED_QUERIES else _UNRECORDED_MODULES
+
+    @wraps(query)
+    def notify(state: Any, /, *args: Any, **options: Any) -> Any:
+        result = query(state, *args, **options)
+        frame = sys._getframe(1)
+        while "FORWARDS_QUERIES" in frame.f_globals and frame.f_back is not None:
+            frame = frame.f_back
+        module = frame.f_globals.get("__name__", "")
+        if module.startswith(ignored):
+            return result
+        call = Query(name, state, args, options, result)
+        if name in _PRESENTED_QUERIES and not module.startswith("wavetank."):
+            for present in _presenters:
+                result = present(Query(name, state, args, options, result), frame)
+            if result_size(shown := Query(name, state, args, options, result)) != result_size(call):
+                call = shown  # otherwise the listeners get the same objects as they are stored
+        for listener in _listeners:
+            listener(call, frame)
+        return result
+
+    return notify
+
+
+def result_size(query: Query) -> int:
+    """Return the number of objects found, or for a query of requests whether all succeed."""
+    if query.name == REQUEST_QUERY:
+        return not query.result
+    return len(query.result) if isinstance(query.result, tuple) else query.result is not None

@@ -1,0 +1,66 @@
+"""A user's declared invariant reads what kubectl shows, in machines and in hunts."""
+
+import subprocess
+import sys
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+INVARIANTS = """
+from wavetank import always, condition
+
+@always("kube", reads=lambda state: state.objects("Pod"))
+def containers_are_never_ready(pods):
+    assert not any(condition(each.status.conditions, "ContainersReady") for each in pods)
+
+@always("kube")
+def reads_what_is_missing(state):
+    assert not state.objects("Event")
+    assert not state.objects("VolumeAttachment")
+"""
+
+MACHINES = """
+from hypothesis import settings
+from wavetank.stateful import KubeMachine
+
+class Ready(KubeMachine):
+    start_converged = True
+    faults = {}
+    user_operations = ["scale"]
+    max_disturbances = 1
+    vary = ()
+    user_invariants = [containers_are_never_ready]
+
+class Missing(Ready):
+    user_invariants = [reads_what_is_missing]
+
+TestReady = Ready.TestCase
+TestMissing = Missing.TestCase
+TestMissing.settings = settings(TestMissing.settings, max_examples=1)
+"""
+
+
+def output_of(folder, source, *command):
+    """Run in a new process, where no earlier test has installed the hooks."""
+    (folder / "test_claims.py").write_text(source)
+    done = subprocess.run(
+        [sys.executable, "-m", *command], cwd=folder, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 1, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def test_a_hunt_shows_derived_conditions_and_warns_of_events(tmp_path):
+    options = ("--model", "kube", "--with", "test_claims.py", "--steps", "500", "--seed", "1")
+    output = output_of(tmp_path, INVARIANTS, "wavetank", "hunt", *options)
+    assert "containers_are_never_ready is violated" in output
+    assert output.count("reads_what_is_missing sees no Events") == 1
+
+
+def test_a_machine_shows_them_too_and_warns_of_unsimulated_kinds(tmp_path):
+    output = output_of(tmp_path, INVARIANTS + MACHINES, "pytest", "--tank-fix-seconds", "0")
+    assert "containers_are_never_ready is violated" in output
+    assert "reads_what_is_missing sees no Events" in output
+    assert "create VolumeAttachment objects are not simulated" in output
+    assert "1 failed, 1 passed" in output
