@@ -118,7 +118,7 @@ def prepare_validated_update(
         ),
     )
     if terms.is_simulated:
-        causes = without_ambiguous_causes(changed, causes)
+        causes = without_ambiguous_causes(stored, causes)
     if causes:
         # Count the kind's own validation passes over the metadata, each of which reports the same
         # errors again.

@@ -279,6 +279,21 @@ def test_a_table_needs_a_namespace_and_not_a_workload(start):
         start().kubectl.get_pods("web")
 
 
+@pytest.mark.filterwarnings("error")
+def test_a_table_may_name_a_namespace_that_is_created_later(start):
+    kubectl = start().kubectl
+    assert kubectl.get_pods("web") == "No resources found in web namespace."
+    assert kubectl.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}})
+
+
+def test_a_job_with_a_failure_policy_cannot_be_patched_to_replace_terminating_pods(start):
+    kubectl = start().kubectl
+    spec = JobSpec(pod_failure_policy=PodFailurePolicy(), pod_replacement_policy="Failed")
+    assert kubectl.apply(batch_job(spec))
+    with kubectl.expect_rejection("podReplacementPolicy"):
+        kubectl.patch("job/work", {"spec": {"podReplacementPolicy": "TerminatingOrFailed"}})
+
+
 def test_a_rule_can_update_its_records_after_a_call_of_several_steps(tmp_path):
     class Recorded(KubeMachine):
         manifests = write(tmp_path, [DEPLOYMENT, quota(secrets="1")])

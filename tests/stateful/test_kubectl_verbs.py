@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from tests.stateful.traffic_apps import app, manifest, write
-from wavetank import BadInput, condition
+from wavetank import BadInput, condition, place
 from wavetank.stateful import RejectedRequestWarning
 
 pytestmark = pytest.mark.slow
@@ -145,3 +145,26 @@ def test_wrong_arguments_are_errors(start):
     }.items():
         with pytest.raises(BadInput, match=message):
             call()
+
+
+@pytest.mark.parametrize(
+    ("kind", "name"), [("Deployment", "deploy/web"), ("StatefulSet", "statefulsets.apps/web")]
+)
+def test_verbs_take_the_names_of_kubectl_and_the_key_of_a_pod(start, kind, name):
+    cluster = start(kind=kind)
+    assert cluster.kubectl.scale(name, 1)
+    assert cluster.kubectl.rollout_status(name)
+    assert cluster.kubectl.evict(f"default/{cluster.state.ready_pods('web')[0].metadata.name}")
+
+
+def test_queried_pods_and_nodes_can_be_passed_back(start):
+    cluster = start()
+    pod = cluster.state.pods_of("web")[0]
+    node = cluster.state.get("Node", pod.spec.node_name)
+    assert pod in cluster.state.pods_on_node(node)
+    assert cluster.kubectl.apply(pod)
+    assert cluster.kubectl.apply(node)
+    assert cluster.kubectl.add_node(like=node)
+    assert cluster.kubectl.cordon(node)
+    assert cluster.kubectl.evict(pod)
+    assert place(cluster.state)

@@ -100,8 +100,9 @@ from wavetank.stateful.node_operations import (
     label_changes,
     wait_for_operations,
 )
+from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.options.operation_claims import may_fail_to_evict
-from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
+from wavetank.stateful.support.pass_warnings import note_call, note_gap, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
 from wavetank.stateful.support.rule_calls import rule_calls
 from wavetank.stateful.support.user_source import is_result_used, users_frame
@@ -188,8 +189,19 @@ class Kubectl:
     def scale(
         self, workload: str | KubeObject, replicas: int, namespace: str | None = None
     ) -> bool:
-        """Set the replica count of a Deployment or StatefulSet."""
+        """Set the replica count of a Deployment or StatefulSet, or of ``rs/web`` or ``rc/web``."""
         checked_count("scale", "replicas", replicas)
+        resource = workload.rpartition("/")[0] if isinstance(workload, str) else workload.kind
+        is_namespace = any(e.metadata.namespace == resource for e in self._plane.config.objects)
+        if (
+            built_in_kind_for(resource) in ("ReplicaSet", "ReplicationController")
+            and not is_namespace
+        ):
+            self._execution.needs_whole_cluster(f"scales a {resource}")
+            kind, key = self._object("scale", workload, namespace)
+            return self._patch(
+                ObjectPatch(kind, key, {"spec": {"replicas": replicas}}, "merge", "scale")
+            )
         name = self._workload(workload, namespace, _WORKLOAD_KINDS[:2])
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_scale(workload, namespace, replicas)
@@ -370,8 +382,11 @@ class Kubectl:
 
     def evict(self, pod: str | KubeObject, namespace: str | None = None) -> bool:
         """Try once to evict a pod. If its PodDisruptionBudget refuses, the error's code is 429."""
-        if isinstance(pod, str) and "/" not in pod:
-            pod = f"pod/{pod}"
+        if isinstance(pod, str):
+            prefix, _, name = pod.rpartition("/")
+            if built_in_kind_for(prefix) is None:
+                pod = f"pod/{name}"
+                namespace = prefix or namespace
         self._note_names(pod, namespace)
         kind, key = self._object("evict", pod, namespace)
         if kind != "Pod":
@@ -521,17 +536,21 @@ class Kubectl:
             raise AssertionError(f"expected a rejection{message and f' with {message!r}'}: {found}")
 
     def _check_namespace(self, call: str, namespace: str | None) -> None:
-        """Reject a workload's name in place of a namespace, and warn of any other unknown one."""
+        """Warn of an unknown namespace, unless the test creates it later.
+
+        A workload's name is an error in a test that creates nothing.
+        """
         plane = self._plane
         objects = (*plane.config.objects, *plane.config.edits, *plane.stored_objects("Pod"))
-        known = {key_of(e) if e.kind == "Namespace" else e.metadata.namespace for e in objects}
-        if namespace in (None, "", *SYSTEM_NAMESPACES, *known):
-            note_call(self._execution.gaps, "", is_returned=False)
-            return
-        problem = f"{call}: there is no namespace {namespace!r:.60}"
-        if any(each.metadata.name == namespace for each in objects):
-            raise BadInput(f"{problem}; for a workload's pods, use state.pods_of({namespace!r})")
-        note_call(self._execution.gaps, f"{problem}, so its table is empty", is_returned=False)
+        known = set(map(_namespace_of, objects))
+        problem = ""
+        if namespace not in (None, "", *SYSTEM_NAMESPACES, *known):
+            problem = f"{call}: there is no namespace {namespace!r:.60}, so its table is empty"
+            if any(each.metadata.name == namespace for each in objects):
+                problem += f"; for a workload's pods, use state.pods_of({namespace!r})"
+                if not names_in_code(type(self._execution.machine)) & {"apply", "api_client"}:
+                    raise BadInput(problem)
+        note_gap(self._execution.gaps, f"namespace {namespace}", problem)
 
     def _note_names(self, obj: str | KubeObject, namespace: str | None) -> None:
         if (watcher := self._execution.setup.watcher) is not None:
@@ -542,6 +561,7 @@ class Kubectl:
             old, new = (e.stored_object(obj.kind, key_of(obj)) for e in (before, self._plane))
             if new is not None:
                 note_write(self._execution.gaps, old, new)
+                note_gap(self._execution.gaps, f"namespace {_namespace_of(new)}", "")
         found = find_unmodelled(written, self._plane.stored_objects("ConfigMap"))
         self._execution.kubectl_calls.unmodelled |= found
 
@@ -703,7 +723,7 @@ class Kubectl:
             for each in known
             if each[2] == name
             and namespace in (None, each[1])
-            and kind.lower() in ("", each[0].lower(), each[1])
+            and (kind.lower() in ("", each[1]) or built_in_kind_for(kind) == each[0])
         )
         if len(matches) != 1:
             names = [f"{k.lower()}/{n} in {ns}" for k, ns, n in matches or sorted(known)]
@@ -714,6 +734,10 @@ class Kubectl:
             )
         kind, namespace, name = matches[0]
         return f"{namespace}/{name}" if kind == "Deployment" else f"{kind} {namespace}/{name}"
+
+
+def _namespace_of(obj: KubeObject) -> str:
+    return key_of(obj) if obj.kind == "Namespace" else obj.metadata.namespace
 
 
 def _dropped_fields(edit: ObjectPatch) -> Iterator[str]:

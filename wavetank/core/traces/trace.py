@@ -20,7 +20,8 @@ from wavetank.version import __version__
 TRACE_VERSION = 12
 """The format of new traces.
 
-Format 11 lacks the pytest test that ran a machine.
+Format 11 lacks the pytest test that ran a machine (``saved_by``, ``needs_test``),
+``KubeConfig.extra_informers``, and the system objects among its ``assumed_objects``.
 Format 10 also lacks the routes of clients, the back-off of control-plane processes, the jitter of
 standbys, the age of etcd's peer connections, and the topology labels of pods.
 Its generated nodes are all in the zone that one workload requires.

@@ -73,7 +73,9 @@ def complete_fields(
     if config.complete or config.is_imported or config.controllers or config.real_components:
         return {}
     objects = (*config.objects, *config.edits, *coming)
-    controllers = [each.name for name, each in CONTROLLERS_BY_NAME.items() if name in named]
+    controllers: list[str] = [
+        each.name for name, each in CONTROLLERS_BY_NAME.items() if name in named
+    ]
     controllers += _controllers_for(objects, config)
     informers = ["Node"] if "EndpointSlice" in named else []  # for the zones of endpoints
     if CORE_ENDPOINTS_CONTROLLER.name in controllers:
