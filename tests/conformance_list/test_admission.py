@@ -11,6 +11,7 @@ from tests.conformance_list.objects import (
     workload,
 )
 from tests.conformance_list.results import warns
+from wavetank import ControlPlaneConfig
 
 GROUP = "admissionregistration.k8s.io"
 CONFIG_MAP = manifest("ConfigMap", "settings")
@@ -266,3 +267,99 @@ def test_344_limitrange_resources(cluster):
     cluster.assert_rejected(large, "maximum cpu")
     cluster.delete("LimitRange/limits")
     cluster.apply(large)
+
+
+def validating_webhook(name, behaviour, resources, group="", **fields):
+    rule = {"apiGroups": [group], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"]}
+    hook = {
+        "name": f"{name}.example.com",
+        "rules": [rule | {"resources": resources}],
+        "clientConfig": {"service": {"namespace": "default", "name": "hook"}},
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+        **fields,
+    }
+    metadata = {"annotations": {f"webhook.wavetank/{name}.example.com": behaviour}}
+    return manifest(
+        "ValidatingWebhookConfiguration",
+        name,
+        "admissionregistration.k8s.io/v1",
+        metadata,
+        webhooks=[hook],
+    )
+
+
+def test_010_admission_webhook_deny_create(start):
+    """A webhook denies creations and updates, except in a namespace that it does not select.
+
+    A label marks the objects to deny, since a simulated webhook does not read them.
+    """
+    cluster = start(control_plane=ControlPlaneConfig())
+    selectors = {
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "default"}},
+        "objectSelector": {"matchLabels": {"app": "bad"}},
+    }
+    cluster.apply(validating_webhook("deny", "deny: unwanted", ["pods", "configmaps"], **selectors))
+    cluster.assert_rejected(pod("a", app="bad"), "unwanted")
+    good = manifest("ConfigMap", "settings")
+    bad = with_metadata(good, labels={"app": "bad"})
+    cluster.assert_rejected(bad, "unwanted")
+    cluster.apply(good, with_metadata(bad, namespace="other"))
+    cluster.assert_rejected(bad, "unwanted")
+    with cluster.kubectl.expect_rejection("unwanted"):
+        cluster.kubectl.patch("configmap/settings", labels_patch(app="bad"), "default")
+    cluster.apply(validating_webhook("hang", "slow 600", ["pods"]))
+    cluster.assert_rejected(pod("b"), "deadline")
+    assert not cluster.get("Pod/b")
+
+
+def test_011_admission_webhook_deny_custom_resource_definition(cluster):
+    """A webhook can deny the creation of a CustomResourceDefinition."""
+    group = "apiextensions.k8s.io"
+    cluster.apply(
+        validating_webhook("deny", "deny: unwanted", ["customresourcedefinitions"], group)
+    )
+    schema = {"openAPIV3Schema": {"type": "object"}}
+    spec = {
+        "group": "example.com",
+        "scope": "Namespaced",
+        "names": {"plural": "toys", "kind": "Toy"},
+        "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
+    }
+    cluster.assert_rejected(
+        manifest("CustomResourceDefinition", "toys.example.com", f"{group}/v1", spec=spec),
+        "unwanted",
+    )
+    assert not cluster.list("CustomResourceDefinition")
+
+
+def test_012_admission_webhook_honor_timeout(start):
+    """A slow webhook fails a request only with a shorter timeout and the policy Fail."""
+    cluster = start(control_plane=ControlPlaneConfig())
+    cluster.apply(validating_webhook("slow", "slow 5", ["configmaps"], timeoutSeconds=1))
+    cluster.assert_rejected(manifest("ConfigMap", "late"), "deadline")
+    tolerant = ({"timeoutSeconds": 1, "failurePolicy": "Ignore"}, {"timeoutSeconds": 10}, {})
+    for index, fields in enumerate(tolerant):
+        cluster.delete("ValidatingWebhookConfiguration/slow")
+        cluster.apply(validating_webhook("slow", "slow 5", ["configmaps"], **fields))
+        cluster.apply(manifest("ConfigMap", f"settings-{index}"))
+
+
+def test_089_validatingadmissionpolicy_variables(cluster):
+    """A policy's expressions can use its variables, and one variable can use another."""
+    rule = {"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE"]}
+    spec = {
+        "matchConstraints": {"resourceRules": [rule | {"resources": ["deployments"]}]},
+        "variables": [
+            {"name": "count", "expression": "object.spec.replicas"},
+            {"name": "odd", "expression": "variables.count % 2 == 1"},
+        ],
+        "validations": [{"expression": "variables.count > 1"}, {"expression": "variables.odd"}],
+    }
+    version = "admissionregistration.k8s.io/v1"
+    bound = {"policyName": "odd", "validationActions": ["Deny"]}
+    cluster.apply(manifest("ValidatingAdmissionPolicy", "odd", version, spec=spec))
+    cluster.apply(manifest("ValidatingAdmissionPolicyBinding", "odd", version, spec=bound))
+    cluster.assert_rejected(workload("Deployment", replicas=1), "variables.count > 1")
+    cluster.assert_rejected(workload("Deployment", replicas=2), "variables.odd")
+    cluster.apply(workload("Deployment", replicas=3), workload("ReplicaSet", app="db", replicas=1))

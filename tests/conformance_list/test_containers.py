@@ -2,7 +2,12 @@
 
 from itertools import pairwise
 
-from tests.conformance_list.objects import IMAGE, container, pod
+from tests.conformance_list.objects import (
+    IMAGE,
+    container,
+    pod,
+)
+from tests.conformance_list.results import warns
 from wavetank import Behaviour
 
 WEB = "Pod/web"
@@ -105,3 +110,44 @@ def test_336_volumesubpathenvexpansion_subpath_with_absolute_path(cluster):
     main = container(env=[{"name": "FOLDER", "value": "/logs"}], volumeMounts=[mount])
     cluster.apply(pod("web", main, volumes=[{"name": "data", "emptyDir": {}}]))
     cluster.wait_for(WEB, f"{MAIN}.state.waiting.reason", "CreateContainerConfigError")
+
+
+@warns("ephemeralContainers")
+def test_263_ephemeral_containers_update(cluster):
+    """An ephemeral container runs once it is added, and a second can follow.
+
+    Ephemeral containers are stored, but do not run.
+    """
+    cluster.apply(pod("a"))
+    cluster.wait_for_ready(1)
+    for count, name in enumerate(("debug", "trace"), 1):
+        cluster.patch(
+            "Pod/a",
+            {"spec": {"ephemeralContainers": [container(name)]}},
+            subresource="ephemeralcontainers",
+        )
+        cluster.run_for(10)
+        assert len(cluster.get("Pod/a")["spec.ephemeralContainers"]) == count
+        assert "running" in (
+            cluster.get("Pod/a")["status.ephemeralContainerStatuses.0.state"] or {}
+        )
+
+
+def test_266_init_containers_restart_always(cluster):
+    """With Always, init containers complete once, and then the pod runs."""
+    cluster.apply(pod("a", initContainers=[container("first"), container("second")]))
+    [running] = cluster.wait_for_ready(1)
+    assert running["status.phase"] == "Running"
+    assert running.is_true("Initialized")
+    statuses = running["status.initContainerStatuses"]
+    assert [(s["ready"], s["state"]["terminated"]["exitCode"]) for s in statuses] == [(True, 0)] * 2
+
+
+def test_337_subpath_expansion_with_backsteps(cluster):
+    """A container does not start if its `subPathExpr` expands to `..`."""
+    mount = {"name": "data", "mountPath": "/data", "subPathExpr": "$(FOLDER)"}
+    main = container(env=[{"name": "FOLDER", "value": ".."}], volumeMounts=[mount])
+    cluster.apply(pod("a", main, volumes=[{"name": "data", "emptyDir": {}}], restartPolicy="Never"))
+    cluster.wait_for(
+        "Pod/a", "status.containerStatuses.0.state.waiting.reason", "CreateContainerConfigError"
+    )

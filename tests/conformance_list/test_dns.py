@@ -2,7 +2,10 @@
 
 from itertools import product
 
-from tests.conformance_list.objects import pod, service
+from tests.conformance_list.objects import (
+    pod,
+    service,
+)
 from tests.conformance_list.results import cannot_be_expressed
 from tests.conformance_list.traffic import resolve, responders, start_network
 
@@ -51,3 +54,14 @@ def test_199_dns_pqdn_for_services(start):
     cluster = start_network(start, pod("a"), service(), service("headless", clusterIP="None"))
     for name, suffix in product(("web", "headless"), ("", ".default", ".default.svc")):
         assert resolve(cluster, name + suffix) == f"default/{name}"
+
+
+def test_195_dns_pod_hostname(start):
+    """A pod with a hostname and a headless Service as its subdomain has a name of its own.
+
+    A test cannot read the pod's `/etc/hosts`, which resolves the bare hostname.
+    """
+    cluster = start_network(
+        start, service(clusterIP="None"), pod("a", hostname="first", subdomain="web"), pod("b")
+    )
+    assert responders(cluster, "first.web.default.svc.cluster.local:80") == {"a"}

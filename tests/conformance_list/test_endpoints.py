@@ -1,6 +1,11 @@
 """Endpoints and EndpointSlices."""
 
-from tests.conformance_list.objects import container, manifest, pod, service
+from tests.conformance_list.objects import (
+    container,
+    manifest,
+    pod,
+    service,
+)
 from tests.conformance_list.results import cannot_be_expressed
 from tests.conformance_list.traffic import responders, start_network
 
@@ -180,3 +185,12 @@ def test_237_service_endpoints_with_multiple_ports(cluster):
     assert_targets(cluster, "web", b=101)
     cluster.delete("Pod/b")
     assert_targets(cluster, "web")
+
+
+def test_209_endpoints_of_a_service_without_pods(cluster):
+    """A Service that selects no pod has empty Endpoints, which are deleted with it."""
+    cluster.apply(service())
+    cluster.wait(lambda: cluster.get("Endpoints/web"))
+    assert not cluster.get("Endpoints/web")["subsets"]
+    cluster.delete("Service/web")
+    cluster.wait(lambda: not cluster.get("Endpoints/web"))

@@ -1,6 +1,13 @@
 """Jobs and CronJobs."""
 
-from tests.conformance_list.objects import IMAGE, job, labels_patch, manifest, with_metadata
+from tests.conformance_list.objects import (
+    IMAGE,
+    job,
+    labels_patch,
+    manifest,
+    pod_spec,
+    with_metadata,
+)
 from wavetank import Behaviour
 
 JOB = "Job/work"
@@ -166,3 +173,64 @@ def test_138_job_with_successpolicy_succeededindexes_rule(start):
         start, completions=5, successPolicy={"rules": [{"succeededIndexes": "0"}]}
     )
     assert_succeeded_by_policy(finish(cluster, failing=(1, 3)), "0")
+
+
+def test_101_cronjob_forbid_concurrent(start):
+    """With Forbid, a CronJob starts no Job while the previous one runs."""
+    cluster = start(behaviours={IMAGE: Behaviour(ends_after=600)})
+    spec = {
+        "schedule": "*/1 * * * ?",
+        "concurrencyPolicy": "Forbid",
+        "jobTemplate": {"spec": job()["spec"]},
+    }
+    cluster.apply(manifest("CronJob", "tick", "batch/v1", spec=spec))
+    cluster.wait(lambda: cluster.get("CronJob/tick")["status.active"], within=90)
+    [first] = cluster.names("Job")
+    cluster.run_for(180)
+    assert cluster.names("Job") == [first]
+    assert [each["name"] for each in cluster.get("CronJob/tick")["status.active"]] == [first]
+
+
+def test_127_job_pod_failure_policy_fail_job(start):
+    """One exit code that matches a FailJob rule fails the Job before its backoff limit."""
+    cluster = start(behaviours={IMAGE: Behaviour(ends_after=30)})
+    rule = {"action": "FailJob", "onExitCodes": {"operator": "In", "values": [1]}}
+    cluster.apply(job(parallelism=2, completions=4, podFailurePolicy={"rules": [rule]}))
+    assert cluster.inject("container_crashes", f"default/{cluster.wait_for_ready(2)[0].name}")
+    cluster.wait(lambda: cluster.get("Job/work").is_true("Failed"))
+    assert cluster.get("Job/work").condition("Failed")["reason"] == "PodFailurePolicy"
+
+
+def test_129_job_indexed_completion(cluster):
+    """Each pod of an Indexed Job has its index in an annotation, a variable and its hostname."""
+    cluster.apply(job(parallelism=2, completions=4, completionMode="Indexed"))
+    cluster.wait(lambda: cluster.get("Job/work").is_true("Complete"))
+    key = "batch.kubernetes.io/job-completion-index"
+    pods = {each["metadata.annotations"][key]: each for each in cluster.list("Pod")}
+    assert sorted(pods) == ["0", "1", "2", "3"]
+    for index, each in pods.items():
+        assert each["status.phase"] == "Succeeded"
+        assert each["spec.hostname"] == f"work-{index}"
+        assert each["spec.containers.0.env.0.name"] == "JOB_COMPLETION_INDEX"
+
+
+def test_130_job_delete(start):
+    """A Job runs as many pods as its parallelism, and they go when it is deleted."""
+    cluster = start(behaviours={IMAGE: Behaviour(ends_after=600)})
+    cluster.apply(job(parallelism=2, completions=4))
+    cluster.wait_for_ready(2)
+    cluster.wait_for("Job/work", "status.active", 2)
+    cluster.delete("Job/work")
+    cluster.wait(lambda: not cluster.list("Pod"))
+    assert not cluster.get("Job/work")
+
+
+def test_134_job_completion_after_local_restarts(start):
+    """With OnFailure, containers that fail once restart in their pods, and the Job completes."""
+    cluster = start(behaviours={IMAGE: Behaviour(ends_after=10)})
+    cluster.apply(job(pods=pod_spec(restartPolicy="OnFailure"), parallelism=2, completions=2))
+    for each in cluster.wait_for_ready(2):
+        assert cluster.inject("container_crashes", f"default/{each.name}")
+    cluster.wait(lambda: cluster.get("Job/work").is_true("Complete"))
+    assert cluster.get("Job/work")["status.succeeded"] == 2
+    assert [p["status.containerStatuses.0.restartCount"] for p in cluster.list("Pod")] == [1, 1]

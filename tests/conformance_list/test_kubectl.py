@@ -1,6 +1,11 @@
 """kubectl."""
 
-from tests.conformance_list.objects import IMAGE, NEW_IMAGE, pod, workload
+from tests.conformance_list.objects import (
+    IMAGE,
+    NEW_IMAGE,
+    pod,
+    workload,
+)
 from tests.conformance_list.results import cannot_be_expressed
 
 
@@ -45,3 +50,12 @@ def test_184_kubectl_replication_controller(cluster):
     cluster.wait(lambda: cluster.ready_images() == [IMAGE, IMAGE])
     cluster.delete("ReplicationController/web", force=True)
     cluster.wait(lambda: not cluster.list("ReplicationController") and not cluster.list("Pod"))
+
+
+def test_185_kubectl_scale_replication_controller(cluster):
+    """`kubectl scale` removes and adds the pods of a ReplicationController."""
+    cluster.apply(workload("ReplicationController", replicas=2))
+    cluster.wait_for_ready(2)
+    for replicas in (1, 2):
+        assert cluster.kubectl.scale("rc/web", replicas)
+        cluster.wait_for_ready(replicas)

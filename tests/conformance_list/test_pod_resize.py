@@ -1,6 +1,9 @@
 """In-place resize."""
 
-from tests.conformance_list.objects import container, pod
+from tests.conformance_list.objects import (
+    container,
+    pod,
+)
 from tests.conformance_list.results import cannot_be_expressed
 
 
@@ -68,3 +71,30 @@ def test_285_in_place_pod_resize_read_and_replace_endpoints():
 
     Those verbs are its subject, and a test can only patch a subresource.
     """
+
+
+def test_280_resize_six_containers(cluster):
+    """One resize adds, raises and lowers the resources of six containers, and another undoes it."""
+
+    def containers(sizes):
+        return [container(f"c{index}", resources=each) for index, each in enumerate(sizes)]
+
+    low, middle, high = ({"cpu": f"{n}m", "memory": f"{n}Mi"} for n in (20, 30, 40))
+    both = {"requests": middle, "limits": high}
+    before = [{}, {"requests": low}, {"requests": low}, {"requests": high}, both, both]
+    after = [
+        {"requests": low},
+        both,
+        {"requests": high},
+        {"requests": low},
+        both | {"requests": low},
+        both | {"limits": middle},
+    ]
+    cluster.apply(pod("a", *containers(before)))
+    cluster.wait_for_ready(1)
+    for sizes in (after, after[:2] + before[2:]):
+        cluster.patch("Pod/a", {"spec": {"containers": containers(sizes)}}, subresource="resize")
+        cluster.run_for(10)
+        statuses = cluster.get("Pod/a")["status.containerStatuses"]
+        assert [each.get("resources") for each in statuses] == sizes
+        assert not any(each["restartCount"] for each in statuses)

@@ -1,6 +1,15 @@
 """Pods."""
 
-from tests.conformance_list.objects import NEW_IMAGE, container, labels_patch, pod, pod_spec
+from ipaddress import ip_address
+
+from tests.conformance_list.objects import (
+    NEW_IMAGE,
+    container,
+    labels_patch,
+    pod,
+    pod_spec,
+    with_metadata,
+)
 
 WEB = "Pod/web"
 
@@ -94,3 +103,19 @@ def test_300_pods_completes_the_lifecycle_of_a_pod_and_the_podstatus(start):
     cluster.wait(lambda: all(map(cluster.get(WEB).is_true, types)))
     cluster.delete(WEB)
     cluster.wait(lambda: not cluster.get(WEB))
+
+
+def test_289_pod_generation_graceful_delete(cluster):
+    """A new pod has generation 1, whatever its manifest says, and a graceful deletion raises it."""
+    cluster.apply(with_metadata(pod("a"), generation=100))
+    assert cluster.wait_for_ready(1)[0]["metadata.generation"] == 1
+    cluster.delete("Pod/a")
+    assert cluster.get("Pod/a")["metadata.generation"] == 2
+
+
+def test_298_pod_host_ip(cluster):
+    """A running pod's status has the IP address of its host."""
+    cluster.apply(pod("a"))
+    [running] = cluster.wait_for_ready(1)
+    assert not ip_address(running["status.hostIP"]).is_unspecified
+    assert running["status.hostIPs"] == [{"ip": running["status.hostIP"]}]

@@ -1,6 +1,10 @@
 """Probes."""
 
-from tests.conformance_list.objects import IMAGE, container, pod
+from tests.conformance_list.objects import (
+    IMAGE,
+    container,
+    pod,
+)
 from wavetank import Behaviour
 
 WEB = "Pod/web"
@@ -74,3 +78,30 @@ def test_313_pod_readiness_probe_failure(start):
     cluster.apply(pod("web", container(readinessProbe={"httpGet": {"port": 81}})))
     assert not cluster.run_until(lambda: cluster.ready_pods(), within=60)
     assert cluster.get(WEB)[RESTARTS] == 0
+
+
+def pod_with_liveness(**handler):
+    probe = {"initialDelaySeconds": 15, "timeoutSeconds": 5, "failureThreshold": 1, **handler}
+    return pod("a", container(livenessProbe=probe))
+
+
+def test_306_liveness_exec_no_restart(cluster):
+    """A container whose liveness command succeeds is not restarted."""
+    cluster.apply(pod_with_liveness(exec={"command": ["check"]}))
+    cluster.wait_for_ready(1)
+    cluster.run_for(240)
+    assert cluster.get("Pod/a")["status.containerStatuses.0.restartCount"] == 0
+
+
+def test_309_liveness_grpc_restart(start):
+    """A gRPC liveness probe of the wrong port restarts the container."""
+    cluster = start(behaviours={IMAGE: Behaviour(ports=(5000,))})
+    cluster.apply(pod_with_liveness(grpc={"port": 5001}))
+    cluster.wait_for("Pod/a", "status.containerStatuses.0.restartCount", 1, within=240)
+
+
+def test_310_liveness_exec_restart(start):
+    """A container is restarted once its liveness command fails."""
+    cluster = start(behaviours={IMAGE: Behaviour(hangs_after=10)})
+    cluster.apply(pod_with_liveness(exec={"command": ["check"]}))
+    cluster.wait_for("Pod/a", "status.containerStatuses.0.restartCount", 1, within=240)

@@ -109,3 +109,21 @@ def test_149_replication_controller_check_for_issues_like_exceeding_allocated_qu
     cluster.wait(lambda: cluster.get(web).is_true("ReplicaFailure"))
     cluster.patch(web, {"spec": {"replicas": 2}})
     cluster.wait(lambda: not cluster.get(web).condition("ReplicaFailure"))
+
+
+def test_150_replicationcontroller_lifecycle(cluster):
+    """A ReplicationController, its status and its scale can be patched, and it can be deleted."""
+    reference = "ReplicationController/web"
+    cluster.apply(workload("ReplicationController", replicas=1))
+    cluster.wait_for(reference, "status.readyReplicas", 1)
+    cluster.patch(reference, labels_patch(state="patched"))
+    cluster.patch(
+        reference, {"status": {"readyReplicas": 0, "availableReplicas": 0}}, subresource="status"
+    )
+    assert not cluster.get(reference)["status.readyReplicas"]
+    cluster.wait_for(reference, "status.readyReplicas", 1)
+    cluster.patch(reference, {"spec": {"replicas": 2}}, subresource="scale")
+    cluster.wait_for(reference, "status.readyReplicas", 2)
+    assert cluster.names("ReplicationController", state="patched") == ["web"]
+    cluster.delete(reference)
+    cluster.wait(lambda: not cluster.get(reference))

@@ -9,6 +9,7 @@ from tests.conformance_list.objects import (
     labels_patch,
     manifest,
     pod,
+    pod_spec,
     with_metadata,
     workload,
 )
@@ -138,3 +139,56 @@ def test_354_disruptiontarget_condition_is_added_to_the_preempted_pod(cluster):
     )
     cluster.patch("Pod/victim", {"metadata": {"finalizers": None}})
     cluster.wait(lambda: not cluster.get("Pod/victim"))
+
+
+def test_278_removing_a_taint_cancels_eviction(cluster):
+    """A pod stays if a NoExecute taint is removed before its toleration ends."""
+    taint = {"key": "example.com/evict", "value": "yes", "effect": "NoExecute"}
+    cluster.apply(pod("a", tolerations=[taint | {"tolerationSeconds": 20}]))
+    [running] = cluster.wait_for_ready(1)
+    cluster.patch(f"Node/{running['spec.nodeName']}", {"spec": {"taints": [taint]}})
+    cluster.run_for(10)
+    cluster.patch(f"Node/{running['spec.nodeName']}", {"spec": {"taints": None}})
+    cluster.run_for(60)
+    assert [each.uid for each in cluster.ready_pods()] == [running.uid]
+
+
+def offer_slots(cluster, count):
+    """Give n1 an extended resource, and create the PriorityClasses p1 to p4."""
+    slots = {"example.com/slot": str(count)}
+    cluster.patch(
+        "Node/n1", {"status": {"capacity": slots, "allocatable": slots}}, subresource="status"
+    )
+    for value in range(1, 5):
+        cluster.apply(manifest("PriorityClass", f"p{value}", "scheduling.k8s.io/v1", value=value))
+
+
+def using_slots(count):
+    slots = {"example.com/slot": str(count)}
+    return container(resources={"requests": slots, "limits": slots})
+
+
+def test_350_preemption_execution_path(cluster):
+    """A pod preempts the two lowest of three ReplicaSets, and each creates one replacement."""
+    offer_slots(cluster, 100)
+    for name, slots in (("p1", 20), ("p2", 30), ("p3", 45)):
+        pods = pod_spec(using_slots(slots), priorityClassName=name)
+        cluster.apply(workload("ReplicaSet", name, pods, app=name, replicas=1))
+    seen = {each.uid: each["metadata.labels.app"] for each in cluster.wait_for_ready(3)}
+    cluster.apply(pod("p4", using_slots(50), app="p4", priorityClassName="p4"))
+    for _ in range(10):
+        cluster.run_for(1)
+        seen |= {each.uid: each["metadata.labels.app"] for each in cluster.list("Pod")}
+    assert sorted(seen.values()) == ["p1", "p1", "p2", "p2", "p3", "p4"]
+    assert [each["metadata.labels.app"] for each in cluster.ready_pods()] == ["p3", "p4"]
+
+
+def test_353_preemption_by_a_critical_pod(cluster):
+    """A critical pod in kube-system preempts only the pod with the lowest priority."""
+    offer_slots(cluster, 5)
+    cluster.apply(*(pod(name, using_slots(2), priorityClassName=name) for name in ("p1", "p2")))
+    cluster.wait_for_ready(2)
+    critical = pod("critical", using_slots(2), priorityClassName="system-cluster-critical")
+    cluster.apply(with_metadata(critical, namespace="kube-system"))
+    cluster.wait_for("Pod/kube-system/critical", "status.phase", "Running")
+    assert sorted(cluster.names("Pod")) == ["critical", "p2"]

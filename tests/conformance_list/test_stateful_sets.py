@@ -1,6 +1,7 @@
 """StatefulSets."""
 
 from tests.conformance_list.objects import (
+    IMAGE,
     NEW_IMAGE,
     READINESS_PROBE,
     container,
@@ -82,3 +83,81 @@ def test_155_statefulset_list_patch_and_delete_a_collection_of_statefulsets(star
     [listed] = cluster.state.objects("StatefulSet", labels={"patched": "yes"})
     assert cluster.kubectl.delete(listed)
     assert not cluster.list("StatefulSet")
+
+
+def test_154_statefulset_scale_subresource(cluster):
+    """A write to `scale` changes a StatefulSet's replicas.
+
+    A test cannot read the subresource.
+    """
+    cluster.apply(workload("StatefulSet", replicas=1))
+    cluster.wait_for("StatefulSet/web", "status.readyReplicas", 1)
+    assert cluster.kubectl.scale("web", 2)
+    assert cluster.get("StatefulSet/web")["spec.replicas"] == 2
+    cluster.patch("StatefulSet/web", {"spec": {"replicas": 4}}, subresource="scale")
+    cluster.wait_for("StatefulSet/web", "status.replicas", 4)
+
+
+def versions_of_pods(cluster):
+    return [
+        (each["spec.containers.0.image"], each["metadata.labels.controller-revision-hash"])
+        for each in cluster.list("Pod")
+    ]
+
+
+def test_156_statefulset_rolling_update_with_partition(cluster):
+    """Only pods from the partition up are updated, and a deleted pod returns with its revision."""
+
+    def strategy(partition):
+        return {
+            "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": partition}}
+        }
+
+    cluster.apply(workload("StatefulSet", replicas=3, **strategy(3)))
+    cluster.wait_for_ready(3)
+    assert cluster.kubectl.set_image("web", NEW_IMAGE)
+    cluster.run_for(10)
+    status = cluster.get("StatefulSet/web")["status"]
+    old, new = (IMAGE, status["currentRevision"]), (NEW_IMAGE, status["updateRevision"])
+    assert status["currentRevision"] != status["updateRevision"]
+    assert versions_of_pods(cluster) == [old] * 3
+    for partition in (2, 1, 0):
+        cluster.patch("StatefulSet/web", {"spec": strategy(partition)})
+        cluster.run_for(10)
+        assert versions_of_pods(cluster) == [old] * partition + [new] * (3 - partition)
+        if partition == 2:
+            cluster.delete("Pod/web-0")
+            cluster.delete("Pod/web-2")
+            cluster.wait_for_ready(3)
+            assert versions_of_pods(cluster) == [old, old, new]
+    cluster.wait_for("StatefulSet/web", "status.currentRevision", status["updateRevision"])
+
+
+def test_157_statefulset_rolling_update(cluster):
+    """Pods are updated from the last to the first, and an earlier template reuses its revision."""
+
+    def roll_to(image):
+        before = versions_of_pods(cluster)
+        assert cluster.inject("lose_readiness", "default/web-1")
+        cluster.wait_for_ready(2)
+        assert cluster.kubectl.set_image("web", image)
+        cluster.run_for(10)
+        assert versions_of_pods(cluster) == before
+        cluster.heal()
+        cluster.wait_for("Pod/web-2", "spec.containers.0.image", image)
+        assert versions_of_pods(cluster)[:2] == before[:2]
+        assert cluster.kubectl.rollout_status("web")
+        revision = cluster.get("StatefulSet/web")["status.updateRevision"]
+        cluster.wait_for("StatefulSet/web", "status.currentRevision", revision)
+        assert versions_of_pods(cluster) == [(image, revision)] * 3
+        return revision
+
+    cluster.apply(
+        workload(
+            "StatefulSet", pods=pod_spec(container(readinessProbe=READINESS_PROBE)), replicas=3
+        )
+    )
+    cluster.wait_for_ready(3)
+    first = cluster.get("StatefulSet/web")["status.currentRevision"]
+    assert roll_to(NEW_IMAGE) != first
+    assert roll_to(IMAGE) == first
