@@ -22,7 +22,6 @@ from wavetank import (
     stateful,
     states,
 )
-from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.search.walks.random_walk import generate_episodes
@@ -76,10 +75,11 @@ def values_at(path, names):
 
 
 def responses_in(run):
-    again = Run(run.model, run.config, run.checker)
+    state = run.model.start(run.config)
     for action in run.actions:
-        again.step(action)
-        yield from (each for each in again.observed if isinstance(each, Returned))
+        step = run.model.step(state, action)
+        state = step.state
+        yield from (each for each in step.observed if isinstance(each, Returned))
 
 
 def test_every_exported_class_has_a_section(tool):
