@@ -38,7 +38,6 @@ from collections.abc import Callable, Hashable
 from enum import Enum
 from functools import cache
 from inspect import isgeneratorfunction, unwrap
-from pathlib import Path
 from typing import Any, TypeVar
 
 from attrs import evolve, field, frozen
@@ -355,11 +354,10 @@ def is_user_declared(invariant: Invariant) -> bool:
 
 
 def _is_same_function(left: Callable[..., Any], right: Callable[..., Any]) -> bool:
-    """Return whether both are the same function of a file that has been imported again."""
-    first, second = left.__code__, right.__code__
+    """Return whether both are the same function of one module, which may have been re-imported."""
     if left.__module__ != right.__module__:
-        is_same_file = Path(first.co_filename).resolve() == Path(second.co_filename).resolve()
-        return is_same_file and left.__module__.startswith(_BUILTIN_PACKAGE_PREFIX)
+        return False
+    first, second = left.__code__, right.__code__
     return first.co_filename != second.co_filename or (
         first.co_firstlineno == second.co_firstlineno
     )
@@ -437,6 +435,10 @@ def _register_invariant(
         if "only" in options:
             filters = (options[each] for each in ("sees", "by", "of", "only"))
             options["only"] = build_exact_filter(function, *filters, sees_all=kind is Kind.HISTORY)
+    if component in _COMPONENTS_WITH_CLOCK and not function.__module__.startswith("wavetank."):
+        from wavetank.invariants.shown_queries import show_objects_to_invariants  # not for Raft
+
+        show_objects_to_invariants()
     if yields and (is_users or not isgeneratorfunction(function)):
         is_monitor = kind is Kind.HISTORY
         has_result = is_monitor or kind is Kind.EVENTUALLY
