@@ -147,7 +147,7 @@ class SearchOrder:
         if self.space is None or LUCKIEST not in self._searches:
             return
         seen = self._searches[LUCKIEST].coverage()
-        peers = seen.peers_of_rules | seen.peers
+        peers = dict.fromkeys((*seen.peers_of_rules, *seen.peers))
         self.unequal = unequal_corners(self.space, peers)
         of_rules = unequal_corners(self.space, seen.peers_of_rules)
         yield from self._corner_turns(of_rules, CORNERS_SHARE, MIN_CORNERS)
@@ -162,10 +162,19 @@ class SearchOrder:
             if left <= 0 and number >= least:
                 return
             if (search := self._new_search(assumptions, only_singles=True)) is not None:
+                if assumptions.slow_peer:
+                    self._confine_to_peer(search, assumptions.slow_peer)
                 yield search.continue_until(SearchStage.SINGLES, max(left / 2, self._first_turn))
                 self._ended[assumptions] = search.coverage()
                 self._spent_in_corners += search.spent
                 left -= search.spent + self.warm_up_steps
+
+    def _confine_to_peer(self, search: TimelineSearch, name: str) -> None:
+        """Leave out the disturbances after which a pod or host neither starts nor stops."""
+        peers = self._searches[LUCKIEST].coverage().peers
+        timelines = [each for peer in peers if peer.name == name for each in peers[peer]]
+        if all(each.disturbances for each in timelines):
+            search.play_only(dict.fromkeys(timelines))
 
     def _new_search(
         self, assumptions: Assumptions, *, only_singles: bool = False

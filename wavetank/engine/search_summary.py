@@ -195,6 +195,8 @@ def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:
         if assumptions != LUCKIEST:
             is_corner = assumptions not in order.main and not assumptions.leaders
             played = coverage.describe_singles() if is_corner else coverage.describe()
+            if assumptions.slow_peer:
+                played = format_count(coverage.played.total(), "timeline")
             yield f"{_title(space, assumptions)}: {played}"
 
 

@@ -118,7 +118,8 @@ class TimelineCoverage:
     - ``injections``: those of the stage ``INSIDE``.
     - ``opened_rules``: the rules that got an injection in any stage.
     - ``injected_kinds``: each rule with each kind of event that it got.
-    - ``peers``, ``peers_of_rules``: those of all visits, and of those that called a rule, in order.
+    - ``peers``: those of all visits, each with the timelines in which it started or stopped.
+    - ``peers_of_rules``: those of the visits that called a rule, in order.
     """
 
     played: Counter[SearchStage] = field(factory=Counter)
@@ -132,7 +133,7 @@ class TimelineCoverage:
     injections: InjectionCounts = field(factory=InjectionCounts)
     opened_rules: set[str] = field(factory=set)
     injected_kinds: set[tuple[str, str]] = field(factory=set)
-    peers: dict[Peer, None] = field(factory=dict)
+    peers: dict[Peer, list[Timeline]] = field(factory=dict)
     peers_of_rules: dict[Peer, None] = field(factory=dict)
 
     @property
@@ -239,6 +240,14 @@ class TimelineSearch:
         self._pause_at = inf
         self._last_stage: float = max(SearchStage)
         self._add_openings([()])
+
+    def play_only(self, singles: Iterable[Timeline]) -> None:
+        """Repeat single disturbances of another search, in place of enumerating all."""
+        self._queue.clear()
+        for each in singles:
+            timeline = evolve(each, assumptions=self.timeline.assumptions)
+            task = _Task(self._serial, SearchStage.SINGLES, timeline)
+            self._enqueue((task.stage, InjectionPriority.MAIN, 0), task)
 
     def continue_until(self, last_stage: float, steps: float = inf) -> Self:
         """Let iteration pause after a stage or ``MAIN_PAIRS``, or after this many further steps."""
@@ -377,7 +386,8 @@ class TimelineSearch:
         coverage.has_repeated |= result.has_repeated
         coverage.has_left_job_running |= result.has_left_job_running
         last = disturbances[-1][1] if disturbances else None
-        coverage.peers |= dict.fromkeys(result.peers)
+        for peer in result.peers:
+            coverage.peers.setdefault(peer, []).append(result.timeline)
         if isinstance(last, RuleChoice):
             coverage.peers_of_rules |= dict.fromkeys(result.peers)
         if isinstance(last, RuleChoice) and last.inside:

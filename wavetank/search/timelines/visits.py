@@ -170,7 +170,7 @@ class VisitPlayer:
         try:
             if visit.slot is not None:
                 self._play_slot(subject, visit.slot)
-            elif visit.stage is SearchStage.SINGLES:
+            elif visit.stage is SearchStage.SINGLES and not visit.timeline.disturbances:
                 result.openings = subject.begin(visit.timeline.opening)
                 result.is_rejected = subject.is_abandoned
                 if not subject.is_abandoned:
