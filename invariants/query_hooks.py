@@ -55,7 +55,8 @@ class Query(NamedTuple):
             return None
         names = ("service" if self.name in SERVICE_QUERIES else "workload", "namespace")
         given = {**dict(zip(names, self.args, strict=False)), **self.options}
-        target, kind = given[names[0]], given.get("kind")
+        target = given[names[0]]
+        kind = given.get("kind")
         if not isinstance(target, str):
             return target
         kinds = ("Service",) if names[0] == "service" else tuple(WORKLOAD_DEPENDENTS)
@@ -113,7 +114,8 @@ def present_queries_with(presenter: Callable[[Query, FrameType], Any]) -> None:
 @contextmanager
 def unrecorded_queries() -> Iterator[None]:
     """Keep the block's queries from the listeners, since no check depends on them."""
-    outer, _listeners[:] = _listeners[:], []
+    outer = _listeners[:]
+    _listeners.clear()
     try:
         yield
     finally:

@@ -11,7 +11,6 @@ from inspect import signature
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from _pytest.skipping import evaluate_xfail_marks
 
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
@@ -67,7 +66,10 @@ def with_origin(item: pytest.Item, trace: Trace) -> Trace:
 
 def expects_failure(item: pytest.Item) -> bool:
     """Return whether a test has ``expectedFailure``, or an ``xfail`` mark that pytest applies."""
-    with suppress(pytest.fail.Exception):  # pytest reports an invalid condition at setup
+    # The function is private to pytest, which reports an invalid condition at setup.
+    with suppress(ImportError, pytest.fail.Exception):
+        from _pytest.skipping import evaluate_xfail_marks
+
         if not item.config.getoption("runxfail", True) and evaluate_xfail_marks(item):
             return True
     owners = getattr(item, "cls", None), getattr(item, "function", None)

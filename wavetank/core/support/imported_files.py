@@ -18,7 +18,8 @@ def find_imported_files(names: Iterable[str]) -> list[Path]:
     files: set[Path] = set()
     while pending:
         name = pending.pop()
-        package, file = name.partition(".")[0], Path(module_file(modules.get(name)))
+        package = name.partition(".")[0]
+        file = Path(module_file(modules.get(name)))
         is_library = package in sys.stdlib_module_names or "site-packages" in file.parts
         if package == "wavetank" or (is_library and package not in packages):
             continue

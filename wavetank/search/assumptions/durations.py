@@ -195,14 +195,18 @@ class DurationRanges:
         In a machine, probes' delays count if this run varies durations, or a start-up is declared.
         ``accepts`` stands in for an undeclared ``accepts_after_sigterm``.
         """
+
+        def seconds_of(key: str) -> dict[str, Any]:
+            return {
+                name: max(pick(part, name, each) for part in self.keys_of(key, name))
+                for name, each in self.by_workload[key].items()
+                if name != PROBE_PHASE
+            }
+
         phases = self.by_workload[ANY_WORKLOAD].get(PROBE_PHASE, Range(0, 0))
         durations = {
             key: Durations(
-                **{
-                    name: max(pick(part, name, each) for part in self.keys_of(key, name))
-                    for name, each in own.items()
-                    if name != PROBE_PHASE
-                },
+                **seconds_of(key),
                 containers=self._quicker_containers(key, pick),
                 probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
                 fits_probes=STARTUP in own and not own[STARTUP].is_declared,

@@ -81,7 +81,7 @@ def present_choice(saved: Any, choices: Collection[Any]) -> Any:
 
     An API object is known by its kind and name, since a fix or a new release may change its fields.
     """
-    if isinstance(saved, ApiObject) and saved not in choices:
+    if issubclass(type(saved), ApiObject) and saved not in choices:
         objects = (each for each in choices if type(each) is type(saved))
         named = [each for each in objects if key_of(each) == key_of(saved)]
         if len(named) == 1:

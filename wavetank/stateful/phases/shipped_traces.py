@@ -59,9 +59,9 @@ def _play_all(machine: ModelMachine[Any]) -> MachineFailure | None:
         except InvalidScript as error:
             outcomes[f"not played, because {error}"] += 1
             continue
+        count_timeline(instance)
         if failure is not None:
             return failure
-        count_timeline(instance)
         outcomes["played whole" if is_whole else "without the steps that are impossible here"] += 1
     counts = (f"{count} {outcome}" for outcome, count in sorted(outcomes.items()))
     totals.notes += (f"shipped traces: {'; '.join(counts)}",)
