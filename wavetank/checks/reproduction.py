@@ -23,6 +23,7 @@ from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.report.run_summary import summarize_run
 from wavetank.search.reduction.small_cluster import (
     MAX_SMALL_CLUSTER_NODES,
@@ -43,7 +44,7 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
     experiment = cause.experiment
     if experiment is None or cause.shown is not None:
         return cause
-    trial_config = _build_experiment_config(experiment, config)
+    trial_config = _build_experiment_config(experiment, with_present_rules(config))
     if estimate_pod_count(trial_config) > MAX_EXPERIMENT_PODS:
         return cause
     invariant = next(
