@@ -6,14 +6,13 @@ references are skipped unless they are requested.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.environment import container_environment, expand_references
 
 ROOT_CA_CONFIG_MAP = "kube-root-ca.crt"
 """The ConfigMap that every namespace of a real cluster has."""
@@ -99,12 +98,39 @@ def _has_escaping_mount(plane: ControlPlane, namespace: str, container: Containe
     """Return whether a ``subPathExpr`` becomes absolute, or goes up a folder."""
     mounts = container.rest.get("volumeMounts") or ()
     for expression in filter(None, (each.get("subPathExpr") for each in mounts)):
-        data = {each.metadata.name: each.data for each in plane.objects("ConfigMap", namespace)}
-        variables = container_environment(container, FrozenMap(data))
-        path = expand_references(expression, variables)
+        path = _expanded(expression, _known_variables(plane, namespace, container))
         if path.startswith("/") or "/../" in f"/{path}/":
             return True
     return False
+
+
+def _known_variables(plane: ControlPlane, namespace: str, container: Container) -> dict[str, str]:
+    """Return the variables that are literal or come from a ConfigMap. A later one overrides."""
+    maps: dict[Any, Any] = {
+        each.metadata.name: each.data for each in plane.objects("ConfigMap", namespace)
+    }
+    variables = {
+        (source.get("prefix") or "") + key: value
+        for source in container.rest.get("envFrom") or ()
+        for key, value in maps.get((source.get("configMapRef") or {}).get("name"), {}).items()
+    }
+    for each in container.rest.get("env") or ():
+        source = each.get("valueFrom") or {}
+        reference = source.get("configMapKeyRef") or {}
+        data = maps.get(reference.get("name"))
+        if not source:
+            variables[each["name"]] = _expanded(str(each.get("value") or ""), variables)
+        elif data is None:
+            variables.pop(each["name"], None)
+        elif reference["key"] in data:
+            variables[each["name"]] = data[reference["key"]]
+    return variables
+
+
+def _expanded(text: str, variables: dict[str, str]) -> str:
+    """Replace each ``$(NAME)`` that is defined, and not escaped as ``$$(NAME)``."""
+    values = {f"$({name})": value for name, value in variables.items()} | {"$$": "$"}
+    return "".join(values.get(part, part) for part in re.split(r"(\$\$|\$\(.*?\))", text))
 
 
 def _reference_resolves(

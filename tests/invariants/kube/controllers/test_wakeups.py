@@ -71,7 +71,7 @@ def test_dropped_event_is_detected(objects, module, first_line, condition):
 @pytest.mark.slow
 def test_quota_waiting_for_its_resync_is_detected():
     edits = [
-        event_dropping_edit("resource_quota", "if event.kind == ResourceQuota.kind:", "event.old")
+        event_dropping_edit("resource_quota", "if event.kind == ResourceQuota.kind", "event.old")
     ]
     script = [ROUND, ROUND, DeletePod("default/db-0"), ROUND, ROUND]
     assert_detected(ON_EVENT, cluster(QUOTA, STATEFUL_SET), script, edits, "is not due for another")

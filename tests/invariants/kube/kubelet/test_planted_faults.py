@@ -57,7 +57,8 @@ FAULTS = {
     ),
     "kubelet_synced_pod_matches_stored_pod": (
         POD | {"finalizer": True},
-        "settle; delete_pod True; at kubelet:UpdateStatus:Pod; refuse_write; settle; wait 1",
+        ("settle; hold stop_container; delete_pod True; settle; "
+         "at kubelet:UpdateStatus:Pod; refuse_write; settle; wait 1"),
         ("kubelet.termination", "terminate_deleted_pod", "written.code >= 500", "False"),
         "is Running in the store and does not run",
     ),
