@@ -88,6 +88,10 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
         ):
             continue
         last = cron.status.last_schedule_time or cron.metadata.creation_timestamp
+        for job in plane.objects(Job.kind):  # the status may lack one that started (anomaly T22)
+            scheduled = parse_time(job.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
+            if scheduled and is_controlled_by(job, cron):
+                last = max(last, scheduled)
         elapsed = plane.clock - last
         # Allow two intervals, and a margin of 20 s for the sync.
         if elapsed > 2 * interval + 20:

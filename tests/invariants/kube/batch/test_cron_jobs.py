@@ -13,6 +13,10 @@ from tests.invariants.kube.monitor_inputs import (
     request_violations,
     status_update,
 )
+from wavetank.core.defects.bank import defect_named
+from wavetank.core.extensions import lookup_invariant
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.batch.cron_jobs import SCHEDULED_TIME_ANNOTATION
 from wavetank.invariants.kube.oracle.cron import latest_scheduled_time
 from wavetank.invariants.reference.batch.cron_jobs import (
@@ -33,6 +37,9 @@ from wavetank.model.api.meta import Condition, ObjectMeta, key_of
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.assembled.kube import KUBE
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
 from wavetank.model.frozen_map import FrozenMap
 
 
@@ -100,3 +107,14 @@ def test_cron_job_tracks_and_retains_its_jobs() -> None:
 def test_times_are_formatted_as_in_the_api() -> None:
     assert latest_scheduled_time("0 3 * * *", "Europe/Berlin", 0, NOW) == NOW - 300
     assert format_time(NOW - 300) == "2026-03-29T01:00:00Z"
+
+
+@pytest.mark.slow
+def test_a_job_counts_as_started_although_a_conflict_kept_it_out_of_the_status():
+    invariant = lookup_invariant(KUBE, "cronjob_resumes_after_missed_schedules")
+    run = Run(KUBE, defect_named("T9").config, Checker.of(KUBE, [invariant]))
+    name = "cronjob-controller"
+    steps = [PassTime(10), PassTime(10), CatchUp(name), PassTime(310), Reconcile(name)]
+    assert not run.follow(steps)
+    assert run.actions == steps
+    assert not run.settle()
