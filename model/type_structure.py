@@ -43,6 +43,9 @@ TYPE_METADATA_KEY = "sort"
 Used if another field determines the sort, as a comparison's target determines that of its value.
 """
 
+UNDIGESTED_STATE = {"digest": False, "is_state": True}
+"""The metadata of a field that digests omit, but which is not derived and so tells states apart."""
+
 
 @frozen
 class DependentType:
@@ -178,7 +181,8 @@ def _annotated_fields(kind: Any, hint: TypeHint) -> ObjectFields:
             if compute_hint is None
             else DependentType(compute_hint)
         )
-        if not field.metadata.get("digest", True) and field.init:
+        is_state = field.metadata.get("digest", True) or field.metadata.get("is_state")
+        if not is_state and field.init:
             derived.append((field.name, field_hint))
         elif field.eq:
             value_fields.append((field.name, field_hint))

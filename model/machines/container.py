@@ -16,6 +16,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.semantic_types import Count, Mark, Moment, ObjectKey, Revision
+from wavetank.model.type_structure import UNDIGESTED_STATE
 from wavetank.model.values import frozen
 
 EXIT_CODES_ANNOTATION = "wavetank.dev/exit-codes"
@@ -113,9 +114,9 @@ class ContainerRun:
     probed_from: Moment | None = None
     may_lose_readiness: bool = field(default=False, metadata={"digest": False})
     is_held_unready: bool = False
-    image: str = field(default="", metadata={"digest": False})
+    image: str = field(default="", metadata=UNDIGESTED_STATE)
     mounted_at_start: FrozenMap[str, Revision] | None = field(
-        default=None, metadata={"digest": False}
+        default=None, metadata=UNDIGESTED_STATE
     )
 
 

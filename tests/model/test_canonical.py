@@ -18,9 +18,11 @@ from wavetank.model.canonical import (
 from wavetank.model.cluster.kubectl import delete
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.container import ContainerRun
 from wavetank.model.program import start_program
 from wavetank.model.renaming import apply_renaming
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName, Uid
+from wavetank.search.explore.fingerprints import Fingerprinter
 
 Berth = NewType("Berth", int)
 Quay = NewType("Quay", Berth)
@@ -191,3 +193,12 @@ def test_a_shared_object_has_the_form_of_its_copies() -> None:
 
     one, treatments = ship(), {Berth: number_by_rank, str: number_by_occurrence}
     assert canonicalize((one, (one,)), treatments) == canonicalize((ship(), (ship(),)), treatments)
+
+
+@pytest.mark.parametrize("fields", [{"image": "a"}, {"mounted_at_start": FrozenMap({"a": 1})}])
+def test_no_search_merges_containers_that_only_their_digests_confuse(fields):
+    one = ContainerRun("app", "main")
+    other = ContainerRun("app", "main", **fields)
+    assert one != other
+    assert Fingerprinter()(one) != Fingerprinter()(other)
+    assert canonicalize(one, {}) != canonicalize(other, {})

@@ -30,6 +30,7 @@ from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, PersistentState, Role
 from wavetank.model.semantic_types import Ascending, MemberId
+from wavetank.model.type_structure import UNDIGESTED_STATE
 from wavetank.model.values import frozen
 
 
@@ -75,7 +76,7 @@ class RaftGroup:
     stopped: Ascending[MemberId] = ()
     new_links: FrozenMap[tuple[MemberId, MemberId], int] = FrozenMap()
     silent_links: FrozenMap[tuple[MemberId, MemberId], int] = FrozenMap()
-    earlier_entries: int = field(default=0, metadata={"digest": False})
+    earlier_entries: int = field(default=0, metadata=UNDIGESTED_STATE)
 
     def _short_repr(self) -> str:
         return f"<RaftGroup of members {self.ids}, led by {self.leader()}>"
