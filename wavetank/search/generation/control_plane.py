@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
 from wavetank.model.client.flags import CRON_JOB_LOOKUP_FLAG
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.choices import Choices, Recipe
@@ -34,6 +35,8 @@ def add_control_plane(choices: Choices, draft: ClusterDraft) -> None:
     if "CronJob" in kinds and choices.flag(CRON_JOB_LOOKUP_FLAG, 3):
         flags = draft.settings.get("flags", FrozenMap())
         draft.settings["flags"] = flags.set(CRON_JOB_LOOKUP_FLAG, 1)
+    if "StatefulSet" in kinds and choices.flag(MAX_UNAVAILABLE_GATE):
+        draft.settings["feature_gates"] = FrozenMap({MAX_UNAVAILABLE_GATE: True})
     workloads = [
         manifest_identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS
     ]

@@ -2,7 +2,7 @@
 .once: &once hold api-1; settle; stop
 .wipe: &wipe {delete: Pod *, grace: 0}
 
-stateful_set_states:
+stateful_set_states: &states
   settings: &stateful {controllers: [statefulset-controller]}
   script: *once
   snapshot:
@@ -57,7 +57,7 @@ stateful_set_states:
     - statefulset=2 parallel with-claims deletes=whenScaled: [revision, data=0 orphan of-pod=$owner-0, data=1]
     - statefulset with-claims: [revision, data=0 orphan of-pod=$owner-0]
 
-stateful_set_combinations:
+stateful_set_combinations: &combinations
   settings: *stateful
   script: settle; stop
   snapshot:
@@ -69,6 +69,12 @@ stateful_set_combinations:
         - member=0 ready|ready|ready|ready=5|unready|failed|absent |rev=0|rev=0
         - member=1 ready|ready|ready|ready=5|ready+terminating|pending|absent |rev=0|rev=0
         - member=2 ready|ready=5|unready|ready+terminating|succeeded|absent |rev=0
+
+gated_stateful_set_states:
+  <<: *states
+  settings: &gated {<<: *stateful, feature_gates: {MaxUnavailableStatefulSet: true}}
+
+gated_stateful_set_combinations: {<<: *combinations, settings: *gated}
 
 stateful_set_errors:
   steps: 150
