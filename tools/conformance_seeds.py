@@ -56,11 +56,20 @@ class _Converter:
         body = {k: v for k, v in body.items() if k != "status" or kind == "Node"}
         data = build_manifest(kind, name, **body)
         manifest_to_object(data)
+        if kind == "Pod" and (priority := data["spec"].get("priority")):
+            self._add_priority_class(data["spec"], priority)
         nodes = self.parts.get("nodes", ())
         if kind != "Node":
             self.script += [f"edit {self._index('applies', data) + 1}", "settle"]
         elif all(each["metadata"]["name"] != name for each in nodes):
             self._index("nodes", data if "status" in data else deep_merge_json(CAPACITY, data))
+
+    def _add_priority_class(self, spec: Manifest, value: int) -> None:
+        """Name a class in a pod's spec. Scenes are recorded without admission, and need none."""
+        policy = spec.get("preemptionPolicy", "PreemptLowerPriority")
+        name = spec["priorityClassName"] = f"{policy.lower()}-{value}"
+        manifest = build_manifest("PriorityClass", name, value=value, preemptionPolicy=policy)
+        self._index("objects", manifest)
 
     def add(self, verb: str, resource: str = "", name: Any = "", body: Any = None) -> None:
         """Convert one move. Raises ``ValueError`` if the model's own clients cannot send it."""

@@ -89,7 +89,8 @@ pressure:
   zones: a
   controllers: [scheduler]
   objects:
-    - &using {kind: Pod, name: a, spec: {nodeName: n1, priority: !or [omit, omit, 5, 2000000000], containers: [{name: c, image: !or [a, b, c], resources: !or [{}, {requests: {memory: !or [50Mi, 200Mi]}}, {limits: {cpu: 100m}}]}]}}
+    - {kind: PriorityClass, name: high, value: 5}
+    - &using {kind: Pod, name: a, spec: {nodeName: n1, priorityClassName: !or [omit, omit, high, system-cluster-critical], containers: [{name: c, image: !or [a, b, c], resources: !or [{}, {requests: {memory: !or [50Mi, 200Mi]}}, {limits: {cpu: 100m}}]}]}}
     - {<<: *using, name: b}
     - {<<: *using, name: c}
   warm_up: !or [0, 3]

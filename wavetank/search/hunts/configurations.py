@@ -13,6 +13,7 @@ from wavetank.core.variants.control_plane import with_control_plane, with_contro
 from wavetank.core.variants.restrictions import (
     UNRESTRICTED,
     Restrictions,
+    cluster_config,
     fault_limits,
     fault_named,
 )
@@ -117,3 +118,12 @@ def load_manifests(
     else:
         config = model.config(**attrs.asdict(cluster, recurse=False))
     return config, (*loaded.made_up, *describe_assumed_storage(cluster)), loaded.left_out
+
+
+def describe_untested_pods(config: Any) -> tuple[str, ...]:
+    """Return a warning for each workload whose pods lack their class, in a model with a cluster."""
+    if (cluster := cluster_config(config)) is None:
+        return ()
+    from wavetank.manifests.inventory.rejected_pods import describe_rejected_pods  # slow to import
+
+    return tuple(dict.fromkeys(describe_rejected_pods(cluster)))

@@ -38,6 +38,7 @@ from wavetank.core.runs.step_failures import (
     small_steps_checked,
 )
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_warnings import report_warning
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.shrinking import mark_cut_short
 from wavetank.core.traces.trace import Trace
@@ -52,6 +53,7 @@ from wavetank.search.causes import Cause, find_symptoms
 from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.causes import FindingGroup, group_by_cause
+from wavetank.search.hunts.configurations import describe_untested_pods
 from wavetank.search.hunts.coverage import ReachedCoverageGoals, ScenarioCoverage, record_coverage
 from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
 from wavetank.search.hunts.model_runs import ModelRuns
@@ -257,6 +259,9 @@ def hunt(
     """
     options = ground or HuntOptions()
     config = with_present_rules(config)
+    if ground is None:  # a command reports them itself
+        for warning in describe_untested_pods(config):
+            report_warning(warning, always=True)
     if not invariants and not options.reports_untested:
         raise BadInput(
             "hunt: no invariant is selected, so nothing would be checked; if you select them by "

@@ -44,7 +44,11 @@ from wavetank.model.values import frozen
 from wavetank.search.explore.bounds import CLUSTER_MODELS
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
-from wavetank.search.hunts.configurations import ConfigConstraints, load_manifests
+from wavetank.search.hunts.configurations import (
+    ConfigConstraints,
+    describe_untested_pods,
+    load_manifests,
+)
 from wavetank.search.hunts.fault_filter import note_named_faults
 from wavetank.search.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
 from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
@@ -177,6 +181,8 @@ class HuntRequest:
             constraints.reject_sizes()
         named_faults = constraints.named_faults(config)
         config = constraints.apply(config)
+        if manifests or (bug and is_user_defect(bug)):
+            left_out = (*left_out, *describe_untested_pods(config))
         setting_names = {word.partition("=")[0].removeprefix("raft.") for word in settings}
         is_level = lookup_level(built_model, invariant) is not None
         kind = (

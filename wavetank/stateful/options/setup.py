@@ -50,6 +50,7 @@ from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import resolve_quorums
 from wavetank.manifests.inventory.placeholders import assumed_to_exist
+from wavetank.manifests.inventory.rejected_pods import describe_rejected_pods
 from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
 from wavetank.manifests.inventory.zone_nodes import (
@@ -251,6 +252,8 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         config = completed if config is given else evolve(config, kube=completed)
         cluster = cluster_config(config) or cluster
         notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster))
+        for warning in describe_rejected_pods(cluster):
+            warn_if_test_passes(machine, warning)
     topology = read_option(machine, "control_plane")
     if topology is not None or not is_prepared:
         with listen_for_warnings(partial(warn_if_test_passes, machine)):
