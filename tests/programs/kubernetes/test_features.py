@@ -40,6 +40,13 @@ def test_gate_is_enabled_only_where_it_is_used_and_off_by_default():
     assert gates_to_enable(JOBS, 25, cluster_config("job", JOBS)) == []
 
 
+@pytest.mark.parametrize("is_on", [False, True])
+def test_gate_that_a_generated_cluster_turns_on_is_enabled(is_on):
+    gate = "MaxUnavailableStatefulSet"
+    config = build_cluster({"subject": "stateful_set", f"plane.{gate}": is_on}).config
+    assert (gate in gates_to_enable("statefulset-controller", 34, config)) == is_on
+
+
 def test_run_is_skipped_if_the_release_lacks_a_feature():
     checker = real_component_checker(model_named("kube"))
     with pytest.raises(LacksFeature, match=r"Kubernetes 1\.24\.3 lacks JobPodFailurePolicy"):

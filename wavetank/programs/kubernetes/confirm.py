@@ -25,6 +25,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.served.final_state import StateEntries, cluster_outcome
 from wavetank.invariants.served.state_comparison import describe_final_differences
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
 from wavetank.model.cluster.real_components import CompareReleases, IssueRequest
 from wavetank.programs.kubernetes import DEFAULT_REPEATS
 from wavetank.programs.kubernetes.cluster import config_with_real_components
@@ -166,7 +167,9 @@ class _ConfirmationRunner:
         self._schedules = schedules_for(claim.steps, claim.components, bool(claim.warm_up))
         config = claim.trace.config
         if "statefulset-controller" in claim.components and with_max_unavailable(config) != config:
-            self._schedules += [evolve(each, has_gate=True) for each in self._schedules]
+            gated = [evolve(each, has_gate=True) for each in self._schedules]
+            is_on = config.feature_gates.get(MAX_UNAVAILABLE_GATE)
+            self._schedules = gated if is_on else self._schedules + gated
         self._expected: StateEntries = []
         self._requests, self._why_real_time = 0, ""
         if self._trial:

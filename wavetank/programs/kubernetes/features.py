@@ -1,7 +1,7 @@
 """What a release can do: the feature gates that a cluster needs, and the features that it lacks.
 
-The model has every feature below turned on. A real program gets the gates of those that the cluster
-uses and its release has off by default. If the release predates one, the run is skipped.
+A real program gets the gates that the cluster uses or turns on, and that its release has off by
+default. If the release predates one, the run is skipped.
 """
 
 from __future__ import annotations
@@ -144,12 +144,15 @@ def uses_namespace_selector(config: KubeConfig) -> bool:
 
 
 def _needed_gated_features(component: str, minor: int, config: KubeConfig) -> list[GatedFeature]:
+    def is_used(feature: GatedFeature) -> bool:
+        if config.feature_gates.get(feature.gate):
+            return True
+        return bool(re.search(feature.use, _config_as_searchable_text(config), re.MULTILINE))
+
     return [
         each
         for each in FEATURES
-        if minor < each.default
-        and re.match(each.components, component)
-        and re.search(each.use, _config_as_searchable_text(config), re.MULTILINE)
+        if minor < each.default and re.match(each.components, component) and is_used(each)
     ]
 
 
