@@ -13,6 +13,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.host_operations import HostOperation
+from wavetank.model.cluster.worker_operations import WorkerOperation
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.execution import call_without_hypothesis
 from wavetank.stateful.execution.script_replay import new_machine_of_class
@@ -75,6 +76,7 @@ class HarmFinder:
         if varying:
             yield "the longest durations", Assumptions(varying), ()
         hosts = {each.host for each in execution.run.actions if isinstance(each, HostOperation)}
+        hosts |= {each.node for each in execution.run.actions if isinstance(each, WorkerOperation)}
         pods = control_plane_of(execution.run.state).pods
         for duration, names in (("boot", sorted(hosts)), ("startup", pods), ("shutdown", pods)):
             for name in names if duration in varying else ():

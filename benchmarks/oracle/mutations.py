@@ -40,11 +40,28 @@ def _changes(statement, later):
     """Yield each change of a statement, with the statements that replace it and the later ones."""
     if (unchecked := _without_check(statement)) is not None:
         yield "drop the check", [*unchecked, *later]
-    is_simple = isinstance(statement, ast.Expr | ast.Assert) or _is_guard(statement)
-    if is_simple and any(each.startswith(_WAITS) for each in _methods_called(statement)):
+    if len(parts := _split_guard(statement)) > 1:
+        for index, part in enumerate(parts):
+            for title, rest in _changes(part, parts[index + 1 :]):
+                yield f"in operand {index + 1}, {title}", [*parts[:index], *rest, *later]
+    elif _is_wait(statement):
         yield "drop the wait", [ast.Pass(), *later]
     if later and _methods_called(statement) and _methods_called(later[0]):
         yield "swap with the next", [later[0], statement, *later[1:]]
+
+
+def _is_wait(statement):
+    is_simple = isinstance(statement, ast.Expr | ast.Assert) or _is_guard(statement)
+    return is_simple and any(each.startswith(_WAITS) for each in _methods_called(statement))
+
+
+def _split_guard(statement):
+    """Return a guard for each operand of ``if not (a and b): return``, or else the statement."""
+    match statement:
+        case ast.If(ast.UnaryOp(ast.Not(), ast.BoolOp(ast.And(), operands)), body, []):
+            if _is_guard(statement):
+                return [ast.If(ast.UnaryOp(ast.Not(), each), body, []) for each in operands]
+    return [statement]
 
 
 def _is_guard(statement):

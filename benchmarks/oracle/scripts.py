@@ -17,6 +17,7 @@ from benchmarks.oracle.sampler import HEAL
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.stateful.etcdctl import DEADLINE_EXCEEDED, EtcdAnswer
 from wavetank.stateful.hosts import HostAnswer
+from wavetank.stateful.worker_nodes import WorkerAnswer
 
 LEADER = "leader"
 HOLDER = "holder"
@@ -28,6 +29,8 @@ LOST_REPLY = "lost reply"
 SHORTEST = {"startup": 0, "shutdown": 0, "endpoints": 0, "boot": 30}
 LONGEST = {"startup": 30, "shutdown": 30, "endpoints": 2, "boot": 180}
 """The ends of the default ranges of durations."""
+
+_TOOLS = ("etcdctl", "hosts", "kubectl", "workers")
 
 _RULE_NAMES = {"crash": "raft.crash", "crash_process": "crash", "crash_api_server": "crash_server"}
 
@@ -153,8 +156,10 @@ class ScriptedRun:
         elif name == "run_for":
             result = self._wait(self._run_for, *args)
         elif name.startswith(("wait_until", "run_until")):
-            within = kwargs.get("within", signature(method).parameters["within"].default)
-            result = self._wait(partial(method, *args), within)
+            bound = signature(method).bind(*args, **kwargs)
+            bound.apply_defaults()
+            within = bound.arguments.pop("within")
+            result = self._wait(partial(method, **bound.arguments), within)
         else:
             result = method(*args, **kwargs)
         self.calls.append(Call(text, self.clock - began, timeout is not None))
@@ -222,8 +227,9 @@ def _timeout_of(method, args):
     result = signature(method).return_annotation
     if result == "EtcdAnswer":
         return EtcdAnswer(DEADLINE_EXCEEDED)
-    if result == "HostAnswer" and not method.__name__.startswith("wait_until"):
-        return HostAnswer(args[0] if args else "", "the request timed out")
+    answer = {"HostAnswer": HostAnswer, "WorkerAnswer": WorkerAnswer}.get(result)
+    if answer and not method.__name__.startswith("wait_until"):
+        return answer(args[0] if args else "", "the request timed out")
     return False if method.__qualname__.startswith("Kubectl.") else None
 
 
@@ -242,7 +248,7 @@ def _hits_host(state, action, host):
 
 
 class _StandIn:
-    """Stands for a machine, or its ``etcdctl``, ``hosts`` or ``kubectl``, and reports each call."""
+    """Stands for a machine, or a tool such as its ``kubectl``, and reports each call."""
 
     def __init__(self, run, real):
         self._run = run
@@ -255,4 +261,4 @@ class _StandIn:
             return partial(function, self)
         if callable(value):
             return partial(self._run.make_call, value)
-        return _StandIn(self._run, value) if name in ("etcdctl", "hosts", "kubectl") else value
+        return _StandIn(self._run, value) if name in _TOOLS else value
