@@ -359,11 +359,12 @@ class Kubectl:
                 edit.subresource,
             )
         before = self._plane
-        has_changed = self._patch(edit)
+        is_accepted = self._patch(edit)
         if (patched := self._plane.stored_object(kind, key)) is not None:
             self._note_unmodelled(before, [patched])
             warn_of_assumptions(self._execution, [patched])
-        return has_changed
+        # The server's defaults can undo a patch, as when stringData repeats a Secret's data.
+        return is_accepted and patched != before.stored_object(kind, key)
 
     def delete(
         self,

@@ -228,3 +228,39 @@ def test_a_plain_test_gets_the_result_and_may_expect_an_exit(machine_with, tank_
     with pytest.raises(SystemExit) as caught:
         cluster.script()
     assert caught.value.code == 2
+
+
+def test_a_plain_test_gets_a_successful_exit_only_where_it_expects_one(
+    machine_with, tank_simulation
+):
+    cluster = tank_simulation(machine=machine_with(lambda _: sys.exit(0)))
+    assert cluster.script() is None
+    with pytest.raises(SystemExit) as caught:
+        cluster.script()
+    assert caught.value.code == 0
+    assert pytest.raises(SystemExit, cluster.script).value.code == 0  # noqa: RUF061
+    try:
+        status = cluster.script()
+    except SystemExit as request:
+        status = request.code
+    assert status == 0
+
+
+def test_a_short_real_sleep_takes_its_time(machine_with, tank_simulation):
+    def steps(_):
+        began = time.monotonic()
+        time.sleep(0.05)
+        return time.monotonic() - began
+
+    assert tank_simulation(machine=machine_with(steps)).script() >= 0.05
+
+
+def test_a_call_that_changes_nothing_does_not_hide_the_failed_one(machine_with):
+    def steps(self):
+        is_cordoned = self.kubectl.cordon("n1")
+        self.kubectl.uncordon(self.state.get("Node", "n2"))
+        assert is_cordoned
+
+    trace = counterexample(machine_with(steps, lost_replies=True))
+    assert "its last failed call: kubectl.cordon('n1')" in cause_of(trace)
+    assert "kubectl.uncordon(<Node n2>) -> False (nothing" in section(trace, "Calls")

@@ -64,7 +64,7 @@ def test_a_long_list_keeps_the_injection_and_a_failure(name):
 
 def test_only_keywords_with_a_number_or_a_name_are_shown():
     record = call("add('a')")
-    record.note_keywords({"learner": True, "host": "cp4", "TOKEN": "hunter2"})
+    record.note_arguments((), {"learner": True, "host": "cp4", "TOKEN": "hunter2"})
     assert listed([record]) == ["0 s line 1 add('a', learner=True, host='cp4')"]
 
 

@@ -94,3 +94,11 @@ def test_a_final_assertion_finds_an_ignored_restart(manifests, no_margins):
     cause = cause_of(counterexample(Rotation))
     assert "rollout_restart('web')" in cause
     assert "container env: its environment is set only at its start" in cause
+
+
+@pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
+def test_a_patch_that_repeats_a_secrets_value_changes_nothing(tank_simulation, manifests, machine):
+    kubectl = tank_simulation(manifests, machine=machine).kubectl
+    values = "second-value", "second-value", "third-value"
+    results = [kubectl.patch("secret/db", {"stringData": {"password": each}}) for each in values]
+    assert results == [True, False, True]

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from attrs import define, field, fields, has
 
 from wavetank.core.traces.places import Injection
 from wavetank.model.apiserver.requests import Response
 from wavetank.stateful.support.call_sites import CallSite
+
+NOTHING_TO_CHANGE = "False (nothing to change)"
 
 _NAMING_KEYWORDS = ("host", "node", "name", "namespace", "zone")
 """The text of any other keyword argument may be a credential."""
@@ -23,7 +26,7 @@ class CallRecord:
     - ``result``: what it returned or raised, or "" for None.
     - ``error``: the error that it reported, or "".
     - ``injected``: what the search injected before, during and after it.
-    - ``keywords``: its keyword arguments that are numbers or names, such as ``endpoint=3``.
+    - ``arguments``: the objects, numbers and names that ``name`` lacks, such as ``endpoint=3``.
     """
 
     name: str
@@ -33,17 +36,22 @@ class CallRecord:
     result: str = "did not return"
     error: str = ""
     injected: list[Injection] = field(factory=list)
-    keywords: tuple[str, ...] = ()
+    arguments: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        if not self.keywords:
+        if not self.arguments:
             return self.name
         separator = "" if self.name.endswith("()") else ", "
-        return f"{self.name.removesuffix(')')}{separator}{', '.join(self.keywords)})"
+        return f"{self.name.removesuffix(')')}{separator}{', '.join(self.arguments)})"
 
-    def note_keywords(self, keywords: Mapping[str, object]) -> None:
-        """Record the keyword arguments that a report may show."""
-        self.keywords = tuple(
+    def note_arguments(self, values: Sequence[Any], keywords: Mapping[str, object]) -> None:
+        """Record the arguments that a report may show."""
+        objects = tuple(
+            f"<{e.kind} {e.metadata.name}>"
+            for e in values
+            if hasattr(e, "metadata") and hasattr(e, "kind")
+        )
+        self.arguments = objects + tuple(
             f"{name}={value!r}"
             for name, value in keywords.items()
             if isinstance(value, int) or (isinstance(value, str) and name in _NAMING_KEYWORDS)
@@ -63,7 +71,7 @@ class CallRecord:
         if error:
             self.result = f"failed: {error}"
         elif is_bare_refusal:
-            self.result = "False (nothing to change)"
+            self.result = NOTHING_TO_CHANGE
         else:
             self.result = _describe(result)
 

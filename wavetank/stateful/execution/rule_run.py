@@ -27,7 +27,7 @@ from wavetank.core.traces.places import (
 )
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.call_records import CallRecord
+from wavetank.stateful.execution.call_records import NOTHING_TO_CHANGE, CallRecord
 from wavetank.stateful.execution.endless_loops import USE_SIMULATED_TIME, LoopDetector
 from wavetank.stateful.execution.rule_places import PlaceList, early_repairs
 from wavetank.stateful.execution.scripts import (
@@ -36,7 +36,7 @@ from wavetank.stateful.execution.scripts import (
     copy_containers,
     is_test_failure,
 )
-from wavetank.stateful.execution.unwinding import Unwind, failure_of_exit
+from wavetank.stateful.execution.unwinding import Unwind, failure_of_exit, is_exit_expected
 from wavetank.stateful.options.own_invariants import invariant_that_raised
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.support.call_sites import (
@@ -53,6 +53,12 @@ if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
 
 T = TypeVar("T")
+
+FULL_SLEEP_SECONDS = 1
+"""Real sleeps that add up to less take their time, since they may wait for a thread or a file."""
+
+CUT_SLEEP_SECONDS = 0.001
+"""The length of any other sleep, which a search repeats in hundreds of runs."""
 
 
 class _Call(NamedTuple):
@@ -93,6 +99,7 @@ class RuleRun:
         self._call: _Call | None = None
         self._calls_by_name: Counter[str] = Counter()
         self._loops = LoopDetector(options)
+        self._slept = 0.0
         self._unwind: Unwind | None = None
         self._runner: FrameType
         self._forced_exit = ExitStack()
@@ -165,10 +172,12 @@ class RuleRun:
         except SystemExit as request:
             if not self._options.is_procedure:
                 raise
-            if request.code in (None, 0):
-                return None
             is_plain = is_plain_test(self._execution.machine)
-            raise failure_of_exit(request, is_plain_test=is_plain) from None
+            if request.code not in (None, 0):
+                raise failure_of_exit(request, is_plain_test=is_plain) from None
+            if is_plain and is_exit_expected(self._runner):
+                raise
+            return None
 
     def _wait_for_restart(self) -> None:
         """Undo what ``finally`` blocks have stored, since a killed process runs none."""
@@ -196,8 +205,8 @@ class RuleRun:
 
     # What a procedure does between its calls.
 
-    def note_sleep(self, seconds: float, caller: FrameType) -> None:
-        """Record a real sleep. It is no place, since nothing happens in it."""
+    def note_sleep(self, seconds: float, caller: FrameType) -> float:
+        """Record a real sleep, and return the seconds that it may take. It is no place."""
         __tracebackhide__ = True
         self._continue_unwinding(caller)
         site = call_site(caller, self._code)
@@ -205,6 +214,10 @@ class RuleRun:
         if problem := self._loops.note_sleep(self._execution.clock):
             self._stop(AssertionError(f"it never finishes: {problem}"))
         self._add_record(f"time.sleep({seconds})", site).result = "no simulated time passes"
+        if self._slept + seconds >= FULL_SLEEP_SECONDS:
+            return min(seconds, CUT_SLEEP_SECONDS)
+        self._slept += seconds
+        return seconds
 
     def note_clock_read(self, caller: FrameType) -> None:
         """Warn of a loop that reads the real clock, which is usually its timeout."""
@@ -319,15 +332,15 @@ class RuleRun:
 
     def noted(self, result: T) -> T:
         """Return the result of the present call, and remember it if it is a failure."""
-        call = self._call
-        assert call is not None
-        self.log.records[-1].note_result(result, self._execution.kubectl_error)
+        record = self.log.records[-1]
+        record.note_result(result, self._execution.kubectl_error)
         has_verdict = isinstance(result, bool) or type(result).__module__.startswith("wavetank.")
         if has_verdict and not result:
             if self._list is not None:
                 self._list.note_failed_call()
-            reason = self.log.records[-1].error or repr(result)
-            self.log.failed_call = f"{call.name} on line {call.site[0].number} returned: {reason}"
+            if record.result != NOTHING_TO_CHANGE:
+                line, reason = record.site[0].number, record.error or repr(result)
+                self.log.failed_call = f"{record.name} on line {line} returned: {reason}"
         return result
 
     def before_time_passes(self, seconds: int) -> Action | int:

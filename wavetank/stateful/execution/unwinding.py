@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ast
+from collections.abc import Sequence
 from contextlib import ExitStack
 from itertools import takewhile
 from traceback import walk_stack, walk_tb
@@ -10,6 +12,7 @@ from typing import NoReturn
 
 from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.support.forced_exit import forcing_exit
+from wavetank.stateful.support.user_source import is_users_module, parse_file
 
 MAX_CALLS_WHILE_UNWINDING = 100
 """``finally`` blocks and bounded retries make fewer calls, and then end by themselves."""
@@ -57,3 +60,29 @@ def failure_of_exit(request: SystemExit, *, is_plain_test: bool) -> AssertionErr
         error = FailedExit(message)
         error.code = request.code
     return error.with_traceback(request.__traceback__)
+
+
+def is_exit_expected(runner: FrameType) -> bool:
+    """Return whether the user's code around a call catches ``SystemExit`` by its name.
+
+    That is a ``try`` or ``with`` statement, or a call such as ``pytest.raises(SystemExit, roll)``.
+    """
+    for frame, line in walk_stack(runner):
+        if is_users_module(frame.f_globals.get("__name__", "")):
+            tree = parse_file(frame.f_code.co_filename)
+            parts = (part for node in ast.walk(tree) for part in _catching_parts(node, line))
+            names = {e.id for part in parts for e in ast.walk(part) if isinstance(e, ast.Name)}
+            if names & {"SystemExit", "BaseException"}:
+                return True
+    return False
+
+
+def _catching_parts(node: ast.AST, line: int) -> Sequence[ast.AST]:
+    """Return the parts of a node around a line that can name what it catches."""
+    if not getattr(node, "lineno", 0) <= line <= getattr(node, "end_lineno", 0):
+        return ()
+    if isinstance(node, ast.Try):
+        return [each.type for each in node.handlers if each.type]
+    if isinstance(node, ast.With):
+        return node.items
+    return node.args if isinstance(node, ast.Call) else ()

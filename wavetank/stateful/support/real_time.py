@@ -15,9 +15,6 @@ from typing import Any, Protocol
 from wavetank.core.support.context_variables import setting
 from wavetank.stateful.support.user_source import is_users_module
 
-MAX_REAL_SLEEP = 0.001
-"""The seconds to which a sleep is cut, since a search repeats it in hundreds of runs."""
-
 _FRAMEWORKS = sys.stdlib_module_names | {"wavetank", "hypothesis", "_pytest"}
 
 
@@ -27,7 +24,7 @@ class Listener(Protocol):
     @property
     def is_in_own_code(self) -> bool: ...
 
-    def note_sleep(self, seconds: float, caller: FrameType) -> None: ...
+    def note_sleep(self, seconds: float, caller: FrameType) -> float: ...
 
     def note_clock_read(self, caller: FrameType) -> None: ...
 
@@ -50,8 +47,7 @@ class _Watched:
         if caller.f_globals.get("__name__", "").partition(".")[0] in _FRAMEWORKS:
             return self.function(*args)
         if args:  # only `sleep` takes one
-            listener.note_sleep(args[0], caller)
-            return self.function(min(args[0], MAX_REAL_SLEEP))
+            return self.function(listener.note_sleep(args[0], caller))
         listener.note_clock_read(caller)
         return self.function()
 

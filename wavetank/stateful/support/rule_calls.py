@@ -49,7 +49,7 @@ def rule_call(
         name = f"{prefix}{method.__name__}({', '.join(map(repr, named))})"
         targets = tuple(each for each in (*args, *kwargs.values()) if isinstance(each, str))
         with rule.making_call(name, targets, sys._getframe(1)):
-            rule.log.records[-1].note_keywords(kwargs)
+            rule.log.records[-1].note_arguments(args, kwargs)
             if lost_request and rule.loses_request():
                 arguments = signature(method).bind(self, *args, **kwargs).arguments
                 return rule.noted(lost_request(self, arguments))
