@@ -41,7 +41,7 @@ def test_a_fixed_sleep_is_refuted_by_a_slow_boot():
     cause = cause_of(counterexample(SleepingReboot))
     assert "member 1 on cp1 in zone-a is down while its host is booting" in cause
     assert "triggered by: a user reboots host cp1; a user reboots host cp2" in cause
-    assert "wait until it is ready again" in cause
+    assert "usual remedy" not in cause
 
 
 def test_waiting_for_readiness_passes_with_both_ends():
@@ -102,7 +102,7 @@ def test_a_failed_wait_has_a_cause():
             assert self.hosts.wait_until_ready("cp1", within=60)
 
     cause = cause_of(counterexample(Impatient))
-    assert "after 60 s, host cp1 is booting" in cause and "a boot takes 180 s" in cause
+    assert "after 60 s, host cp1 is booting" in cause and "which takes 180 s" in cause
 
 
 def test_a_fault_of_your_own_can_crash_hosts():

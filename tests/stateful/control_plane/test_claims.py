@@ -240,10 +240,10 @@ def test_a_false_claim_records_a_query_for_the_report(kube):
     cluster.claim(writes_succeed(within=0))
     assert cluster.inject("crash_api_server")
     with recording_reads("writes_succeed") as reads:
-        failure_within(cluster, 1)
+        assert "no write can succeed: API server api-1 is down" in failure_within(cluster, 1)
     (query,) = (each.latest for each in reads)
     assert (query.name, query.state) == ("writes_succeed", cluster.state)
-    assert query.args == ("no write can succeed: API server api-1 is down",)
+    assert query.args == ("no write can succeed",)
 
 
 def test_a_planned_outage_is_not_counted(full):

@@ -30,7 +30,8 @@ def explain_unready_host(history: History, host: str) -> list[Cause]:
     trigger = history.disturbance_that_changed(obstacle)
     advice = "stop the procedure when a host does not come back, or replace that host"
     if stop is not None and stop.phase == BOOTING and status.has_power:
-        advice = f"wait longer: a boot takes {plane.config.boot_seconds_of(host)} s in this run"
+        text += f", which takes {plane.config.boot_seconds_of(host)} s in this run"
+        advice = "wait longer"
     elif status.has_booted and status.member not in etcd_voters(plane):
         advice = "add a member on the host with etcdctl.member_add, and promote it"
         removal = history.last_disturbance(
