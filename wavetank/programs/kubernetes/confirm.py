@@ -167,9 +167,7 @@ class _ConfirmationRunner:
         self._schedules = schedules_for(claim.steps, claim.components, bool(claim.warm_up))
         config = claim.trace.config
         if "statefulset-controller" in claim.components and with_max_unavailable(config) != config:
-            gated = [evolve(each, has_gate=True) for each in self._schedules]
-            is_on = config.feature_gates.get(MAX_UNAVAILABLE_GATE)
-            self._schedules = gated if is_on else self._schedules + gated
+            self._schedules += [evolve(each, has_gate=True) for each in self._schedules]
         self._expected: StateEntries = []
         self._requests, self._why_real_time = 0, ""
         if self._trial:
@@ -274,9 +272,13 @@ class _ConfirmationRunner:
         claim = self._claim
         if self._trial and control is None:
             return self._play_trial(self._trial)
-        config = (
-            with_max_unavailable(claim.trace.config) if schedule.has_gate else claim.trace.config
-        )
+        config = claim.trace.config
+        if schedule.has_gate:
+            config = with_max_unavailable(config)
+        elif any(each.has_gate for each in self._schedules):  # first try the release's default
+            config = evolve(
+                config, feature_gates=config.feature_gates.discard(MAX_UNAVAILABLE_GATE)
+            )
         config = config_with_real_components(config, claim.components if is_real else ())
         run = TurnBasedRealRun(claim.model, config, self._release, in_bursts=schedule.in_bursts)
         if schedule.starts_late:
