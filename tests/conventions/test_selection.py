@@ -116,6 +116,7 @@ def test_a_tier_says_what_it_skipped_and_records_what_passed(project):
     (project / "log").write_text("an earlier run\n")
     _, output = run("pytest -n 1 --tier=gate --record-durations=log", project)
     assert "1 skipped: needs helm" in output
+    assert "\nfailed: tests/test_other.py::test_failed\n" in output
     recorded = [json.loads(line)[0] for line in (project / "log").read_text().splitlines()]
     assert recorded == [
         "tests/test_mixed.py::test_quick",

@@ -37,7 +37,21 @@ def pytest_addoption(parser):
     )
 
 
+class FailureAnnouncer:
+    """Names each failure at once, since a long run may be stopped before its summary."""
+
+    def __init__(self, config):
+        self._plugins = config.pluginmanager
+
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            terminal = self._plugins.get_plugin("terminalreporter")
+            terminal.write(f"\nfailed: {report.nodeid}\n", flush=True)
+
+
 def pytest_configure(config):
+    if config.getoption("tier") and not hasattr(config, "workerinput"):
+        config.pluginmanager.register(FailureAnnouncer(config))
     if name := config.getoption("record_durations"):
         log = config.invocation_params.dir / name
         if not hasattr(config, "workerinput"):  # the workers of xdist share the log
