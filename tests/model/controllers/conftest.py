@@ -9,6 +9,7 @@ import pytest
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Request, Response
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.index import CachedObject, InformerCache
 from wavetank.model.client.lifecycle import run_event_handlers
@@ -36,7 +37,8 @@ class ControllerDriver:
     def __init__(self, controller: Controller) -> None:
         self.controller = controller
         self.process = Process(controller.name, controller.start)
-        self.kinds = (*controller.kinds, *controller.may_watch)
+        optional = (each for each in controller.may_watch if each != ALL_KINDS_STREAM)
+        self.kinds = (*controller.kinds, *optional)
         self.objects: dict[str, dict[str, Any]] = {kind: {} for kind in self.kinds}
         self.now = 0
         self.asked: list[Request] = []

@@ -37,6 +37,12 @@ def small_steps(
                 state = moved.state
 
 
+def marks_and_deletes_one_pod(events: list[ApiEvent]) -> bool:
+    """The atomic store takes these two writes of a user's deletion in one step."""
+    writes = [(each.kind, each.verb) for each in events]
+    return writes == [("Pod", "updated"), ("Pod", "deleted")] and events[0].key == events[1].key
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [2, 3, 4])
 @pytest.mark.parametrize("model", [KUBE, FULL], ids=["kube", "full"])
@@ -48,7 +54,8 @@ def test_step_makes_at_most_one_write_and_reports_it(model: Model[Any], seed: in
         now = moved.state.store if model is KUBE else moved.state.plane.store
         revisions = now.revision - was.revision
         writes += revisions
-        if revisions > 1 or len(here) != revisions:
+        most = 2 if model is KUBE and marks_and_deletes_one_pod(here) else 1
+        if revisions > most or len(here) != revisions:
             hidden.append((small.sentence(), revisions, len(here)))
     assert writes > 20
     assert hidden == []
