@@ -13,6 +13,7 @@ OTHER_CLASSES = {
     ("wavetank/programs/kubernetes/hunt.py", "self.tally.findings"),
     ("wavetank/checks/whatif/driver.py", "other.actions"),
     ("wavetank/search/timelines/visits.py", "result.actions"),
+    ("wavetank/stateful/machines.py", "cls.model"),
 }
 """Fields that have the name of a field of ``Run``, but belong to another class."""
 

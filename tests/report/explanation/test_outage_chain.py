@@ -379,9 +379,18 @@ def test_more_members_are_not_advised_against_the_loss_of_two_zones(start):
 
 
 @pytest.mark.slow
+def test_overlapping_reboots_get_the_advice_to_wait(start):
+    cluster = start(topology={"hosts": 3})
+    cluster.claim(writes_succeed(within=5))
+    assert cluster.hosts.reboot("cp2") and cluster.hosts.reboot("cp3")
+    cause, _ = explain(cluster, "writes_succeed", lambda: cluster.run_for(10))
+    assert "no quorum" in cause and "wait until it is ready again" in cause
+
+
+@pytest.mark.slow
 def test_an_obstacle_without_an_explanation_is_its_own_cause(start, monkeypatch):
     cluster = start()
-    obstacle = Obstacle(ObstacleKind.CLOSED_WATCH, "api-1 is haunted", remedy="move house")
+    obstacle = Obstacle(ObstacleKind.CLOSED_WATCH, "api-1 is haunted", "api-1", remedy="move house")
     monkeypatch.setattr(
         control_plane_health, "event_obstacle", lambda plane, _: obstacle if plane.stalled else None
     )
