@@ -16,3 +16,10 @@ class ServiceAccount(ApiObject):
     """A ServiceAccount. Has ``metadata``; its secrets are in ``rest``."""
 
     kind: ClassVar[str] = "ServiceAccount"
+
+
+def is_plain_default_account(obj: object) -> bool:
+    """Return whether this is a ``default`` account without any settings for its pods."""
+    if not isinstance(obj, ServiceAccount) or obj.metadata.name != "default":
+        return False
+    return "imagePullSecrets" not in obj.rest and "automountServiceAccountToken" not in obj.rest

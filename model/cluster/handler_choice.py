@@ -4,14 +4,15 @@ A user's request is handled with the options of an HTTP client. A controller's r
 steps that cannot affect it (``apiserver/server.py``), because such requests are most of a run.
 
 A Namespace or ServiceAccount that a cluster has never had may exist in the real one, and is assumed
-to exist. One that has been deleted is missing.
+to exist. One that has been deleted is missing. So is any absent account of a namespace whose plain
+``default`` account is an initial object: that configuration lists all accounts.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.account import ServiceAccount, is_plain_default_account
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.namespace import Namespace
@@ -148,6 +149,12 @@ def _needs_account(plane: ControlPlane, request: Request) -> bool:
     account = ServiceAccount.kind, f"{namespace}/{name}"
     if plane.stored_object(*account) is not None:
         return True
-    if plane.config.default_cluster and CLIENTS_PROCESS not in plane.processes:
-        return name != "default" and account in plane.known_missing
-    return plane.stored_object(ServiceAccount.kind, f"{namespace}/default") is not None
+    has_default = plane.stored_object(ServiceAccount.kind, f"{namespace}/default") is not None
+    if not plane.config.default_cluster or CLIENTS_PROCESS in plane.processes:
+        return has_default
+    if has_default and any(
+        is_plain_default_account(each) and each.metadata.namespace == namespace
+        for each in plane.config.objects
+    ):
+        return True
+    return name != "default" and account in plane.known_missing

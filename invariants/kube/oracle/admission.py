@@ -13,6 +13,7 @@ from wavetank.invariants.kube.oracle.limit_ranges import apply_limit_ranges
 from wavetank.invariants.kube.oracle.pod_security import violates_pod_security
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
@@ -162,16 +163,27 @@ def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:
 def _has_service_account(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether the pod's ServiceAccount exists.
 
-    A default cluster without external clients assumes any account that has not been deleted.
-    Others do not require it in a namespace that has no ``default`` account.
+    A default cluster without external clients assumes any account that has not been deleted, unless
+    the configuration has the namespace's plain ``default`` account. Others do not require it in a
+    namespace that has no ``default`` account.
     """
     name = spec.rest.get("serviceAccountName")
     account = "ServiceAccount", f"{namespace}/{name}"
     if not name or plane.object(*account) is not None:
         return True
-    if plane.config.default_cluster and not has_process(plane, CLIENTS_PROCESS):
-        return name == "default" or account not in plane.known_missing
-    return plane.object("ServiceAccount", f"{namespace}/default") is None
+    lacks_default = plane.object("ServiceAccount", f"{namespace}/default") is None
+    if not plane.config.default_cluster or has_process(plane, CLIENTS_PROCESS):
+        return lacks_default
+    listed = {
+        each.metadata.namespace
+        for each in plane.config.objects
+        if isinstance(each, ServiceAccount)
+        and each.metadata.name == "default"
+        and {"imagePullSecrets", "automountServiceAccountToken"}.isdisjoint(each.rest)
+    }
+    if namespace in listed and not lacks_default:
+        return False
+    return name == "default" or account not in plane.known_missing
 
 
 def _fits_quota(quota: ResourceQuota, spec: PodSpec) -> bool:

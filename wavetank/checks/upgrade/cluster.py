@@ -33,6 +33,7 @@ from wavetank.manifests.inventory.workloads import (
     representative_pod,
     with_capped_replicas,
 )
+from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION, storage_class_name_of
@@ -89,9 +90,13 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     for each in changes:
         if each.old is None:
             live.pop(each.entry.name, None)  # a placeholder for a class that is created now
-    # With its default account, a namespace admits only pods whose accounts exist.
+    # With a plain default account, a namespace admits only pods whose accounts exist.
     accounts = (e for e in entries if e.is_live and e.obj.kind == "ServiceAccount")
-    live |= {e.name: as_initial_object(e.obj) for e in accounts if e.name.endswith("/default")}
+    live |= {
+        e.name: ServiceAccount(as_initial_object(e.obj).metadata)
+        for e in accounts
+        if e.name.endswith("/default")
+    }
     nodes = get_or_generate_nodes(Manifests(given_nodes) if given_nodes else both)
     config = evolve(
         config, nodes=nodes, objects=tuple(map(_with_cluster_ip, live.values(), count(1)))

@@ -25,6 +25,7 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.manifests.located_yaml import InputErrorType, LocatedError
 from wavetank.manifests.releases import release_index_of
+from wavetank.model.api.account import is_plain_default_account
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import controller_of, key_of
@@ -159,10 +160,8 @@ def _without_owners(obj: Any) -> Any:
 
 def is_initial_object(obj: Any) -> bool:
     """Return whether the object belongs in the initial state, and is not created by the cluster."""
-    if obj.kind in CLUSTER_MANAGED_KINDS:
+    if obj.kind in CLUSTER_MANAGED_KINDS or is_plain_default_account(obj):
         return False
-    if (obj.kind, obj.metadata.name) == ("ServiceAccount", "default"):
-        return "imagePullSecrets" in obj.rest or "automountServiceAccountToken" in obj.rest
     if obj.kind == "Endpoints":
         return not obj.metadata.uid
     return obj.kind not in ("ReplicaSet", "Pod", "Job") or controller_of(obj) is None
