@@ -25,6 +25,9 @@ from wavetank.model.frozen_map import FrozenMap
 EPHEMERAL_CLAIMS_ANNOTATION = "wavetank.dev/ephemeral-claims"
 """Marks a pod whose generic ephemeral volumes get claims; other pods' are ignored."""
 
+PLACEHOLDER_ANNOTATION = "wavetank.dev/assumed"
+"""Marks a StorageClass, claim or volume that stands for one which the input lacks."""
+
 NO_ATTACH_ANNOTATION = "wavetank.dev/not-attached"
 """Marks a CSI volume, or its class or claim, if no pod waits for it to be attached.
 

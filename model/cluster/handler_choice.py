@@ -18,7 +18,9 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
-from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.volume_attachment import PLACEHOLDER_ANNOTATION
+from wavetank.model.api.volume_binding import storage_class_name_of
 from wavetank.model.apiserver.admission import config
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
@@ -138,6 +140,10 @@ def _skipped_plugins(plane: ControlPlane, process: ProcessName, request: Request
     stored = plane.stored_object(kind, key)
     if isinstance(stored, Pod) and missing_tolerations(stored):
         yield config.DEFAULT_TOLERATIONS_PLUGIN  # the pod has had them implicitly
+    if isinstance(stored, PersistentVolumeClaim):
+        storage_class = plane.stored_object(StorageClass.kind, storage_class_name_of(stored) or "")
+        if storage_class and PLACEHOLDER_ANNOTATION in storage_class.metadata.annotations:
+            yield config.PVC_RESIZE_PLUGIN  # the real class may allow expansion
 
 
 def _needs_account(plane: ControlPlane, request: Request) -> bool:

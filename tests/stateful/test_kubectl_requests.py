@@ -331,3 +331,19 @@ def test_a_fault_can_come_between_the_charge_of_a_quota_and_the_write(tmp_path, 
 
     with pytest.raises(AssertionError, match="charged in vain"):
         run_test(Charged)
+
+
+@pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning")
+@pytest.mark.parametrize("class_name", [None, "assumed", "fixed"])
+def test_only_a_class_in_the_manifests_forbids_a_larger_claim(start, class_name):
+    def sized(storage):
+        return {"resources": {"requests": {"storage": storage}}}
+
+    fixed = named("StorageClass", "fixed") | {"apiVersion": "storage.k8s.io/v1", "provisioner": "a"}
+    spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": class_name, **sized("1Gi")}
+    cluster = start(fixed, manifest("v1", "PersistentVolumeClaim", "data", spec))
+    if class_name == "fixed":
+        with cluster.kubectl.expect_rejection("must support resize"):
+            cluster.kubectl.patch("pvc/data", {"spec": sized("2Gi")})
+    else:
+        assert cluster.kubectl.patch("pvc/data", {"spec": sized("2Gi")})

@@ -250,7 +250,7 @@ def check_upgrade_statically(upgrade: Upgrade) -> Iterator[ManifestFinding]:
 def _check_claim_expansion(
     upgrade: Upgrade, old: ManifestEntry, new: ManifestEntry
 ) -> Iterator[ManifestFinding]:
-    """Run the admission plugin for claim resizes, which simulated clusters do not enable."""
+    """Run the admission plugin for claim resizes, also for a claim that no simulation binds."""
     if new.obj.kind != "PersistentVolumeClaim":
         return
     name = storage_class_name_of(old.obj)

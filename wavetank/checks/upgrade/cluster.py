@@ -23,6 +23,7 @@ from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
     PLACEHOLDER_PROVISIONER,
+    as_placeholder,
     find_external_dependencies,
     generate_pod_classes,
     generate_storage_classes,
@@ -203,7 +204,7 @@ def _with_bindable_claims(
         each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
     ):
         added.append(DEFAULT_STORAGE_CLASS)
-    return (*(mark_if_unattached(Manifests(()), each) for each in added), *kept)
+    return (*(mark_if_unattached(Manifests(()), as_placeholder(each)) for each in added), *kept)
 
 
 def _storage_class_names(obj: Any) -> Iterator[str | None]:

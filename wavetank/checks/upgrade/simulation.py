@@ -70,7 +70,13 @@ def check_upgrade(
 ) -> Iterator[ManifestFinding]:
     """Yield the findings of the upgrade. ``reported`` are those about the new manifests alone."""
     simulated, trials_left = with_simulated_objects_only(upgrade), iter(range(MAX_FIX_TRIALS))
-    found = [*check_upgrade_statically(upgrade), *_simulate_upgrade(simulated, reported)]
+    found = list(check_upgrade_statically(upgrade))
+    rejected = {(e.type.id, e.about, e.triggers) for e in found if e.is_a(types.UPGRADE_REJECTED)}
+    found += (
+        each
+        for each in _simulate_upgrade(simulated, reported)
+        if (each.type.id, each.about, each.triggers) not in rejected
+    )
 
     def attempt(finding: ManifestFinding, fix: Fix) -> FixTrial:
         is_simulated = any(finding.about == each.entry.name for each in simulated.changes)

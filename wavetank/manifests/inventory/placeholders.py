@@ -17,6 +17,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.api.volume_attachment import PLACEHOLDER_ANNOTATION as PLACEHOLDER_ANNOTATION
 from wavetank.model.api.volume_binding import (
     BETA_STORAGE_CLASS_ANNOTATION,
     DEFAULT_CLASS_ANNOTATION,
@@ -31,9 +32,6 @@ from wavetank.model.kubelet.status_manager import readiness_gate_types
 
 PLACEHOLDER_PROVISIONER = "disks.example.com"
 """The provisioner of generated StorageClasses."""
-
-PLACEHOLDER_ANNOTATION = "wavetank.dev/assumed"
-"""Marks a StorageClass, claim or volume that stands for one which the input lacks."""
 
 DEFAULT_STORAGE_CLASS = StorageClass(
     ObjectMeta(
