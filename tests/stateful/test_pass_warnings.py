@@ -114,7 +114,10 @@ DISTURBANCES = {
     "user_operations = ['drain']\nmax_user_operations = 0": (FAILS, "max_user_operations above"),
     "user_operations = ['cordon', 'add_node']": (WARNS, "add_node could never happen"),
     "user_operations = ['cordon']\nfault_seconds = {'crash_node': 5}": (WARNS, "fault_seconds"),
-    "def __init__(self):\n    super().__init__()\n    self.faults = {}": (WARNS, "the instance"),
+    "def __init__(self):\n    super().__init__()\n    self.faults = {'crash_node': 1}": (
+        WARNS,
+        "the instance",
+    ),
     "pass": (WARNS, "nothing disturbs the cluster"),
     STRICT + "user_operations = ['drain']": (WARNS, f"can never end: {BLOCKED}"),
     STRICT + "user_operations = ['upgrade_nodes']": (WARNS, f"can never end: {BLOCKED}"),

@@ -17,13 +17,16 @@ from wavetank.stateful.support.user_source import function_at, last_name, parse_
 _LIBRARY_FOLDERS = (sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
 _RECORDING_CALLS = ("append", "add", "extend", "update", "setdefault", "event", "note", "target")
 
+_UNWATCHED_MODULES = ("wavetank.", "namedtuple_")
+"""The constructor of a named tuple has no source, so it would count as unknown user's code."""
+
 
 @contextmanager
 def watching_assertions(on_reached: Callable[[], object]) -> Iterator[None]:
     """Call ``on_reached`` if the block runs an assertion, or if a debugger prevents tracing."""
 
     def trace(frame: FrameType, _event: str, _argument: Any) -> Any:
-        if frame.f_globals.get("__name__", "").startswith("wavetank."):
+        if frame.f_globals.get("__name__", "").startswith(_UNWATCHED_MODULES):
             return None
         lines = _assertion_lines(frame.f_code.co_filename)
         if lines is None or frame.f_lineno in lines:
