@@ -28,7 +28,7 @@ from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.reduction.dependencies import WORKLOAD_KINDS, Unit
 from wavetank.search.reduction.plan import SlicePlan
 from wavetank.search.reduction.reads import ClaimReads, OutsideSlice
-from wavetank.search.reduction.relocation import landmark_of, point_at
+from wavetank.search.reduction.relocation import landmark_of, point_at, timings_to_try
 from wavetank.search.timelines.playback import play_disturbances, play_timeline
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.search.timelines.target import TimelineTarget
@@ -243,14 +243,16 @@ def _repeat_on_whole(
         return None
     candidates = _counterparts(client, timeline.assumptions)
     for assumptions in candidates:
-        moved = _relocate(client, sliced, timeline, assumptions)
-        play = partial(play_timeline, timeline=moved)
-        try:
-            failure = client.play(play, StepCache(), assumptions)
-        except BadInput as error:
-            return TimelineOutcome(moved.to_json(model), bad_input=error)
-        if failure is not None:
-            return with_fewest_assumptions(client, TimelineOutcome(moved.to_json(model), failure))
+        for moved in timings_to_try(_relocate(client, sliced, timeline, assumptions)):
+            play = partial(play_timeline, timeline=moved)
+            try:
+                failure = client.play(play, StepCache(), assumptions)
+            except BadInput as error:
+                return TimelineOutcome(moved.to_json(model), bad_input=error)
+            if failure is not None:
+                return with_fewest_assumptions(
+                    client, TimelineOutcome(moved.to_json(model), failure)
+                )
     # Another node or pod may have the part that these have in the slice.
     kinds = frozenset(type(each) for _, each in timeline.disturbances)
     kinds |= frozenset(map(type, timeline.injected()))

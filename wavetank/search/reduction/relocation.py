@@ -58,6 +58,20 @@ def point_at(
     return evolve(point, after=steps)
 
 
+def timings_to_try(moved: Timeline) -> Iterator[Timeline]:
+    """Yield a moved timeline, and one whose last disturbance is certain to precede its timer.
+
+    The timers of other workloads shift the node monitor's period. The last second of a wait can
+    then be past the eviction that it preceded in the slice, unlike the start of that wait.
+    """
+    yield moved
+    if moved.disturbances:
+        point, last = moved.disturbances[-1]
+        if point.is_early:
+            before = evolve(moved, disturbances=moved.disturbances[:-1])
+            yield before.then(evolve(point, is_early=False), last)
+
+
 def _walk(subject: TimelineTarget, before: Timeline) -> Iterator[Landmark]:
     """Yield the place before each step that follows a timeline, and after the last one."""
     if not play_disturbances(subject, before):
