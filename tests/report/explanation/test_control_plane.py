@@ -185,7 +185,7 @@ def test_a_lost_lease_is_followed_back_to_the_member_until_the_takeover(full):
         "member 1 on cp1 in zone-a is down"
     )
     assert lease == (
-        "no replica holds the Lease of scheduler, replicaset-controller and 5 others: "
+        "no replica holds the Lease of scheduler, replicaset-controller and 12 others: "
         "its holder on cp1 in zone-a could not renew it, and exited"
     )
     assert "lease_duration of 15 s" in remedy
