@@ -339,7 +339,8 @@ class RuleRun:
             if self._list is not None:
                 self._list.note_failed_call()
             if record.result != NOTHING_TO_CHANGE:
-                line, reason = record.site[0].number, record.error or repr(result)
+                line = record.site[0].number
+                reason = record.error or repr(result)
                 self.log.failed_call = f"{record.name} on line {line} returned: {reason}"
         return result
 
