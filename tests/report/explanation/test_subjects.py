@@ -319,5 +319,7 @@ def test_explanation_follows_a_change_of_the_manifests(tmp_path):
     assert_documented(result.stdout.str())
     write("", "124Mi")
     assert "OOMKilled at its limit of 124Mi" in (output := replay()) and "128Mi" not in output
-    write("", "1Gi")
+    write("", "1Gi")  # the leak only takes longer to reach it
+    assert "OOMKilled at its limit of 1Gi" in replay("--format=json")
+    Path("test_web.py").write_text(MACHINE.replace(', leaks="10Mi"', ""))
     assert "explanation" not in json.loads(replay("--format=json"))
