@@ -103,11 +103,12 @@ _LIST_MERGE_KEYS = ("type", "name", "key")
 
 def describe_changes(before: Any, after: Any) -> str:
     """Describe the fields that differ between two versions: ``spec.replicas: 3 → 2``."""
-    # Each change is (path, old, new). Status fields and list items come last.
+    # Each change is (path, old, new). List items, annotations and status fields come last.
     changes = sorted(
         find_differences("", manifest_of(before), manifest_of(after), _pair_children),
         key=lambda each: (
             each[0].startswith("status"),
+            each[0].startswith("metadata.annotations"),
             "[" in each[0],
         ),
     )
