@@ -18,6 +18,7 @@ from typing import Any
 
 import attrs
 
+from wavetank.model.api.meta import condition
 from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.apiserver.watch_cache import EventWindow, WatchCacheEvent
 from wavetank.model.canonical import (
@@ -32,6 +33,8 @@ from wavetank.model.canonical import (
 )
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.controllers.autoscaling.replicas import CPU_SAMPLE_WINDOW
+from wavetank.model.controllers.deployment import DEPLOYMENT_CONTROLLER
+from wavetank.model.controllers.deployment_conditions import NEW_RS_AVAILABLE_REASON
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -86,7 +89,7 @@ def cluster_form_outline(plane: ControlPlane) -> Hashable:
     clock = plane.clock
     return len(plane.store.keys), *(
         (len(each.queue), len(each.running), *[max(due - clock, 0) for due, _ in each.later])
-        for each in plane.processes.values()
+        for each in _without_spent_timers(plane).values()
     )
 
 
@@ -119,9 +122,30 @@ def relevant_state_fields(plane: ControlPlane) -> tuple[Any, ...]:
         store=_trimmed_store(plane),
         servers=_trimmed_api_servers(plane),
         informers=_normalized_informers(plane),
+        processes=_without_spent_timers(plane),
     )
     fields = attrs.fields(ControlPlane)
     return tuple(getattr(plane, f.name) for f in fields if f.name not in EXCLUDED_FIELDS)
+
+
+def _without_spent_timers(plane: ControlPlane) -> Any:
+    """Return the processes without the progress deadlines of rollouts that have completed.
+
+    Such a timer stays queued for ten minutes, and its reconcile changes nothing. The retry of a
+    failed write is due within one round, so leaving that out makes no false cycle.
+    """
+    processes = plane.processes
+    for name, process in plane.processes.items():
+        if process.later and name.startswith(DEPLOYMENT_CONTROLLER.name):
+            kept = ((due, key) for due, key in process.later if not _has_rolled_out(plane, key))
+            processes = processes.set(name, evolve(process, later=tuple(kept)))
+    return processes
+
+
+def _has_rolled_out(plane: ControlPlane, key: str) -> bool:
+    deployment = plane.stored_object("Deployment", key)
+    progress = deployment and condition(deployment.status.conditions, "Progressing")
+    return progress is not None and progress.reason == NEW_RS_AVAILABLE_REASON
 
 
 def _trimmed_store(plane: ControlPlane) -> Store:
