@@ -137,7 +137,9 @@ def _without_spent_timers(plane: ControlPlane) -> Any:
     processes = plane.processes
     for name, process in plane.processes.items():
         if process.later and name.startswith(DEPLOYMENT_CONTROLLER.name):
-            kept = ((due, key) for due, key in process.later if not _has_rolled_out(plane, key))
+            kept = (
+                (due, key) for due, key in process.later if not _has_rolled_out(plane, str(key))
+            )
             processes = processes.set(name, evolve(process, later=tuple(kept)))
     return processes
 
