@@ -58,6 +58,13 @@
   differs:
     external-leader-is-cut-off: [manager]
 
+- real: The scheduler lost its Lease too while that member was silent.
+  model: >-
+    The scheduler keeps its Lease. An API server uses the members in turn, so the requests of other
+    controllers probably decide whether a renewal goes to the silent one.
+  differs:
+    external-leader-is-cut-off: [scheduler]
+
 - real: >-
     The new member needed 8 s to bring the quorum back, so the outage lasted 38 s. The watch caches
     gave up after 34.
