@@ -50,7 +50,7 @@ class Query(NamedTuple):
         return self.result if isinstance(self.result, tuple) else (self.result,)
 
     def subject(self) -> Any:
-        """Return the workload or Service that was asked about, or None."""
+        """Return the workload or Service that the query names, or None."""
         if self.name not in (*WORKLOAD_QUERIES, *SERVICE_QUERIES):
             return None
         names = ("service" if self.name in SERVICE_QUERIES else "workload", "namespace")

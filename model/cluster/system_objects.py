@@ -1,4 +1,4 @@
-"""Tells the objects that any cluster has from those of its user."""
+"""Distinguishes the objects that any cluster has from those of its user."""
 
 from __future__ import annotations
 

@@ -240,7 +240,7 @@ _KINDS_THAT_MATCH_SUBRESOURCES = (
     "ValidatingWebhookConfiguration",
     "ValidatingAdmissionPolicy",
 )
-"""Only these can tell kubectl's patch of ``scale`` from an update, which is faster to simulate."""
+"""Only these distinguish a patch of ``scale`` from an update, which is faster to simulate."""
 
 
 def _scale_operation(plane: ControlPlane, action: Scale) -> KubectlOperation | None:

@@ -143,7 +143,7 @@ class SearchOrder:
         return self._corner_turns(corners, CORNERS_SHARE, MIN_CORNERS)
 
     def _slow_peers(self) -> Iterator[TimelineSearch]:
-        """A rule may tell its pods and hosts apart, so each has a turn. Otherwise one has."""
+        """A rule may distinguish its pods and hosts, so each has a turn. Otherwise one has."""
         if self.space is None or LUCKIEST not in self._searches:
             return
         seen = self._searches[LUCKIEST].coverage()

@@ -38,7 +38,7 @@ def listening(listener: FailureListener) -> AbstractContextManager[None]:
 
 
 def announce_machine(machine: type) -> None:
-    """Tell the listener, if there is one, that the search of a machine class begins."""
+    """Notify the listener, if there is one, that the search of a machine class begins."""
     if (listener := _LISTENER.get()) is not None:
         listener.on_machine(machine)
 
