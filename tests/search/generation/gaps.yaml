@@ -1,7 +1,7 @@
 # What generated clusters do not vary. Each section maps a reason to the names that it covers.
 
 modules:  # what only these read is not listed
-  Simulated clients do not pass this admission plugin (GOVERNED in admission/config.py):
+  The API server's own tests vary the inputs of this admission plugin:
     - apiserver/admission/service_account.py
     - apiserver/admission/default_classes.py
     - apiserver/admission/pod_security.py
@@ -50,7 +50,9 @@ constant:
   It decides whether a shell keeps SIGTERM, and generated containers run no shell:
     [Container.args, PodSpec.hostPID, PodSpec.shareProcessNamespace]
   The source names it only to forbid it in an ephemeral container: [Container.restartPolicyRules]
-  Only the modules above act on it: [ClusterRole.rules, Role.rules, NetworkPolicy.spec]
+  Only the modules above act on it:
+    [ClusterRole.rules, Role.rules, NetworkPolicy.spec, PodSpec.automountServiceAccountToken,
+     PodSpec.imagePullSecrets, ServiceAccount.automountServiceAccountToken, ServiceAccount.imagePullSecrets]
   It changes only the variables of a hook's command, and generated hooks use none: [EnvFromSource.prefix]
   Generated autoscalers keep the default, around which their loads are chosen: [HPAScalingRules.tolerance]
   It refers to a device: [ResourceRequirements.claims]
