@@ -12,6 +12,7 @@ from wavetank.model.cluster.users import Cordon
 from wavetank.model.raft.group.rules import Crash, Restart
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, RaftMachine
+from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.options.setup import load_machine_setup
 
 REFUSED_ACTIONS = [
@@ -30,16 +31,16 @@ REFUSED_ACTIONS = [
 def test_take_returns_false_and_keeps_the_reason(tank_simulation, machine, options, action, reason):
     cluster = tank_simulation(machine=machine, **options)
     assert cluster.take(action) is False
-    assert reason in cluster._wavetank.failure_from(AssertionError()).refusal
+    assert reason in failure_from(cluster._wavetank, AssertionError()).refusal
 
 
 def test_inject_returns_false_and_keeps_the_reason_until_the_next_step(tank_simulation):
     cluster = tank_simulation(machine=RaftMachine)
     assert cluster.inject("crash", 2)
     assert cluster.inject("crash", 2) is False
-    assert "member 2 is down" in cluster._wavetank.failure_from(AssertionError()).refusal
+    assert "member 2 is down" in failure_from(cluster._wavetank, AssertionError()).refusal
     cluster.run_for(1)
-    assert not cluster._wavetank.failure_from(AssertionError()).refusal
+    assert not failure_from(cluster._wavetank, AssertionError()).refusal
 
 
 @pytest.mark.slow

@@ -10,7 +10,8 @@ from tests.stateful.test_assumptions import PROBE, web
 from wavetank import Deployment, always, sometimes
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning
-from wavetank.stateful.options.setup import describe_cluster_source, load_machine_setup
+from wavetank.stateful.options.cluster_source import describe_cluster_source
+from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.statistics import NothingTested, pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")

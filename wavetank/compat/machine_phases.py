@@ -12,7 +12,7 @@ from hypothesis import settings
 from wavetank.engine import lineage, reduction, thresholds, timelines
 from wavetank.engine.slices import Reduction
 from wavetank.search.assumptions.assumptions import LUCKIEST
-from wavetank.stateful.options.setup import MachineSetup
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.timelines import MachineClient
 

@@ -30,6 +30,7 @@ from wavetank.model.api.kind_names import QueryError
 from wavetank.model.cluster.users import Uncordon
 from wavetank.stateful import ClusterMachine, KubeMachine, ModelMachine
 from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.script_replay import initialize_without_hypothesis
 from wavetank.stateful.execution.scripts import MachineFailure, is_test_failure
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
@@ -208,7 +209,7 @@ class SimulationFactory(ExitStack):
     def _failure_of(
         self, machine: Any, error: BaseException, running: set[str]
     ) -> tuple[MachineFailure, Reads | None]:
-        failure = machine._wavetank.failure_from(error)
+        failure = failure_from(machine._wavetank, error)
         name = failure.name if failure.name in running else self._name
         # All steps are kept, even those before teardown, because nothing runs them again.
         failure = evolve(failure, name=name, ends=False)

@@ -24,8 +24,8 @@ from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.search.walks.corpus import corpus_sequences, read_corpus
 from wavetank.search.walks.pool import RunPool
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.execution.execution import RunMode
 from wavetank.stateful.execution.random_steps import is_any_enabled
+from wavetank.stateful.execution.run_status import RunMode
 from wavetank.stateful.options.definitions import MachineKind, ignore_run
 
 register()  # needed when Hypothesis's plugin loading is disabled

@@ -25,8 +25,10 @@ from wavetank.engine.cpu_limit import check_cpu_limit
 from wavetank.engine.progress import show_progress
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.reduction.reads import OutsideSlice
-from wavetank.stateful.execution.execution import Execution, RunMode
+from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.run_failures import failure_from
+from wavetank.stateful.execution.run_status import RunMode
 from wavetank.stateful.execution.script_replay import SCRIPT_BEING_REPLAYED, rerun_script
 from wavetank.stateful.execution.scripts import (
     MachineFailure,
@@ -37,13 +39,13 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.options.assumptions import has_claims_to_vary, runs_like_timelines
 from wavetank.stateful.options.definitions import MachineKind, definitions_of, is_built_in_rule
-from wavetank.stateful.options.own_invariants import is_invalid_invariant
-from wavetank.stateful.options.rule_options import PROCEDURE_ATTRIBUTE
-from wavetank.stateful.options.setup import (
+from wavetank.stateful.options.machine_setup import (
     MachineSetup,
     with_builtin_invariants,
     without_builtin_invariants,
 )
+from wavetank.stateful.options.own_invariants import is_invalid_invariant
+from wavetank.stateful.options.rule_options import PROCEDURE_ATTRIBUTE
 from wavetank.stateful.phases.context import CaseSource, MachineTest, case_conditions
 from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 from wavetank.stateful.phases.injections import inject_inside_rules
@@ -315,7 +317,7 @@ def run_guarded(machine: ModelMachine[Any], work: Callable[[], T]) -> T:
             reject()  # the test has changed since, so the database may forget this case
         if not is_test_failure(error):
             raise
-        found = machine._wavetank.failure_from(error)
+        found = failure_from(machine._wavetank, error)
     return _raise_failure(machine, found)
 
 

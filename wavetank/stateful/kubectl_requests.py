@@ -20,7 +20,8 @@ from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLLER
 from wavetank.model.interface import Action, Observation
-from wavetank.stateful.execution.execution import Execution, Refusal
+from wavetank.stateful.execution.call_outcomes import Refusal
+from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.user_source import users_frame

@@ -17,8 +17,8 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.repository import ReadOptions
 from wavetank.stateful.api_client import ApiClient
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.execution.execution import RunPhase
 from wavetank.stateful.execution.random_steps import is_any_enabled, take_drawn_action
+from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.kubectl import Kubectl
 from wavetank.stateful.options.claims import Claim
 from wavetank.stateful.options.definitions import MachineKind

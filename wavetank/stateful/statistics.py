@@ -31,13 +31,14 @@ from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.leaders import describe_leaders
+from wavetank.stateful.execution.call_outcomes import KubectlCallStats
 from wavetank.stateful.execution.determinism import UNREPEATABLE
-from wavetank.stateful.execution.execution import KubectlCallStats
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.inside_summary import describe_inside_rules
 from wavetank.stateful.options.accepted_findings import describe_accepted
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
 from wavetank.stateful.options.claims import describe_unchecked_claim, unchecked_claims
+from wavetank.stateful.options.cluster_source import NO_MANIFESTS, describe_cluster_source
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import (
     QueryMatches,
@@ -45,6 +46,7 @@ from wavetank.stateful.options.filters import (
     collect_matches,
     describe_unmatched,
 )
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.placement_questions import (
     NO_QUESTIONS,
     confirms_with_z3,
@@ -52,7 +54,6 @@ from wavetank.stateful.options.placement_questions import (
 )
 from wavetank.stateful.options.request_claims import is_request_claim, services_of_claims
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.options.setup import NO_MANIFESTS, MachineSetup, describe_cluster_source
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.options.subjects import NO_PODS, Selection, format_names
 from wavetank.stateful.support.pass_warnings import (

@@ -42,7 +42,8 @@ from wavetank.model.faults import fault_label
 from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
 from wavetank.search.assumptions.assumptions import Assumptions
-from wavetank.stateful.execution.execution import Execution, RunMode, RunPhase
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.run_status import RunMode, RunPhase
 from wavetank.stateful.options.late_options import describe_late_options
 from wavetank.stateful.options.operation_claims import (
     Unfinished,

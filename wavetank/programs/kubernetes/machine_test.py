@@ -34,7 +34,8 @@ from wavetank.search.timelines.timeline import Disturbance, SchedulePoint, Timel
 from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure
 from wavetank.stateful.machines import KubeMachine
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.options.setup import load_machine_setup, with_builtin_invariants
+from wavetank.stateful.options.machine_setup import with_builtin_invariants
+from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.real_components import (
     checker_for_real_programs,
     manifests_digest,

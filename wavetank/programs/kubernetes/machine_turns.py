@@ -18,7 +18,7 @@ from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 from wavetank.stateful.execution.script_replay import repeat_call_if_enabled
 from wavetank.stateful.execution.scripts import InvalidScript, RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
-from wavetank.stateful.options.setup import MachineSetup
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.phases.real_components import (
     new_machine_instance,
     recover_and_tear_down,

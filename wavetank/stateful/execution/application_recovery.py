@@ -18,7 +18,8 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.execution import Execution, RunPhase
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.run_status import RunPhase
 
 
 def play_out_recovery(execution: Execution[Any]) -> None:

@@ -10,13 +10,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager
-from enum import Enum, IntEnum, auto
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from attrs import define, field, frozen
 from hypothesis.errors import InvalidDefinition
-from hypothesis.stateful import Bundle
 
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run, why_not_enabled
@@ -25,145 +22,41 @@ from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.engine.acceptance.outages import Disturbance, RunOutages
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.invariant import InvariantViolation, Kind
-from wavetank.manifests.inventory.unmodelled import Unmodelled
-from wavetank.model.api.field_hints import add_field_hint
+from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter, ControlPlaneMeter
+from wavetank.stateful.execution.call_outcomes import KubectlCallStats, Refusal
 from wavetank.stateful.execution.event_objects import EventLog
 from wavetank.stateful.execution.rule_run import RuleRun
+from wavetank.stateful.execution.run_status import CheckStatus, RunMode, RunPhase
 from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
-    MachineFailure,
     RuleInvocation,
     RuleLog,
     is_test_failure,
 )
 from wavetank.stateful.execution.shown_state import show_states
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
-from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
 from wavetank.stateful.options.acknowledged_writes import WriteLedger
 from wavetank.stateful.options.claims import instance_claims
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.outage_timer import OutageTimer
 from wavetank.stateful.options.own_invariants import (
-    SubjectsFailed,
     UserInvariantChecker,
-    invariant_that_raised,
 )
-from wavetank.stateful.support.pass_warnings import Gaps, is_plain_test
+from wavetank.stateful.support.pass_warnings import Gaps
 
 if TYPE_CHECKING:
     from wavetank.core.runs.raft_schedule import RaftSchedule
     from wavetank.stateful.base import ModelMachine
-    from wavetank.stateful.options.setup import MachineSetup
+    from wavetank.stateful.options.machine_setup import MachineSetup
 
 W = TypeVar("W")
 
 RAFT_PLAY_OUT_SECONDS = 3
 """The time in which a fault has its effects in ``raft`` or ``etcd``: more than an election."""
-
-
-class RunMode(Enum):
-    """Who drives an instance."""
-
-    LIVE = auto()
-    """Hypothesis, or the user's plain code."""
-
-    REPLAY = auto()
-    """wavetank, from a script or a timeline."""
-
-
-class RunPhase(IntEnum):
-    """How far a run has got. Only ``IN_RULE`` is followed by an earlier phase."""
-
-    CONSTRUCTING = auto()
-    """``__init__`` has not returned, so the user's invariants may lack their attributes."""
-
-    BETWEEN_RULES = auto()
-    """Each action is an entry of the script, and is checked at once."""
-
-    IN_RULE = auto()
-    """A rule of the user's is running. The whole call is one entry of the script."""
-
-    RECOVERY = auto()
-    """The faults have stopped, and the system must converge."""
-
-    NOT_RECOVERED = auto()
-    """It did not converge: a liveness invariant is violated."""
-
-    TEARDOWN = auto()
-    """``teardown`` has been called on the converged system."""
-
-    CLEANUP = auto()
-    """``teardown`` has been called after a run that was cut short, only to release resources."""
-
-
-class CheckStatus(Enum):
-    """Whether the user's invariants have seen the present state. Built-in ones see every state."""
-
-    CHECKED = auto()
-
-    STALE = auto()
-    """The user's own attributes may have changed. They are checked when the rule returns."""
-
-    DUE = auto()
-    """An action was taken. They are checked before the next one."""
-
-    PAUSED = auto()
-    """Actions are not checked: in ``unchecked()``, in an invariant, and during the cleanup."""
-
-
-@define
-class KubectlCallStats:
-    """The ``kubectl`` calls of users' rules.
-
-    - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
-      number that had nothing to change.
-    - ``rejected``: how often each other one was rejected, by its message.
-    - ``unmodelled``: the ignored fields and unread hooks of the objects that they wrote.
-    - ``has_read_error``: whether the test has read ``last_error``, and so expects rejections.
-    """
-
-    accepted: int = 0
-    unchanged: int = 0
-    rejected: Counter[str] = field(factory=Counter)
-    unmodelled: frozenset[Unmodelled] = frozenset()
-    has_read_error: bool = False
-
-    @property
-    def are_all_rejected(self) -> bool:
-        """Whether the API server rejected requests, and accepted none."""
-        return bool(self.rejected) and not (self.accepted or self.has_read_error)
-
-    def add(self, other: KubectlCallStats) -> None:
-        """Add another run's calls."""
-        self.accepted += other.accepted
-        self.unchanged += other.unchanged
-        self.rejected += other.rejected
-        self.unmodelled |= other.unmodelled
-        self.has_read_error |= other.has_read_error
-
-    def describe_rejections(self) -> str:
-        """Return the reason for failing a test all of whose requests were rejected."""
-        return (
-            f"the API server rejected all its requests\n  {next(iter(self.rejected))}\n"
-            "Correct the request, or wrap it in `with kubectl.expect_rejection():`."
-        )
-
-
-@frozen
-class Refusal:
-    """Why ``take``, ``inject`` or ``kubectl`` returned False, when the run had that many ``steps``.
-
-    ``is_ignored`` says that the user's code has discarded the result.
-    """
-
-    reason: str
-    steps: int
-    is_ignored: bool
 
 
 def build_violation_error(run: Run[Any]) -> InvariantViolation:
@@ -591,79 +484,3 @@ class Execution(Generic[W]):
             for timer in self.outage_timers.values():
                 timer.since = None
             self.steps_before_claim = len(self.run.actions)
-
-    def end_timeline(self, error: BaseException | None) -> MachineFailure | None:
-        """Return the failure of a timeline that ended with this error, or with none.
-
-        While the test lists all failing subjects, that is always a :class:`SubjectsFailed`.
-        """
-        failure = None if error is None else self.failure_from(error)
-        deferred = self.own_invariants.deferred
-        if self.machine._wavetank_test.set_aside is None or not (failure or deferred):
-            return failure
-        return self.failure_from(SubjectsFailed(deferred, failure.name if failure else ""))
-
-    def failure_from(self, error: BaseException) -> MachineFailure:
-        """Return the failure that an exception stands for. Call this before :meth:`clean_up`."""
-        is_built_in = isinstance(error, InvariantViolation) and bool(self.run.findings)
-        add_field_hint(error, self._helper_hint)
-        name = self.run.findings[0].invariant.name if is_built_in else self.running
-        ends = self.phase in (RunPhase.NOT_RECOVERED, RunPhase.TEARDOWN)
-        if raised := invariant_that_raised(error, self.run.checker.invariants):
-            name, ends = raised.name, ends or raised.kind is Kind.EVENTUALLY
-        factory: Callable[[], Any] = self.machine._wavetank_factory
-        return MachineFailure(
-            type(self.machine),
-            name,
-            error,
-            is_built_in,
-            self.run,
-            self.first_action or 0,
-            tuple(self.spans),
-            ends,
-            self.start,
-            fair_time=self.fair_time,
-            checks_model=self.checks_model,
-            outages=self.outages,
-            refusal=self._refusal_behind_failure() or "; ".join(unsimulated_causes(self.gaps)),
-            factory=None if factory is type(self.machine) else factory,
-            procedures=tuple(self.procedures),
-        )
-
-    def _refusal_behind_failure(self) -> str:
-        """Return the last refusal if no step has followed it, or if a plain test ignored it."""
-        if self.refusal is None:
-            return ""
-        is_latest = self.refusal.steps == len(self.run.actions)
-        is_missed = self.refusal.is_ignored and is_plain_test(self.machine)
-        return self.refusal.reason if is_latest or is_missed else ""
-
-    def _helper_hint(self, obj: object, name: str) -> str:
-        """Return a hint if a method of ``kubectl`` or of the state was sought on the machine."""
-        if obj is self.machine:
-            owners = {"kubectl": getattr(obj, "kubectl", None), "state": self.run.state}
-            for attribute, owner in owners.items():
-                if callable(getattr(type(owner), name, None)):
-                    return f"; did you mean '{attribute}.{name}'?"
-        return ""
-
-
-def call_without_hypothesis(
-    machine: ModelMachine[Any],
-    call: RuleInvocation,
-    arguments: dict[str, Any],
-    bundles: dict[str, list[Any]],
-) -> None:
-    """Make a call without Hypothesis, and add its result to the ``bundles`` that it targets."""
-    execution = machine._wavetank
-    rule = execution.definitions.rules[call.rule]
-    for name, source in rule.arguments.items():
-        # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
-        consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
-        if isinstance(source, Bundle) and consumes:
-            bundles[source.name].remove(call.arguments[name])
-    result = execution.call_rule(call, rule.function, arguments)
-    is_multiple = type(result).__name__ == "MultipleResults"
-    for target in rule.targets:
-        bundles.setdefault(target, []).extend(result if is_multiple else (result,))
-    execution.check_invariants()

@@ -25,7 +25,8 @@ from wavetank.model.cluster.spot_nodes import ReclaimSpotNodes
 from wavetank.model.faults import fault_label
 from wavetank.model.interface import Action, Row
 from wavetank.stateful.execution.budgets import allow_extra_fault
-from wavetank.stateful.execution.execution import Execution, Refusal
+from wavetank.stateful.execution.call_outcomes import Refusal
+from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.pass_warnings import note_call
 
 

@@ -16,7 +16,8 @@ from wavetank.invariants.kube.oracle.convergence import (
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.execution.application_recovery import check_recovered, play_out_recovery
-from wavetank.stateful.execution.execution import Execution, RunMode, RunPhase
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.run_status import RunMode, RunPhase
 from wavetank.stateful.execution.scripts import EntryActionSpan
 from wavetank.stateful.options.definitions import MachineKind
 

@@ -19,8 +19,9 @@ from wavetank.core.support.errors import errors_at
 from wavetank.core.traces.places import Injection
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
-from wavetank.stateful.execution.execution import Execution, call_without_hypothesis
+from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,
@@ -145,7 +146,7 @@ def run_script_on_new_machine(
     except BaseException as error:
         if not is_test_failure(error):
             raise
-        return execution.failure_from(error), skipped
+        return failure_from(execution, error), skipped
     finally:
         execution.clean_up()
     return None, skipped
@@ -201,3 +202,24 @@ def repeat_call_if_enabled(
         return False
     call_without_hypothesis(machine, call, call.replayed_arguments(), bundles)
     return True
+
+
+def call_without_hypothesis(
+    machine: ModelMachine[Any],
+    call: RuleInvocation,
+    arguments: dict[str, Any],
+    bundles: dict[str, list[Any]],
+) -> None:
+    """Make a call without Hypothesis, and add its result to the ``bundles`` that it targets."""
+    execution = machine._wavetank
+    rule = execution.definitions.rules[call.rule]
+    for name, source in rule.arguments.items():
+        # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
+        consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
+        if isinstance(source, Bundle) and consumes:
+            bundles[source.name].remove(call.arguments[name])
+    result = execution.call_rule(call, rule.function, arguments)
+    is_multiple = type(result).__name__ == "MultipleResults"
+    for target in rule.targets:
+        bundles.setdefault(target, []).extend(result if is_multiple else (result,))
+    execution.check_invariants()

@@ -14,7 +14,7 @@ from wavetank.model.fault_impact import stops
 from wavetank.model.interface import Action
 
 if TYPE_CHECKING:
-    from wavetank.stateful.options.setup import MachineSetup
+    from wavetank.stateful.options.machine_setup import MachineSetup
 
 T = TypeVar("T")
 

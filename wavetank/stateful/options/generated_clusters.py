@@ -35,8 +35,8 @@ from wavetank.search.scenarios.player import ScenarioPlayer
 from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds
 from wavetank.search.scenarios.shrink import shrink_scenario, simpler_recipes
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.screening import BatchedScenarioSearch
-from wavetank.stateful.options.setup import MachineSetup
 from wavetank.stateful.support.overhead import exclude_from_deadline, skip_wavetank_constant_scan
 from wavetank.stateful.support.stored_draws import (
     DrawFunction,

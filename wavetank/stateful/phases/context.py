@@ -27,9 +27,10 @@ from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import watching_queries
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.placement_questions import watching_placements
 from wavetank.stateful.options.reading import reading_as
-from wavetank.stateful.options.setup import MachineSetup, load_machine_setup
+from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.options.trace_defaults import defaults_of_trace
 from wavetank.stateful.phases.claim_state import ClaimState

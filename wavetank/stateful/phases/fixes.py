@@ -36,8 +36,8 @@ from wavetank.search.timelines.timeline import Timeline
 from wavetank.stateful.execution.script_replay import new_template_machine, rerun_script
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.own_invariants import deadline_key, failed_subject
-from wavetank.stateful.options.setup import MachineSetup
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.context import CaseFailure, MachineTest, case_conditions, running
 from wavetank.stateful.phases.timelines import (

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.stateful.execution.scripts import MachineFailure
-from wavetank.stateful.options.setup import MachineSetup
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.traces.machine_traces import add_section
 
 MODEL_TITLE = "Warning"

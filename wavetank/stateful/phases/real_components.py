@@ -26,6 +26,7 @@ from wavetank.model.interface import Action, Row
 from wavetank.search.timelines.playback import apply_disturbance, settle_and_recover
 from wavetank.search.timelines.timeline import Disturbance, Timeline
 from wavetank.stateful.execution.recovery import converge_before_teardown
+from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
@@ -33,7 +34,7 @@ from wavetank.stateful.execution.scripts import (
     is_test_failure,
 )
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
-from wavetank.stateful.options.setup import MachineSetup, with_builtin_invariants
+from wavetank.stateful.options.machine_setup import MachineSetup, with_builtin_invariants
 from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
 from wavetank.stateful.traces.machine_traces import failure_evidence
 
@@ -102,7 +103,7 @@ def run_and_capture_failure(
         if not is_test_failure(error):
             raise
         return evolve(
-            execution.failure_from(error), run=Run.resume(execution.run), start=None, ends=False
+            failure_from(execution, error), run=Run.resume(execution.run), start=None, ends=False
         )
     finally:
         execution.clean_up()

@@ -22,6 +22,7 @@ from wavetank.stateful.execution.availability import (
     ControlPlaneMeter,
     WorstAvailability,
 )
+from wavetank.stateful.execution.run_failures import end_timeline
 from wavetank.stateful.execution.script_replay import new_replay_machine
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
@@ -67,13 +68,13 @@ def play_on_new_instance(
             return None  # a search would begin with a wider slice
         if not is_test_failure(error):
             raise
-        return machine._wavetank.end_timeline(error)
+        return end_timeline(machine._wavetank, error)
     finally:
         machine._wavetank.clean_up()
         reset_hypothesis_targets()
         if is_counted:
             count_timeline(machine)
-    return machine._wavetank.end_timeline(None)
+    return end_timeline(machine._wavetank, None)
 
 
 def _attach_meters(machine: ModelMachine[Any], worst: WorstAvailability) -> None:

@@ -29,8 +29,8 @@ from wavetank.search.timelines.search import (
 )
 from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget
 from wavetank.search.timelines.timeline import RuleChoice
-from wavetank.stateful.execution.execution import call_without_hypothesis
 from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.script_replay import call_without_hypothesis
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     RuleInvocation,

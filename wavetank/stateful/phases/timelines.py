@@ -19,9 +19,10 @@ from wavetank.search.climb.nearness import Measure
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.options.cluster_source import generates_clusters
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.relevance import Relevance
-from wavetank.stateful.options.setup import MachineSetup, generates_clusters
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.parallel_timelines import SharedSearch
 from wavetank.stateful.phases.timeline_instances import play_on_new_instance as play_on_new_instance

@@ -1,0 +1,81 @@
+"""Turns the exception that has ended a run into a failure, which can be shrunk and reported."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from wavetank.invariants.invariant import InvariantViolation, Kind
+from wavetank.model.api.field_hints import add_field_hint
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.run_status import RunPhase
+from wavetank.stateful.execution.scripts import (
+    MachineFailure,
+)
+from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
+from wavetank.stateful.options.own_invariants import (
+    SubjectsFailed,
+    invariant_that_raised,
+)
+from wavetank.stateful.support.pass_warnings import is_plain_test
+
+
+def end_timeline(execution: Execution[Any], error: BaseException | None) -> MachineFailure | None:
+    """Return the failure of a timeline that ended with this error, or with none.
+
+    While the test lists all failing subjects, that is always a :class:`SubjectsFailed`.
+    """
+    failure = None if error is None else failure_from(execution, error)
+    deferred = execution.own_invariants.deferred
+    if execution.machine._wavetank_test.set_aside is None or not (failure or deferred):
+        return failure
+    return failure_from(execution, SubjectsFailed(deferred, failure.name if failure else ""))
+
+
+def failure_from(execution: Execution[Any], error: BaseException) -> MachineFailure:
+    """Return the failure that an exception stands for. Call this before the run's cleanup."""
+    is_built_in = isinstance(error, InvariantViolation) and bool(execution.run.findings)
+    add_field_hint(error, partial(_helper_hint, execution))
+    name = execution.run.findings[0].invariant.name if is_built_in else execution.running
+    ends = execution.phase in (RunPhase.NOT_RECOVERED, RunPhase.TEARDOWN)
+    if raised := invariant_that_raised(error, execution.run.checker.invariants):
+        name = raised.name
+        ends = ends or raised.kind is Kind.EVENTUALLY
+    factory: Callable[[], Any] = execution.machine._wavetank_factory
+    return MachineFailure(
+        type(execution.machine),
+        name,
+        error,
+        is_built_in,
+        execution.run,
+        execution.first_action or 0,
+        tuple(execution.spans),
+        ends,
+        execution.start,
+        fair_time=execution.fair_time,
+        checks_model=execution.checks_model,
+        outages=execution.outages,
+        refusal=_refusal_behind_failure(execution) or "; ".join(unsimulated_causes(execution.gaps)),
+        factory=None if factory is type(execution.machine) else factory,
+        procedures=tuple(execution.procedures),
+    )
+
+
+def _refusal_behind_failure(execution: Execution[Any]) -> str:
+    """Return the last refusal if no step has followed it, or if a plain test ignored it."""
+    if execution.refusal is None:
+        return ""
+    is_latest = execution.refusal.steps == len(execution.run.actions)
+    is_missed = execution.refusal.is_ignored and is_plain_test(execution.machine)
+    return execution.refusal.reason if is_latest or is_missed else ""
+
+
+def _helper_hint(execution: Execution[Any], obj: object, name: str) -> str:
+    """Return a hint if a method of ``kubectl`` or of the state was sought on the machine."""
+    if obj is execution.machine:
+        owners = {"kubectl": getattr(obj, "kubectl", None), "state": execution.run.state}
+        for attribute, owner in owners.items():
+            if callable(getattr(type(owner), name, None)):
+                return f"; did you mean '{attribute}.{name}'?"
+    return ""

@@ -1,0 +1,123 @@
+"""Where a machine's cluster comes from: manifests, ``config``, a generator or the example."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+from attrs import fields_dict
+from hypothesis.strategies import SearchStrategy
+
+from wavetank.core.defects.bank import defect_named, is_user_defect
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import (
+    cluster_config,
+    with_cluster_config,
+)
+from wavetank.manifests.inventory.configuration import ManifestModel
+from wavetank.manifests.inventory.placeholders import assumed_to_exist
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.report.configuration import describe_cluster
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.machine_setup import MachineSetup
+from wavetank.stateful.options.reading import load_manifests_of
+from wavetank.stateful.options.shadowed import read_option
+from wavetank.stateful.options.subjects import format_names
+
+CLUSTER_GENERATING_MODELS = ("kube", "full")
+"""The models whose machines generate clusters."""
+
+NO_MANIFESTS = "(no `manifests`)"
+
+_FIELDS_FROM_MANIFESTS = (
+    "nodes",
+    "objects",
+    "edits",
+    "images",
+    "bad_images",
+    "granted",
+    "schedulers",
+    "routes",
+)
+"""The fields of ``config`` that manifests replace even if they leave them at their defaults."""
+
+
+def generates_clusters(machine: Any) -> bool:
+    """Return whether each run draws its cluster, because nothing else defines one.
+
+    A machine's own rules name objects, and many generated clusters never converge. With own rules
+    or ``start_converged``, a machine therefore keeps the example cluster unless it sets
+    ``clusters``.
+    """
+    is_given = machine.config is not None or getattr(machine, "manifests", None) is not None
+    has_behaviours = bool(read_option(machine, "behaviours"))
+    if (clusters := getattr(machine, "clusters", None)) is not None:
+        if is_given or machine.model not in CLUSTER_GENERATING_MODELS:
+            raise BadInput(
+                "clusters: needs KubeMachine or FullMachine, without manifests or config"
+            )
+        if has_behaviours:
+            raise BadInput("behaviours: generated clusters have their own; remove it or clusters")
+        for option in ("node_pools", "control_plane"):
+            if read_option(machine, option):
+                raise BadInput(f"{option}: needs manifests or config; remove it or clusters")
+        if not isinstance(clusters, SearchStrategy):
+            raise BadInput("clusters: expected a strategy, such as wavetank.strategies.clusters()")
+        return True
+    defect = None if machine.defect is None else defect_named(machine.defect)
+    is_prepared = defect is not None and not defect.is_benchmark and not is_user_defect(defect)
+    has_config = is_prepared or (defect is not None and defect.config is not None)
+    naming = ("quorums", "node_pools", "cpu_load", "probe_needs", "control_plane")
+    names_objects = definitions_of(machine).rules or any(read_option(machine, e) for e in naming)
+    names_objects = names_objects or any(
+        claim.within is not None for claim in definitions_of(machine).control_plane_claims
+    )  # no time passes in the etcd of a generated cluster
+    needs_example = machine.start_converged or has_behaviours or bool(names_objects)
+    return machine.model in CLUSTER_GENERATING_MODELS and not (
+        is_given or has_config or needs_example
+    )
+
+
+def describe_cluster_source(machine: Any, setup: MachineSetup) -> str:
+    """Return which cluster a machine runs, or "" if its model has none."""
+    config = cluster_config(setup.start.config)
+    if config is None:
+        return ""
+    if setup.generates is not None:
+        is_drawn = getattr(machine, "clusters", None) is not None
+        return "drawn from `clusters`" if is_drawn else f"generated for each run {NO_MANIFESTS}"
+    if (manifests := getattr(machine, "manifests", None)) is not None:
+        names = [manifests] if isinstance(manifests, str | Path) else manifests
+        source = ", ".join(map(str, names))
+    elif machine.config is not None or definitions_of(machine).kind is MachineKind.ANY_MODEL:
+        source = "from `config`"
+    else:
+        source = f"the built-in example {NO_MANIFESTS}"
+    return f"{source}: {', '.join(describe_cluster(config))}"
+
+
+def with_manifests(
+    machine: Any, config: Any, paths: list[str]
+) -> tuple[Any, tuple[str, ...], ManifestModel]:
+    """Return ``config`` with the manifests' cluster, notes on its completion, and its source."""
+    loaded = load_manifests_of(machine, paths)
+    default = KubeConfig()
+    given = cluster_config(config)
+    assert given is not None
+    fields = {
+        name: value
+        for name in fields_dict(KubeConfig)
+        if (value := getattr(loaded.config, name)) != getattr(default, name)
+        or name in _FIELDS_FROM_MANIFESTS
+    }
+    controllers = (*given.extra_controllers, *loaded.config.extra_controllers)
+    fields["extra_controllers"] = tuple(dict.fromkeys(controllers))
+    return (
+        with_cluster_config(config, **fields),
+        (*loaded.made_up, *_describe_granted(assumed_to_exist(loaded.config)), *loaded.left_out),
+        loaded,
+    )
+
+
+def _describe_granted(names: tuple[str, ...]) -> list[str]:
+    return [f"not in the manifests, and assumed to exist: {format_names(names)}"] if names else []

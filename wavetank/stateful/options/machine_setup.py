@@ -1,0 +1,128 @@
+"""What all runs of one test share: the initial state, its checker and the actions to draw from."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from random import Random
+from typing import Any, Self, TypeAlias
+
+from attrs import evolve, frozen
+
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.variants.restrictions import (
+    USER_OPERATIONS,
+    Restrictions,
+    cluster_config,
+)
+from wavetank.engine.acceptance.outages import AcceptedOutages
+from wavetank.engine.setup import Setup
+from wavetank.invariants.checker import Checker
+from wavetank.manifests.inventory.unmodelled import Unmodelled
+from wavetank.manifests.secret_values import SecretValues
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Row
+from wavetank.search.assumptions.assumptions import Assumptions, AssumptionSpace
+from wavetank.search.reduction.reads import ReadWatcher
+from wavetank.stateful.options.built_in_invariants import (
+    SelectedInvariants,
+)
+from wavetank.stateful.options.dump_guard import DumpGuard
+
+ActionRules: TypeAlias = tuple[Row[Any], ...]
+
+
+@frozen
+class MachineSetup(Setup):
+    """What all runs of one test share. It repeats the engine's fields to keep its order.
+
+    - ``any_action``, ``faults``, ``user_operations``: the kinds of action to draw from. Each
+      appears as often as its weight.
+    - ``unchecked``: a checker without invariants.
+    - ``notes``: what was generated for the manifests, or left out of them.
+    - ``generates``: if each run draws its own cluster, the restrictions on it.
+    - ``fault_seconds``: the duration of each fault that heals by itself, by the name of its limit.
+    - ``sources``: the documents in the manifests, by kind and key.
+    - ``selected``: the invariants that the options select, whether ``start`` checks them or not.
+    - ``defers_built_ins``: whether ``start`` checks the user's alone, in a test of an application.
+    - ``keeps_built_ins``: whether every timeline checks them all, under any assumptions.
+    - ``unmodelled``: the ignored fields and unread hooks of the initial objects.
+    - ``guard``: what stops a claim that depends on an unread part of a dump, if there is one.
+    - ``accepted``: the accepted findings, or None if the machine takes none.
+    - ``secrets``: the values of the manifests' Secrets, which are also hidden in what is applied.
+    """
+
+    start: Run[Any]
+    any_action: tuple[Row[Any], ...]
+    faults: tuple[Row[Any], ...]
+    user_operations: tuple[Row[Any], ...]
+    known: StepCache
+    unchecked: Checker[Any]
+    notes: tuple[str, ...]
+    generates: Restrictions | None = None
+    fault_seconds: Mapping[str, int] = FrozenMap()
+    claims: Checker[Any] | None = None
+    assumptions: AssumptionSpace | None = None
+    sources: Mapping[str, Any] = FrozenMap()
+    watcher: ReadWatcher | None = None
+    select: Callable[[list[Action]], list[Action]] | None = None
+    selected: SelectedInvariants | None = None
+    defers_built_ins: bool = False
+    unmodelled: frozenset[Unmodelled] = frozenset()
+    has_generated_nodes: bool = False
+    accepted: AcceptedOutages | None = None
+    guard: DumpGuard | None = None
+    keeps_built_ins: bool = False
+    secrets: SecretValues | None = None
+
+    def with_config(self, config: Any, checker: Checker[Any] | None = None) -> Self:
+        changed = super().with_config(config, checker)
+        any_action, faults, operations = _possible_action_rules(changed.start)
+        return evolve(changed, any_action=any_action, faults=faults, user_operations=operations)
+
+    def under(self, assumptions: Assumptions) -> Self:
+        """Nothing is deferred: only the luckiest assumptions are checked for a recovery."""
+        if self.keeps_built_ins:
+            assert self.assumptions is not None
+            config = self.assumptions.config_under(assumptions)
+            return evolve(self, known=StepCache()).with_config(config)
+        return evolve(super().under(assumptions), defers_built_ins=False)
+
+
+def setup_from_run(start: Run[Any]) -> MachineSetup:
+    """Return the set-up whose runs all continue ``start``."""
+    return MachineSetup(
+        start, *_possible_action_rules(start), StepCache(), Checker.of(start.model, ()), ()
+    )
+
+
+def with_builtin_invariants(setup: MachineSetup) -> MachineSetup:
+    """Return the set-up whose runs also check the built-in invariants that this one defers."""
+    if not setup.defers_built_ins:
+        return setup
+    assert setup.selected is not None
+    start = Run(setup.start.model, setup.start.config, setup.selected.checker)
+    return evolve(setup, start=start, known=StepCache(), defers_built_ins=False)
+
+
+def without_builtin_invariants(setup: MachineSetup) -> MachineSetup:
+    """Return the set-up whose runs check no built-in invariant."""
+    start = Run(setup.start.model, setup.start.config, setup.unchecked)
+    return evolve(setup, start=start, known=StepCache())
+
+
+def _possible_action_rules(start: Run[Any]) -> tuple[ActionRules, ActionRules, ActionRules]:
+    """Return the kinds of action that are possible: all, the faults and the user operations."""
+    rows = [row for row in start.model.rules if row.allowed(start.state)]
+    by_users = set(USER_OPERATIONS.values()) if cluster_config(start.config) else set()
+    return (
+        _repeat_rules_by_weight(rows),
+        _repeat_rules_by_weight(row for row in rows if row.fault),
+        _repeat_rules_by_weight(row for row in rows if row.name in by_users),
+    )
+
+
+def _repeat_rules_by_weight(rows: Iterable[Row[Any]]) -> tuple[Row[Any], ...]:
+    weighted = [row for row in rows for _ in range(row.weight or 1)]
+    Random(0).shuffle(weighted)
+    return tuple(weighted)
