@@ -72,10 +72,14 @@ nav:
       - docs/reference/bugs.md
       - docs/reference/detection.md
       - docs/outages.md
+      - examples/incidents/README.md
+      - examples/runbooks/README.md
+      - benchmarks/real_defects/README.md
       - traces/README.md
   - Releases:
       - CHANGELOG.md
       - UPGRADING.md
+      - wavetank/compat/README.md
   - For contributors:
       - CONTRIBUTING.md
       - docs/architecture.md

@@ -1,13 +1,14 @@
 """Writes the galleries from the tests, manifests, causes and fixes in their folders.
 
-docs/outages.md comes from examples/outages. The end of docs/control-plane.md, from its marker on,
-comes from examples/incidents, and that of docs/runbooks.md from examples/runbooks. In those guides,
-a block that follows ``<!-- from FILE -->`` gets the text of that file.
+docs/outages.md comes from examples/outages. The folders examples/incidents and examples/runbooks
+each have a README, which is generated from its marker on. In docs/runbooks.md, a block that follows
+``<!-- from FILE -->`` gets the text of that file.
 """
 
 from __future__ import annotations
 
 import ast
+import os
 import re
 import sys
 from pathlib import Path
@@ -65,13 +66,13 @@ def listing(path: Path) -> str:
     return "".join(source.splitlines(keepends=True)[docstring.end_lineno :]).lstrip()
 
 
-def section(test: Path) -> tuple[str, str]:
-    """Return the title and the text of one outage."""
+def section(test: Path, page: Path) -> tuple[str, str]:
+    """Return the title and the text of one outage, with links relative to the page."""
     title, story, *links = (ast.get_docstring(ast.parse(test.read_bytes())) or "").split("\n\n")
     sources = "".join(f" ([Source]({each.removeprefix('Source: ')}))" for each in links)
     cause, fix = (test.with_suffix(each).read_text("utf-8") for each in (".txt", ".diff"))
     manifest = test.with_suffix(".yaml")
-    folder = f"../examples/{test.parent.name}"
+    folder = Path(os.path.relpath(test.parent, page.parent)).as_posix()
     if manifest.exists():
         caption = f"The test of [{manifest.name}]({folder}/{manifest.name})"
     else:
@@ -83,31 +84,38 @@ def section(test: Path) -> tuple[str, str]:
     )
 
 
-def gallery(folder: str, order: tuple[str, ...], heading: str, manual: str = "") -> str:
-    """Return a section for each test in this folder of examples that ``manual`` does not show."""
-    shown = {ROOT / each[2] for each in INCLUDED_BLOCK.finditer(manual)}
+def gallery(page: Path, folder: str, order: tuple[str, ...], guide: str = "") -> str:
+    """Return a section for each test in this folder of examples that ``guide`` does not show."""
+    shown = {ROOT / each[2] for each in INCLUDED_BLOCK.finditer(guide)}
     paths = set((ROOT / "examples" / folder).glob("*.py")) - shown
     tests = sorted(paths, key=lambda path: order.index(path.stem))
-    return "\n".join(f"{heading} {title}\n\n{text}" for title, text in map(section, tests))
+    sections = (section(test, page) for test in tests)
+    return "\n".join(f"## {title}\n\n{text}" for title, text in sections)
 
 
-def guide(page: Path, folder: str, order: tuple[str, ...]) -> str:
-    """Return a guide with its included blocks and its gallery up to date."""
+def readme(page: Path, order: tuple[str, ...], guide: str = "") -> str:
+    """Return the README of a folder of examples, with its gallery up to date."""
+    folder = page.parent.name
     marker = MARKER.format(folder=folder)
     text = page.read_text("utf-8")
-    manual = text[: text.index(marker)]
-    manual = INCLUDED_BLOCK.sub(lambda each: f"{each[1]}{listing(ROOT / each[2])}```", manual)
-    return f"{manual}{marker}\n{gallery(folder, order, '###', manual)}"
+    introduction = text[: text.index(marker)]
+    return f"{introduction}{marker}\n{gallery(page, folder, order, guide)}"
 
 
 def render() -> dict[Path, str]:
     """Return the text of each page."""
-    control_plane = ROOT / "docs" / "control-plane.md"
-    runbooks = ROOT / "docs" / "runbooks.md"
+    outages = ROOT / "docs/outages.md"
+    incidents = ROOT / "examples/incidents/README.md"
+    runbooks = ROOT / "examples/runbooks/README.md"
+    guide = ROOT / "docs/runbooks.md"
+    guide_text = INCLUDED_BLOCK.sub(
+        lambda each: f"{each[1]}{listing(ROOT / each[2])}```", guide.read_text("utf-8")
+    )
     return {
-        ROOT / "docs" / "outages.md": f"{INTRODUCTION}\n{gallery('outages', OUTAGES, '##')}",
-        control_plane: guide(control_plane, "incidents", INCIDENTS),
-        runbooks: guide(runbooks, "runbooks", RUNBOOKS),
+        outages: f"{INTRODUCTION}\n{gallery(outages, 'outages', OUTAGES)}",
+        incidents: readme(incidents, INCIDENTS),
+        runbooks: readme(runbooks, RUNBOOKS, guide_text),
+        guide: guide_text,
     }
 
 

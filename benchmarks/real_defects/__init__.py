@@ -1,1 +1,1 @@
-"""Reproductions of the defects in docs/real-kubernetes.md, without the simulator."""
+"""Reproductions of the defects in this folder's README.md, without the simulator."""

@@ -1,4 +1,4 @@
-"""Reproduce the defects of docs/real-kubernetes.md on a real kube-apiserver and etcd.
+"""Reproduce the defects of this folder's README.md on a real kube-apiserver and etcd.
 
 Everything listens on 127.0.0.1. Each case runs twice, and counts only if the control run, which
 lacks its trigger, does not show the symptom. The report of each case is Markdown.

@@ -1,4 +1,4 @@
-"""The bugs in docs/real-kubernetes.md, which is the only description of each defect."""
+"""The bugs in this folder's README.md, which is the only description of each defect."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-PAGE = Path(__file__).parents[2] / "docs/real-kubernetes.md"
+PAGE = Path(__file__).with_name("README.md")
 
 _ROW = re.compile(r"^\| `([a-z][a-z-]+)`(?: \((\w+)\))? \| (.*) \|$", re.MULTILINE)
 _SAME_CAUSE = re.compile(r"As in `([a-z-]+)`")

@@ -17,8 +17,11 @@ from wavetank.stateful import Kubectl, KubeMachine
 
 PUBLIC_MODULES = ("wavetank", "wavetank.stateful", "wavetank.states", "wavetank.strategies")
 OTHER_PAGES = [
-    ROOT / name for name in ("CHANGELOG.md", "CONTRIBUTING.md", "UPGRADING.md", "traces/README.md")
+    ROOT / name
+    for name in re.findall(r"(?m)- ([\w/]+\.md)$", (ROOT / "mkdocs.yml").read_text("utf-8"))
+    if not name.startswith("docs/")
 ]
+"""The site's pages outside ``docs/``, apart from the README."""
 NAMED_BY_RELEASES = (
     *("conform", "conformance", "feasibility", "inputs", "linearizability", "live", "load"),
     *("model-controllers", "operators", "planning", "proofs", "raft", "raft-etcd-model", "search"),
