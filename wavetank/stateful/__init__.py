@@ -18,7 +18,7 @@ lists the phases of a test. Each line imports only from those below it:
 - ``procedures.py``: ``@procedure`` and ``@atomic``.
 - ``etcdctl.py``, ``api_client.py``: operations on etcd, and requests to one API server.
 - ``hosts.py``, ``worker_nodes.py``: operations on the hosts of the control plane, and on workers.
-- ``kubectl_apply.py``, ``node_operations.py``: the longer calls of ``kubectl``.
+- ``kubectl_*.py``, ``node_operations.py``: how ``kubectl`` resolves names, acts, waits and warns.
 - ``unittest_case.py``: ``Machine.TestCase``, which starts the runner.
 - ``hypothesis_hooks.py``: what an instance does when Hypothesis calls it.
 - ``runner.py``: set-up, stored failures, timelines, random runs, shrinking and the report.

@@ -5,34 +5,20 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, require_known
-from wavetank.core.traces.objects_read import BLOCKED_DRAIN, report_failed_call
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.behaviours import describe_invalid_annotations
 from wavetank.manifests.inventory.cascades import check_annotations, declared_needs
-from wavetank.manifests.inventory.placeholders import is_placeholder
-from wavetank.manifests.inventory.unmodelled import find_unmodelled
-from wavetank.model.api.causes import UNKNOWN_FIELD
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
+from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.api.kinds import kind_by_name
-from wavetank.model.api.meta import KubeObject, key_of
-from wavetank.model.api.namespace import SYSTEM_NAMESPACES
-from wavetank.model.api.node import Node
+from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.api.schema.openapi import validate_against_openapi
-from wavetank.model.api.validation import subdomain_name, validate_object_meta
 from wavetank.model.apiserver.custom_resources import struct_name_of_kind
-from wavetank.model.apiserver.errors import not_found
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.behaviour_change import SetBehaviour
-from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl import (
     DELETE_EMPTYDIR_DATA,
     DRAIN_FLAGS,
@@ -50,9 +36,7 @@ from wavetank.model.cluster.node_pool import (
     reserved_node_names,
 )
 from wavetank.model.cluster.rollout_restart import RolloutRestart
-from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.cluster.users import (
-    AddNode,
     Cordon,
     DeleteObject,
     DeletePod,
@@ -61,28 +45,34 @@ from wavetank.model.cluster.users import (
     RollOut,
     Scale,
     Uncordon,
-    configured_objects_by_name,
 )
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.evolve import evolve
-from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
-from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.faults import note_disturbed_node
-from wavetank.stateful.execution.unsimulated_use import note_write
+from wavetank.stateful.kubectl_actions import (
+    apply_manifest,
+    delete_object,
+    join_node,
+    patch_object,
+    perform,
+    run_node_operation,
+)
 from wavetank.stateful.kubectl_apply import (
-    AppliedManifest,
-    grant_apply,
     load_applied_manifests,
-    with_possible_placement,
-    with_webhook_backends,
 )
 from wavetank.stateful.kubectl_assumptions import warn_of_assumptions
-from wavetank.stateful.kubectl_requests import TIMED_OUT, fail_call, perform_operation
+from wavetank.stateful.kubectl_gaps import check_namespace, describe_dropped_fields, note_unmodelled
+from wavetank.stateful.kubectl_names import (
+    note_names,
+    resolve_node,
+    resolve_object,
+    resolve_workload,
+)
+from wavetank.stateful.kubectl_requests import TIMED_OUT, fail_call
 from wavetank.stateful.kubectl_requests import RejectedRequestWarning as RejectedRequestWarning
 from wavetank.stateful.kubectl_rollouts import (
     is_observed,
@@ -93,19 +83,15 @@ from wavetank.stateful.kubectl_rollouts import (
 from wavetank.stateful.node_operations import (
     NodeOperationResult,
     allocatable_changes,
-    as_registered,
     checked_count,
     checked_quantity,
     checked_timeout,
     label_changes,
-    wait_for_operations,
 )
-from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.options.operation_claims import may_fail_to_evict
-from wavetank.stateful.support.pass_warnings import note_call, note_gap, warn_if_test_passes
+from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
 from wavetank.stateful.support.rule_calls import F, LostRequest, rule_call, rule_calls
-from wavetank.stateful.support.user_source import is_result_used, users_frame
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -153,7 +139,7 @@ class Kubectl:
 
     @property
     def _plane(self) -> ControlPlane:
-        return control_plane_of(self._execution.run.state)
+        return self._execution.plane
 
     @property
     def last_error(self) -> Response | None:
@@ -186,12 +172,14 @@ class Kubectl:
         first_error = None
         before = self._plane
         for each in manifests:
-            results.append(self._apply(each, manifests))
+            results.append(apply_manifest(self._execution, each, manifests))
             first_error = first_error or self._execution.kubectl_error
         self._execution.kubectl_error = first_error
         warn_of_assumptions(self._execution, objects)
-        self._note_unmodelled(
-            before, [m.obj for m, r in zip(manifests, results, strict=True) if r is not None]
+        note_unmodelled(
+            self._execution,
+            before,
+            [m.obj for m, r in zip(manifests, results, strict=True) if r is not None],
         )
         return None not in results and any(results)
 
@@ -207,32 +195,33 @@ class Kubectl:
             and not is_namespace
         ):
             self._execution.needs_whole_cluster(f"scales a {resource}")
-            kind, key = self._object("scale", workload, namespace)
-            return self._patch(
-                ObjectPatch(kind, key, {"spec": {"replicas": replicas}}, "merge", "scale")
+            kind, key = resolve_object(self._execution, "scale", workload, namespace)
+            return patch_object(
+                self._execution,
+                ObjectPatch(kind, key, {"spec": {"replicas": replicas}}, "merge", "scale"),
             )
-        name = self._workload(workload, namespace, _WORKLOAD_KINDS[:2])
+        name = resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS[:2])
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_scale(workload, namespace, replicas)
-        return self._perform(Scale(name, replicas), *parse_workload_name(name))
+        return perform(self._execution, Scale(name, replicas), *parse_workload_name(name))
 
     def set_image(
         self, workload: str | KubeObject, image: str, namespace: str | None = None
     ) -> bool:
         """Change the image of a workload's first container, which starts a rollout."""
-        name = self._workload(workload, namespace, _WORKLOAD_KINDS)
-        return self._perform(RollOut(name, image), *parse_workload_name(name))
+        name = resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
+        return perform(self._execution, RollOut(name, image), *parse_workload_name(name))
 
     def rollout_restart(self, workload: str | KubeObject, namespace: str | None = None) -> bool:
         """Replace a workload's pods by its update strategy.
 
         As in kubectl, this has no effect on a paused Deployment, or twice in the same second.
         """
-        name = self._workload(workload, namespace, _WORKLOAD_KINDS)
+        name = resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
         target = parse_workload_name(name)
         if error := paused_error(self._plane.stored_object(*target)):
             return fail_call(self._execution, error)
-        return self._perform(RolloutRestart(name), *target)
+        return perform(self._execution, RolloutRestart(name), *target)
 
     def rollout_status(
         self,
@@ -248,7 +237,9 @@ class Kubectl:
         """
         if timeout is not None:
             checked_count("rollout_status", "timeout", timeout)
-        kind, key = parse_workload_name(self._workload(workload, namespace, _WORKLOAD_KINDS))
+        kind, key = parse_workload_name(
+            resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
+        )
         execution = self._execution
         error = wait_for_rollout(execution, kind, key, timeout)
         execution.note_read()
@@ -266,11 +257,17 @@ class Kubectl:
     ) -> bool:
         """Restore the pod template of a workload's previous revision, or of ``to_revision``."""
         checked_count("rollout_undo", "to_revision", to_revision)
-        kind, key = parse_workload_name(self._workload(workload, namespace, _WORKLOAD_KINDS))
+        kind, key = parse_workload_name(
+            resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
+        )
         # The controller records the latest revision sooner than kubectl can start again.
         self._execution.run_until(lambda: is_observed(self._plane, kind, key), self._plane.clock)
         edit = undo_patch(self._plane, kind, key, to_revision)
-        return fail_call(self._execution, edit) if isinstance(edit, Response) else self._patch(edit)
+        return (
+            fail_call(self._execution, edit)
+            if isinstance(edit, Response)
+            else patch_object(self._execution, edit)
+        )
 
     @_changes_environment
     def set_load(
@@ -282,7 +279,9 @@ class Kubectl:
         that gets more ``cpu`` than it can use also answers late. For an autoscaled workload, that
         needs the option ``cpu_load`` too.
         """
-        kind, key = parse_workload_name(self._workload(workload, namespace, _WORKLOAD_KINDS))
+        kind, key = parse_workload_name(
+            resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
+        )
         if not metrics:
             raise BadInput('set_load: expected a metric, as in set_load("web", cpu="1500m")')
         for name, amount in metrics.items():
@@ -293,7 +292,9 @@ class Kubectl:
         loads = {LOAD_ANNOTATION_PREFIX + name: str(amount) for name, amount in metrics.items()}
         edit = ObjectPatch(kind, key, {"metadata": {"annotations": loads}})
         is_guessed = "cpu" in metrics and self._execution.setup.has_generated_nodes
-        is_changed = self._patch(edit, **{"has_generated_nodes": True} if is_guessed else {})
+        is_changed = patch_object(
+            self._execution, edit, **{"has_generated_nodes": True} if is_guessed else {}
+        )
         if not self._plane.config.simulates_cascades and cpu_shortages(self._plane):
             problem = (
                 "set_load gives pods more CPU load than they can handle, but only their autoscaler "
@@ -323,7 +324,7 @@ class Kubectl:
         if answers_in is not None:
             checked_count("set_behaviour", "answers_in", answers_in)
         size = None if memory is None else checked_quantity("set_behaviour", "memory", memory)
-        return self._perform(SetBehaviour(image, answers_in, size))
+        return perform(self._execution, SetBehaviour(image, answers_in, size))
 
     def patch(
         self,
@@ -341,14 +342,14 @@ class Kubectl:
         ``subresource`` is ``status``, ``scale``, or a pod's ``resize`` or ``ephemeralcontainers``.
         """
         self._execution.needs_whole_cluster("calls kubectl.patch")
-        kind, key = self._object("patch", obj, namespace)
+        kind, key = resolve_object(self._execution, "patch", obj, namespace)
         if subresource:
             require_known("subresource", subresource, _PATCHED_SUBRESOURCES)
         if type == "strategic" and not struct_name_of_kind(kind_by_name(kind)):
             type = "merge"
         with errors_at("patch", ValueError):
             edit = ObjectPatch(kind, key, patch, type, subresource or "")
-        for problem in _dropped_fields(edit):
+        for problem in describe_dropped_fields(edit):
             warn_if_test_passes(self._execution.machine, f"patch of {kind} {key}: {problem}")
         if kind == "Secret":  # the patch becomes a step of the trace
             edit = ObjectPatch(
@@ -359,9 +360,9 @@ class Kubectl:
                 edit.subresource,
             )
         before = self._plane
-        is_accepted = self._patch(edit)
+        is_accepted = patch_object(self._execution, edit)
         if (patched := self._plane.stored_object(kind, key)) is not None:
-            self._note_unmodelled(before, [patched])
+            note_unmodelled(self._execution, before, [patched])
             warn_of_assumptions(self._execution, [patched])
         # The server's defaults can undo a patch, as when stringData repeats a Secret's data.
         return is_accepted and patched != before.stored_object(kind, key)
@@ -381,16 +382,18 @@ class Kubectl:
         A PersistentVolumeClaim stays until no scheduled pod uses it.
         """
         require_known("cascade", str(cascade), _CASCADES)
-        self._note_names(obj, namespace)
-        kind, key = self._object("delete", obj, namespace)
+        note_names(self._execution, obj, namespace)
+        kind, key = resolve_object(self._execution, "delete", obj, namespace)
         if kind not in OPTIONAL_KINDS:
             self._execution.needs_whole_cluster(f"deletes a {kind}")
         if kind == "PersistentVolumeClaim":
             protect_claim_in_use(self._execution, key)
         if cascade != "background":
-            return self._delete(ObjectDeletion(kind, key, cascade.title(), 0 if force else None))
+            return delete_object(
+                self._execution, ObjectDeletion(kind, key, cascade.title(), 0 if force else None)
+            )
         action = DeletePod(key, force) if kind == "Pod" else DeleteObject(f"{kind} {key}")
-        return self._perform(action, kind, key)
+        return perform(self._execution, action, kind, key)
 
     def evict(self, pod: str | KubeObject, namespace: str | None = None) -> bool:
         """Try once to evict a pod. If its PodDisruptionBudget refuses, the error's code is 429."""
@@ -399,11 +402,11 @@ class Kubectl:
             if built_in_kind_for(prefix) is None:
                 pod = f"pod/{name}"
                 namespace = prefix or namespace
-        self._note_names(pod, namespace)
-        kind, key = self._object("evict", pod, namespace)
+        note_names(self._execution, pod, namespace)
+        kind, key = resolve_object(self._execution, "evict", pod, namespace)
         if kind != "Pod":
             raise BadInput(f"evict: expected a pod, found {kind} {key}")
-        return self._delete(ObjectDeletion(kind, key, evict=True))
+        return delete_object(self._execution, ObjectDeletion(kind, key, evict=True))
 
     def drain(
         self, node: str | KubeObject, *, force: bool = True, delete_emptydir_data: bool = True
@@ -415,14 +418,14 @@ class Kubectl:
         """
         if not (force and delete_emptydir_data):
             self._execution.needs_whole_cluster("drains only if no pod on the node prevents it")
-        note_disturbed_node(self._execution, name := self._node(node))
+        note_disturbed_node(self._execution, name := resolve_node(self._execution, node))
         flags: tuple[str, ...] = (FORCE,) if force else ()
         if delete_emptydir_data:
             flags += (DELETE_EMPTYDIR_DATA,)
         pods = [each for each in self._plane.objects("Pod") if each.spec.node_name == name]
         if flags == DRAIN_FLAGS and not may_fail_to_evict(self._plane, pods):
-            return self._perform(Drain(name))
-        if not self._perform(DrainOnce(name, flags)):
+            return perform(self._execution, Drain(name))
+        if not perform(self._execution, DrainOnce(name, flags)):
             return False
         if refused := ", ".join(pods_refused_by_drain(pods, flags)):
             return fail_call(self._execution, Response(0, "Blocked", f"cannot delete {refused}"))
@@ -430,11 +433,11 @@ class Kubectl:
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""
-        return self._perform(Cordon(self._node(node)))
+        return perform(self._execution, Cordon(resolve_node(self._execution, node)))
 
     def uncordon(self, node: str | KubeObject) -> bool:
         """Mark a node schedulable, which also ends its drain."""
-        return self._perform(Uncordon(self._node(node)))
+        return perform(self._execution, Uncordon(resolve_node(self._execution, node)))
 
     def add_node(
         self,
@@ -448,25 +451,30 @@ class Kubectl:
 
         It joins at once. A label with the value None is removed. For another size, apply a Node.
         """
-        self._note_nodes()
+        if (watcher := self._execution.setup.watcher) is not None:
+            watcher.note_nodes()
         plane = self._plane
         if like is None and not plane.nodes:
             raise BadInput("add_node: the cluster has no node to copy; apply a Node instead")
-        original = plane.nodes[0] if like is None else self._node(like)
+        original = plane.nodes[0] if like is None else resolve_node(self._execution, like)
         taken = reserved_node_names(plane)
         name = unused_copy_name(original, taken.__contains__) if name is None else name
         if not isinstance(name, str) or name in taken:
             raise BadInput(f"add_node: {name!r:.60} is not the name of a new node; choose another")
         node = clone_node(plane.machines[original].node, name)
-        self._join(with_label_changes(node, label_changes("add_node", zone, labels)))
+        join_node(
+            self._execution, with_label_changes(node, label_changes("add_node", zone, labels))
+        )
         return name
 
     def delete_node(
         self, node: str | KubeObject, *, drain_timeout: int | None = None, wait: bool = True
     ) -> NodeOperationResult:
         """Drain a node, shut it down and delete it. The options are those of ``replace_node``."""
-        request = DeleteNode(self._node(node), checked_timeout("delete_node", drain_timeout))
-        return self._run_node_operation(request, wait)
+        request = DeleteNode(
+            resolve_node(self._execution, node), checked_timeout("delete_node", drain_timeout)
+        )
+        return run_node_operation(self._execution, request, wait)
 
     def replace_node(
         self,
@@ -489,7 +497,7 @@ class Kubectl:
         the control plane, use ``hosts``.
         """
         request = ReplaceNode(
-            self._node(node),
+            resolve_node(self._execution, node),
             bool(surge),
             checked_timeout("replace_node", drain_timeout),
             label_changes("replace_node", zone, labels),
@@ -497,7 +505,7 @@ class Kubectl:
             allocatable_changes("replace_node", allocatable),
         )
         warn_of_replaced_hosts(type(self._execution.machine), self._plane, [request.node])
-        return self._run_node_operation(request, wait)
+        return run_node_operation(self._execution, request, wait)
 
     def upgrade_nodes(
         self,
@@ -519,18 +527,18 @@ class Kubectl:
             checked_count("upgrade_nodes", "at_once", at_once, least=1),
             allocatable_changes("upgrade_nodes", allocatable),
         )
-        return self._run_node_operation(request, wait)
+        return run_node_operation(self._execution, request, wait)
 
     def get_pods(self, namespace: str | None = None) -> str:
         """Return the table of ``kubectl get pods -o wide``, by default for all namespaces."""
         self._execution.needs_whole_cluster("calls kubectl.get_pods")
-        self._check_namespace("get_pods", namespace)
+        check_namespace(self._execution, "get_pods", namespace)
         return format_pods(self._plane, namespace)
 
     def get_events(self, namespace: str | None = None) -> str:
         """Return the table of ``kubectl get events``, oldest first. This replays the run so far."""
         self._execution.needs_whole_cluster("calls kubectl.get_events")
-        self._check_namespace("get_events", namespace)
+        check_namespace(self._execution, "get_events", namespace)
         return format_events(events_of_run(self._execution.run), self._plane.clock, namespace)
 
     @contextmanager
@@ -546,232 +554,3 @@ class Kubectl:
         if not any(message in each for each in rejections):
             found = "; ".join(rejections) or "the API server rejected nothing"
             raise AssertionError(f"expected a rejection{message and f' with {message!r}'}: {found}")
-
-    def _check_namespace(self, call: str, namespace: str | None) -> None:
-        """Warn of an unknown namespace, unless the test creates it later.
-
-        A workload's name is an error in a test that creates nothing.
-        """
-        plane = self._plane
-        objects = (*plane.config.objects, *plane.config.edits, *plane.stored_objects("Pod"))
-        known = set(map(_namespace_of, objects))
-        problem = ""
-        if namespace not in (None, "", *SYSTEM_NAMESPACES, *known):
-            problem = f"{call}: there is no namespace {namespace!r:.60}, so its table is empty"
-            if any(each.metadata.name == namespace for each in objects):
-                problem += f"; for a workload's pods, use state.pods_of({namespace!r})"
-                if not names_in_code(type(self._execution.machine)) & {"apply", "api_client"}:
-                    raise BadInput(problem)
-        note_gap(self._execution.gaps, f"namespace {namespace}", problem)
-
-    def _note_names(self, obj: str | KubeObject, namespace: str | None) -> None:
-        if (watcher := self._execution.setup.watcher) is not None:
-            watcher.note_names([obj], namespace)
-
-    def _note_unmodelled(self, before: ControlPlane, written: Sequence[KubeObject]) -> None:
-        for obj in written:
-            old, new = (e.stored_object(obj.kind, key_of(obj)) for e in (before, self._plane))
-            if new is not None:
-                note_write(self._execution.gaps, old, new)
-                note_gap(self._execution.gaps, f"namespace {_namespace_of(new)}", "")
-        found = find_unmodelled(written, self._plane.stored_objects("ConfigMap"))
-        self._execution.kubectl_calls.unmodelled |= found
-
-    def _note_nodes(self) -> None:
-        if (watcher := self._execution.setup.watcher) is not None:
-            watcher.note_nodes()
-
-    def _perform(self, action: Action, *target: str) -> bool:
-        grant = partial(allow_extra_operation, self._execution.run, type(action).kind())
-        granted = self._execution.with_raised_limit(type(action), grant)
-        return bool(self._take(granted, action, *target))
-
-    def _take(self, granted: Run[Any], action: Action, *target: str) -> bool | None:
-        """Return whether the action changes anything, or None if it is rejected.
-
-        ``target`` is the kind and key of the object that it needs, if any.
-        """
-        result = perform_operation(self._execution, granted, action)
-        if result is False and target and self._plane.stored_object(*target) is None:
-            self._execution.kubectl_error = not_found(*target)
-        return result
-
-    def _delete(self, edit: ObjectDeletion) -> bool:
-        execution = self._execution
-        deletions = self._plane.config.deletions
-        if edit not in deletions:
-            deletions += (edit,)
-        action = DeleteMatching(deletions.index(edit), edit.name, edit.summary())
-
-        def grant() -> Run[Any]:
-            granted = allow_extra_operation(execution.run, action.kind(), deletions=deletions)
-            return with_parts_for_edits(granted, is_new=False)
-
-        granted = execution.with_raised_limit(edit, grant)
-        return bool(self._take(granted, action, edit.kind, edit.name))
-
-    def _apply(self, manifest: AppliedManifest, batch: tuple[AppliedManifest, ...]) -> bool | None:
-        obj, plane = manifest.obj, self._plane
-        if is_placeholder(plane.stored_object(obj.kind, key_of(obj))) and not is_placeholder(obj):
-            self._perform(DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
-        if obj.kind.endswith("WebhookConfiguration"):
-            manifest = with_webhook_backends(self._execution, manifest)
-        if obj.kind == "Pod":
-            manifest = with_possible_placement(plane, manifest)
-        if not isinstance(obj, Node):
-            return self._take(*grant_apply(self._execution, manifest, batch))
-        if (machine := plane.machines.get(obj.metadata.name)) is None:
-            like = plane.machines[plane.nodes[0]].node if plane.nodes else obj
-            return self._join(as_registered(obj, like))
-        if machine.gone:
-            raise BadInput(f"apply: node {machine.name} was deleted; give the new one another name")
-        return self._take(*grant_apply(self._execution, manifest))
-
-    def _join(self, node: Node) -> bool | None:
-        """Start a new node's kubelet, and let it register the node."""
-        execution, name, spare = self._execution, node.metadata.name, self._plane.config.spare_nodes
-        for cause in validate_object_meta(node, subdomain_name):
-            raise BadInput(f"Node {name!r:.60}: {cause.field}: {cause.message}")
-        if node not in spare and name in reserved_node_names(self._plane):
-            raise BadInput(f"Node {name}: another node will join with this name; choose another")
-        spare = spare if node in spare else (*spare, node)
-        grant = partial(allow_extra_operation, execution.run, AddNode.kind(), spare_nodes=spare)
-        has_joined = self._take(execution.with_raised_limit(node, grant), AddNode(name))
-        execution.advance_if_enabled(execution.schedule.turn_of(kubelet_process_name(name)))
-        return has_joined
-
-    def _patch(self, edit: ObjectPatch, **fields: Any) -> bool:
-        execution, known = self._execution, self._plane.config.patches
-        patches = known if edit in known else (*known, edit)
-
-        def grant() -> Run[Any]:
-            granted = allow_extra_operation(
-                execution.run, PatchObject.kind(), patches=patches, **fields
-            )
-            is_watched = edit in known or not needs_more_informers(edit)
-            return with_parts_for_edits(granted, is_new=not is_watched)
-
-        action = PatchObject(patches.index(edit), edit.name, edit.summary())
-        return bool(
-            self._take(execution.with_raised_limit(edit, grant), action, edit.kind, edit.name)
-        )
-
-    def _run_node_operation(self, request: Action, wait: bool) -> NodeOperationResult:
-        self._execution.needs_whole_cluster("waits for all pods to leave a node")
-        earlier = len(self._plane.node_operations)
-        if not self._perform(request):
-            return NodeOperationResult("the node is gone, or an earlier node operation is running")
-        if not wait:
-            return NodeOperationResult()
-        started = self._plane.node_operations[earlier:]
-        result = wait_for_operations(self._execution, type(request).kind(), started)
-        self._execution.note_read()
-        if not result:
-            self._execution.kubectl_error = Response(0, "Blocked", result.reason)
-        if pods := tuple(self._plane.stored_object("Pod", key) for key in result.blocked_pods):
-            report_failed_call(BLOCKED_DRAIN, self._execution.run.state, objects=pods)
-            self._execution.has_seen_blocked_drain |= is_result_used(users_frame())
-        return result
-
-    def _object(self, call: str, obj: str | KubeObject, namespace: str | None) -> tuple[str, str]:
-        """Return the kind and key of an object, or of a name such as ``configmap/settings``."""
-        if not isinstance(obj, str) and hasattr(obj, "metadata"):
-            return obj.kind, key_of(obj)
-        if not isinstance(obj, str) or obj.count("/") != 1:
-            raise BadInput(
-                f"{call}: expected an object from self.state or a name like 'service/web', "
-                f"found {obj!r:.60}"
-            )
-        plane, (resource, name) = self._plane, obj.split("/")
-        configured = list(configured_objects_by_name(plane.config).values())
-        kinds = {each.kind for each in configured}
-        custom = (
-            k for k in sorted(kinds) if resource.lower() in (k.lower(), k.split(".")[0].lower())
-        )
-        kind = built_in_kind_for(resource) or next(custom, None)
-        if kind is None:
-            raise BadInput(f"{call}: {unknown_kind_error(resource, kinds)}")
-        known = [*plane.stored_objects(kind), *(each for each in configured if each.kind == kind)]
-        keys = {
-            key_of(each)
-            for each in known
-            if each.metadata.name == name
-            and each.metadata.namespace in (namespace or each.metadata.namespace, "")
-        }
-        own = without_system_objects(plane.config, tuple(known))
-        keys = keys & set(map(key_of, own)) or keys & {f"default/{name}"} or keys
-        if kind == "Pod" and not keys:  # a rule may name a pod that is gone at the moment
-            keys = {key for key in plane.pods if key == f"{namespace or 'default'}/{name}"}
-        if len(keys) != 1:
-            choices = ", ".join(sorted(keys or set(map(key_of, own)))) or "none"
-            problem = "pass its namespace" if keys else "it does not exist"
-            raise BadInput(f"{call}: {kind} {name!r}: {problem}; choose from: {choices}")
-        return kind, keys.pop()
-
-    def _node(self, node: str | KubeObject) -> Any:
-        name = node if isinstance(node, str) else node.metadata.name
-        if (watcher := self._execution.setup.watcher) is not None:
-            watcher.note_lost_node(name, self._execution)
-        require_known("node", name, self._plane.nodes)
-        return name
-
-    def _workload(
-        self, workload: str | KubeObject, namespace: str | None, kinds: tuple[str, ...]
-    ) -> str:
-        """Return the model's name of a workload, which need not exist at the moment."""
-        self._note_names(workload, namespace)
-        if not isinstance(workload, str):
-            namespace = workload.metadata.namespace
-            workload = f"{workload.kind}/{workload.metadata.name}"
-        kind, _, name = workload.rpartition("/")
-        stored = (obj for each in kinds for obj in self._plane.objects(each))
-        known = {
-            (obj.kind, obj.metadata.namespace, obj.metadata.name)
-            for obj in (*configured_objects_by_name(self._plane.config).values(), *stored)
-            if obj.kind in kinds
-        }
-        matches = sorted(
-            each
-            for each in known
-            if each[2] == name
-            and namespace in (None, each[1])
-            and (kind.lower() in ("", each[1]) or built_in_kind_for(kind) == each[0])
-        )
-        if len(matches) != 1:
-            names = [f"{k.lower()}/{n} in {ns}" for k, ns, n in matches or sorted(known)]
-            raise BadInput(
-                f"{'ambiguous' if matches else 'unknown'} workload {workload!r}"
-                f"{'' if matches else did_you_mean(name, [each[2] for each in known])}; "
-                f"choose from: {', '.join(names) or 'none'}"
-            )
-        kind, namespace, name = matches[0]
-        return f"{namespace}/{name}" if kind == "Deployment" else f"{kind} {namespace}/{name}"
-
-
-def _namespace_of(obj: KubeObject) -> str:
-    return key_of(obj) if obj.kind == "Namespace" else obj.metadata.namespace
-
-
-def _dropped_fields(edit: ObjectPatch) -> Iterator[str]:
-    """Yield the fields of a patch that the API server drops, since no strict validation applies."""
-    row, bodies = kind_by_name(edit.kind), [thaw(edit.body)]
-    if edit.type == "json":
-        writes = (e for e in bodies[0] if isinstance(e, dict) and e.get("op") in ("add", "replace"))
-        bodies = [_nested(str(e.get("path")).split("/")[1:], e.get("value")) for e in writes]
-    for body in (each for each in bodies if isinstance(each, dict)):
-        if edit.subresource == "status":
-            if "spec" in body:
-                yield "spec has no effect in a patch of the status subresource"
-        elif row.has_status and "status" in body:
-            yield "status has no effect, because only the status subresource changes it"
-        struct = struct_name_of_kind(row)
-        for cause in validate_against_openapi(body, struct, strict=False) if struct else ():
-            if cause.reason == UNKNOWN_FIELD and "$" not in cause.field:  # not a patch directive
-                yield f"{cause.field} has no effect: {cause.message}"
-
-
-def _nested(path: Sequence[str], value: Any) -> Any:
-    """Return JSON data that has only this value, at the parts of a JSON pointer."""
-    for part in reversed(path):
-        value = [value] if part == "-" or part.isdecimal() else {part: value}
-    return value

@@ -50,6 +50,7 @@ from wavetank.stateful.support.pass_warnings import Gaps
 
 if TYPE_CHECKING:
     from wavetank.core.runs.raft_schedule import RaftSchedule
+    from wavetank.model.cluster.cluster import ControlPlane
     from wavetank.stateful.base import ModelMachine
     from wavetank.stateful.options.machine_setup import MachineSetup
 
@@ -146,12 +147,17 @@ class Execution(Generic[W]):
         self.write_ledger: WriteLedger | None = None
         self.outages = None if setup.accepted is None else RunOutages(setup.accepted)
 
+    @property
+    def plane(self) -> ControlPlane:
+        """The present state of the cluster, which only a Kubernetes machine has."""
+        return control_plane_of(self.run.state)
+
     # Simulated time.
 
     def _new_schedule(self) -> FairSchedule | None:
         if self.definitions.kind is not MachineKind.CLUSTER:
             return None
-        is_real = control_plane_of(self.run.state).config.real_components
+        is_real = self.plane.config.real_components
         schedule_class = RealProgramSchedule if is_real else FairSchedule
         schedule = schedule_class(self.run.model, lambda: self.run.state)
         schedule.observes_listening = True
@@ -203,7 +209,7 @@ class Execution(Generic[W]):
             raise InvalidDefinition(
                 "@within_seconds needs KubeMachine, NetworkMachine or FullMachine"
             )
-        return control_plane_of(self.run.state).clock
+        return self.plane.clock
 
     def _limit_jump(self, seconds: int) -> int:
         """Return how many of these seconds may pass at once, so that a deadline sees each."""
@@ -327,11 +333,11 @@ class Execution(Generic[W]):
             self.outages.disturbances.append(Disturbance(control_plane_of(before), action, is_own))
         self.events.note_step(before, self.run)
         if self.meter is not None:
-            self.meter.observe(control_plane_of(self.run.state))
+            self.meter.observe(self.plane)
         if self.control_plane_meter is not None:
             self.control_plane_meter.observe(before, action, self.run.state)
         for timer in self.outage_timers.values():
-            timer.observe(control_plane_of(before), control_plane_of(self.run.state))
+            timer.observe(control_plane_of(before), self.plane)
 
     def with_raised_limit(self, key: Any, grant: Callable[[], Run[W]]) -> Run[W]:
         """Return the run with a higher limit. Equal runs share its state, and so cached steps."""
