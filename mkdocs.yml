@@ -86,3 +86,6 @@ nav:
       - docs/search.md
       - docs/conformance.md
       - docs/measurements.md
+      - tools/real_nodes/README.md
+      - tools/real_control_plane/README.md
+      - wavetank/selftest/conformance/README.md

@@ -16,6 +16,7 @@ PUBLISHED = (
     *("README.md", "CHANGELOG.md", "UPGRADING.md", "CONTRIBUTING.md"),
     *("docs/**/*.*", "examples/**/*.py", "examples/**/*.y*ml"),
     *("examples/*/README.md", "benchmarks/real_defects/README.md", "wavetank/compat/README.md"),
+    *("tools/*/README.md", "wavetank/selftest/conformance/README.md"),
     "traces/README.md",
     # Only the traces in the index: the folder may also hold private ones.
     *(f"traces/{name}" for name in _TRACE_LINK.findall(_TRACE_INDEX.read_text("utf-8"))),

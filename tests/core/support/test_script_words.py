@@ -195,7 +195,7 @@ def manual_row(word: Word) -> str:
 
 
 def test_manual_has_the_table_of_words():
-    text = (ROOT / "docs/search.md").read_text(encoding="utf-8")
+    text = (ROOT / "wavetank/selftest/conformance/README.md").read_text(encoding="utf-8")
     table = text.partition("| Meaning | Word |")[2].partition("\n\n")[0]
     assert table.splitlines()[2:] == list(map(manual_row, WORDS))
 

@@ -4,8 +4,8 @@ A standard word is that of the scenario scripts or, where they have none, that o
 Kubernetes API. Recordings, traces and the ids of seeds contain a notation's own word, so each
 parser translates a standard word into that *stored* word, which is also accepted as a synonym.
 
-``docs/search.md`` has the same table. A word that only one notation has is documented at its
-parser.
+``wavetank/selftest/conformance/README.md`` has the same table. A word that only one notation has is
+documented at its parser.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Every field is changed, set, extended or removed, unless the schema makes it immutable. Which edits
 come first depends on the values, never on the names of fields.
+
+A number gets one more and one less, and a count also 0. A string gets a nearby value, such as
+``web:2`` for ``web:1``. A field that the sample omits is set together with its required siblings.
 """
 
 from __future__ import annotations

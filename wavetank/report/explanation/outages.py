@@ -2,7 +2,7 @@
 
 A workload that merely waits for the control plane is not to blame. One with a problem of its own,
 such as a container that exits, is. An outage that has ended counts only if it took up most of the
-time since the disturbance.
+time since the disturbance. After a missed deadline, it must account for a part of that time.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 A real control plane has a past, so either can be any host. Placements that differ only in hosts
 which a test cannot distinguish count as one.
+
+Three stacked hosts that look alike have two placements: both roles on one host, or on two. They
+have nine if the test may name a host, or allows a custom fault. Hosts also differ by the zone that
+a test may lose, and by being Nodes.
 """
 
 from __future__ import annotations

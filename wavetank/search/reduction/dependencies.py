@@ -1,4 +1,9 @@
-"""The objects of a cluster that a slice may leave out, and how they depend on each other."""
+"""The objects of a cluster that a slice may leave out, and how they depend on each other.
+
+A workload brings what selects its pods, and the other pods that this selects. It also brings what
+its pods use, the other users of their volumes, and the workloads that restrict where they run: by
+affinity in either direction, a topology spread, a host port, attach limits or devices.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """Decides whether a machine's claims depend on nothing but the view of the present state.
 
 Only then may a timeline end in a state that was already explored (``explored.py``).
+
+Rules, ``teardown``, attributes, controllers and ``margins`` rule that out. So does a claim that is
+about transitions, history or the control plane, or that changes a global variable.
 """
 
 from __future__ import annotations
