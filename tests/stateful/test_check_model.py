@@ -176,6 +176,8 @@ def test_counterexample_that_violates_a_built_in_invariant_has_a_warning(shop):
     assert machine.replay_trace(trace).outcome == "same"
     # Earlier releases checked the built-in invariants first, and their traces still do.
     assert machine.replay_trace(evolve(trace, version=6)).outcome == "other"
+    unchecked = shop(user_operations=["delete_pod"], web_is_up=web_is_up, check_model=False)
+    assert "Warning" not in [each.title for each in counterexample(unchecked).explanation]
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ from attrs import evolve, frozen
 
 from wavetank.core.models import model_named
 from wavetank.core.runs.recovery import RecoveryResult
+from wavetank.core.runs.run import initial_state
 from wavetank.core.scene import (
     Arrow,
     Card,
@@ -121,7 +122,7 @@ class Timeline:
     def __init__(self, model: str, config: Any) -> None:
         self.model = model_named(model)
         self.scene = scene_for_model(model)
-        state = self.model.start(config)
+        state = initial_state(self.model, config)
         self.steps = [Step(None, "initial state", state, self.scene.cards(state))]
         self.findings: tuple[Finding, ...] = ()
         self.recovery: RecoveryResult[Any] | None = None

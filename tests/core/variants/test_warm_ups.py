@@ -5,10 +5,10 @@ from functools import partial
 import pytest
 from attrs import evolve
 
-from wavetank.core.runs.run import Run, clear_initial_state_cache
+from wavetank.core.runs.run import Run, check_start, clear_initial_state_cache, state_digests
 from wavetank.core.variants import warm_ups
 from wavetank.core.variants.control_plane import with_control_plane
-from wavetank.core.variants.restrictions import Restrictions, cluster_config
+from wavetank.core.variants.restrictions import Restrictions, cluster_config, with_cluster_config
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled import warm_start
@@ -91,3 +91,27 @@ def test_operations_model_reuses_its_rounds(rounds):
     state = first_state(OPERATIONS_MODEL, config)
     assert len(rounds) == config.warm_up
     assert state == OPERATIONS_MODEL.start(config)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [NETWORK, FULL], ids=["network", "full"])
+def test_boot_times_share_a_warm_up_even_after_another_one(rounds, model):
+    shared = WarmUps(model)
+    given = with_control_plane(model.config())
+    CONVERGED.apply(model, given, warm_ups=shared)
+    CONVERGED.apply(model, with_cluster_config(given, objects=()), warm_ups=shared)
+    rounds.clear()
+    slow = with_cluster_config(given, host_boot_seconds=77)
+    config = CONVERGED.apply(model, slow, warm_ups=shared)
+    assert model is NETWORK or not rounds
+    assert first_state(model, config) == model.start(config)
+
+
+def test_digests_and_a_reread_configuration_need_no_further_warm_up(rounds):
+    config = KubeConfig(warm_up=1)
+    first_state(KUBE, config)
+    state_digests(KUBE, config, ())
+    check_start(KUBE, evolve(config))
+    assert len(rounds) == 1
+    check_start(KUBE, evolve(config, objects=()))
+    assert len(rounds) == 2

@@ -6,6 +6,7 @@ chose them. Only this package changes the fields of a run; other code calls its 
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from itertools import filterfalse
@@ -44,6 +45,8 @@ from wavetank.model.interface import (
 
 MAX_CACHED_INITIAL_STATES = 32
 """Number of recently used configurations whose initial state is cached."""
+
+_last_started = deque[tuple[object, object]](maxlen=MAX_CACHED_INITIAL_STATES)
 
 
 @frozen
@@ -100,16 +103,19 @@ def _initial_state_slot(_model: IdentityKey[Model[W]], _config: IdentityKey[Any]
     return []
 
 
-def _cached_initial_state(model: IdentityKey[Model[W]], config: IdentityKey[Any]) -> W:
-    slot: list[W] = _initial_state_slot(model, config)
+def initial_state(model: Model[W], config: Any) -> W:
+    """Return ``model.start(config)``, which a recent run of this configuration may have built."""
+    slot: list[W] = _initial_state_slot(IdentityKey(model), IdentityKey(config))
     if not slot:
-        slot.append(model.it.start(config.it))
+        slot.append(model.start(config))
+    _last_started.append((IdentityKey(model), config))
     return slot[0]
 
 
-def initial_state(model: Model[W], config: Any) -> W:
-    """Return ``model.start(config)``, which a recent run of this configuration may have built."""
-    return _cached_initial_state(IdentityKey(model), IdentityKey(config))
+def check_start(model: Model[W], config: Any) -> None:
+    """Raise what ``model.start(config)`` raises. That is nothing if an equal one has just run."""
+    if (IdentityKey(model), config) not in tuple(_last_started):
+        initial_state(model, config)
 
 
 def remember_initial_state(model: Model[W], config: Any, state: W) -> None:
@@ -127,6 +133,7 @@ def _cached_initial_check(
 def clear_initial_state_cache() -> None:
     """Clear the cache of initial states. Call this after changing the model's code at run time."""
     _initial_state_slot.cache_clear()
+    _last_started.clear()
     _cached_initial_check.cache_clear()
     _check_warm_up.cache_clear()  # type: ignore[attr-defined]
 
@@ -167,7 +174,7 @@ class Run(Generic[W]):
         self.checker = checker
         rounds = 0
         try:
-            self.state: W = _cached_initial_state(IdentityKey(model), IdentityKey(config))
+            self.state: W = initial_state(model, config)
         except Exception:
             # An exception during warm-up is a finding, so repeat the warm-up as recorded steps.
             rounds = getattr(config, "warm_up", 0)
@@ -435,7 +442,8 @@ def state_after(model: Model[Any], state: Any, action: Action) -> Any:
 
 def state_digests(model: Model[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
     """Return the digest of the initial state, and of the state after each action."""
-    state, digest = model.start(config), make_caching_digest()
+    state = initial_state(model, config)
+    digest = make_caching_digest()
     digests = [digest(state)]
     for action in actions:
         state = state_after(model, state, action)

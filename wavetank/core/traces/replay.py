@@ -25,7 +25,13 @@ from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.fair_loops import check_loop_or_recovery
 from wavetank.core.runs.recovery import RecoveryResult
-from wavetank.core.runs.run import Run, check_initial_state, state_after, why_not_enabled
+from wavetank.core.runs.run import (
+    Run,
+    check_initial_state,
+    initial_state,
+    state_after,
+    why_not_enabled,
+)
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (
     HANG_TIMEOUT,
@@ -343,7 +349,7 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
     """
     model = model_named(trace.model)
     checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
-    state = model.start(trace.config)
+    state = initial_state(model, trace.config)
     with hang_watchdog(_watchdog_interval(trace)):
         readings, _ = check_initial_state(checker, state)
     findings: tuple[Finding, ...]

@@ -20,7 +20,7 @@ from typing import Any
 from wavetank.core.defects.bank import defect_named, is_applicable_to
 from wavetank.core.extensions import invariants_for, lookup_invariant, missing_extensions
 from wavetank.core.models import model_named
-from wavetank.core.runs.run import state_after, why_not_enabled
+from wavetank.core.runs.run import check_start, initial_state, state_after, why_not_enabled
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large_error
@@ -186,7 +186,7 @@ def _load_without_extensions(parts: dict[str, Any], where: str) -> Trace | None:
     try:
         model = model_named(parts["layer"])
         trace = _build_trace(parts, model, where, is_viewed=True)
-        state = model.start(trace.config)
+        state = initial_state(model, trace.config)
         for action in trace.actions:
             if why_not_enabled(model, state, action) is None:
                 state = state_after(model, state, action)
@@ -261,7 +261,7 @@ def _build_trace(
     config = from_json_data(model.config, parts["config"], where, "$.config")
     check_config(model, config, where)
     with errors_at(f"{where}: $.config: no state can be built from it", Exception):
-        model.start(config)
+        check_start(model, config)
     return Trace(
         model=parts["layer"],
         config=config,

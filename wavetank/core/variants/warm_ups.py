@@ -6,6 +6,7 @@ rounds, which are the most expensive part of a large test's set-up.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator
 from itertools import count
 from typing import Any
@@ -18,19 +19,25 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
 
+MAX_WARM_UPS = 4
+"""The number that are kept. A search returns to each leader of a control plane in every corner."""
+
 
 class WarmUps:
-    """The states of one model's latest warm-up. Drop it if the model's code changes."""
+    """The states of one model's latest warm-ups. Drop it if the model's code changes."""
 
     def __init__(self, model: Model[Any]) -> None:
         self.model = model
         self._cold: Any = None
         self._states: list[Any] = []
+        self._recent = deque[tuple[Any, list[Any]]](maxlen=MAX_WARM_UPS)
 
     def states(self, cold: Any) -> Iterator[Any]:
         """Yield the initial state of a configuration, and then that after each fair round."""
         if cold != self._cold:
-            self._cold, self._states = cold, [self.model.start(cold)]
+            self._states = self._known_states(cold) or [self.model.start(cold)]
+            self._cold = cold
+            self._recent.append((cold, self._states))
         states = self._states
         for rounds in count():
             if rounds == len(states):
@@ -45,6 +52,16 @@ class WarmUps:
         """Let a ``Run`` of this configuration object start from the rounds already taken."""
         if (state := self._from_known_rounds(config)) is not None:
             remember_initial_state(self.model, config, state)
+
+    def _known_states(self, cold: Any) -> list[Any]:
+        """Take over a recent warm-up that differs at most in boot times: only users start hosts."""
+        if not warms_up_by_own_rounds(self.model, ()):
+            return []
+        for position, (other, states) in enumerate(self._recent):
+            if _with_boot_times(other, _cluster(cold)) == cold:
+                del self._recent[position]
+                return [_with_config(each, cold) for each in states]
+        return []
 
     def _from_known_rounds(self, config: Any) -> Any:
         if not self._states or not warms_up_by_own_rounds(self.model, ()):
@@ -76,6 +93,14 @@ def _cluster(config: Any) -> Any:
 def _with_cluster(config: Any, **changes: Any) -> Any:
     cluster = evolve(_cluster(config), **changes)
     return evolve(config, kube=cluster) if hasattr(config, "kube") else cluster
+
+
+def _with_boot_times(config: Any, source: Any) -> Any:
+    return _with_cluster(
+        config,
+        host_boot_seconds=source.host_boot_seconds,
+        boot_seconds_by_host=source.boot_seconds_by_host,
+    )
 
 
 def _with_config(state: Any, config: Any, **changes: Any) -> Any:
