@@ -48,7 +48,7 @@ class UserFrames:
 
 def _hide_inner_frames(traceback: TracebackType) -> None:
     """Let the debugger skip wavetank's frames below the user's line. ``down`` still enters them."""
-    from wavetank.stateful.support.user_source import is_users_module
+    from wavetank.core.support.imported_files import is_users_module
 
     frames = [frame for frame, _ in walk_tb(traceback)]
     inner = []

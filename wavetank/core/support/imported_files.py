@@ -1,36 +1,52 @@
-"""Finds the user's source files that some modules import."""
+"""Tells the user's modules from libraries, and finds the user's files that some modules import."""
 
 from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from importlib.util import resolve_name
 from pathlib import Path
 from types import ModuleType
+from typing import Any
+
+_FRAMEWORKS = {"wavetank", "hypothesis", "pytest", "_pytest", "pluggy", *sys.stdlib_module_names}
+
+
+def file_of_module(module: str) -> str:
+    """Return the file of a loaded module, or "". This does not call its ``__getattr__``."""
+    return getattr(sys.modules.get(module), "__dict__", {}).get("__file__") or ""
+
+
+def is_users_code(variables: Mapping[str, Any]) -> bool:
+    """Return whether the module with these globals may be the user's, even if it is installed."""
+    return variables.get("__name__", "").partition(".")[0] not in _FRAMEWORKS
+
+
+def is_users_module(module: str) -> bool:
+    """Return whether a module is the user's code, and is loaded from the project."""
+    file = file_of_module(module)
+    if not file or "site-packages" in file or "dist-packages" in file:
+        return False
+    return is_users_code({"__name__": module})
 
 
 def find_imported_files(names: Iterable[str]) -> list[Path]:
     """Return the files of these loaded modules, and of their non-library imports."""
-    modules = sys.modules.copy()
     pending = list(names)
     packages = {name.partition(".")[0] for name in pending}
     files: set[Path] = set()
     while pending:
         name = pending.pop()
         package = name.partition(".")[0]
-        file = Path(module_file(modules.get(name)))
+        file = Path(file_of_module(name))
         is_library = package in sys.stdlib_module_names or "site-packages" in file.parts
         if package == "wavetank" or (is_library and package not in packages):
             continue
         if file.suffix == ".py" and file.is_file() and file not in files:
             files.add(file)
-            pending += _imported_names(modules[name], file)
+            pending += _imported_names(sys.modules[name], file)
     return sorted(files)
-
-
-def module_file(module: object) -> str:
-    return getattr(module, "__dict__", {}).get("__file__") or ""
 
 
 def _imported_names(module: ModuleType, file: Path) -> Iterator[str]:

@@ -8,20 +8,13 @@ from __future__ import annotations
 
 import ast
 import builtins
-import sys
 from collections.abc import Mapping
 from inspect import getattr_static, isclass, isfunction, isroutine, unwrap
 from types import FrameType
 from typing import Any, NamedTuple
 
+from wavetank.core.support.imported_files import is_users_code
 from wavetank.core.traces.source_tree import SourceTree, source_tree_of
-
-_LIBRARIES = {"wavetank", "hypothesis", "pytest", "_pytest", "pluggy", *sys.stdlib_module_names}
-
-
-def is_users_code(variables: Mapping[str, Any]) -> bool:
-    """Return whether the module with these global variables is the user's."""
-    return variables.get("__name__", "").partition(".")[0] not in _LIBRARIES
 
 
 class _Scope(NamedTuple):

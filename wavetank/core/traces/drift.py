@@ -16,7 +16,7 @@ from wavetank.core.extensions import Extension, loaded_extensions, module_name_f
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import initial_state, state_after, why_not_enabled
 from wavetank.core.support.deprecation import former_names
-from wavetank.core.support.imported_files import find_imported_files, module_file
+from wavetank.core.support.imported_files import file_of_module, find_imported_files
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.model.digest import make_caching_digest
@@ -63,7 +63,7 @@ def is_users_code_unchanged(trace: Trace, *modules: str) -> bool:
     """Return whether the trace has the digests of its extensions, ``modules`` and their imports."""
     needed = needed_extensions(trace.made_by)
     names = {Path(name).name for name, _ in needed}
-    loaded = (n for n, each in sys.modules.copy().items() if Path(module_file(each)).name in names)
+    loaded = (each for each in list(sys.modules) if Path(file_of_module(each)).name in names)
     contents = {Extension.of(str(e)).content for e in find_imported_files((*modules, *loaded))}
     return are_extensions_unchanged(trace) and contents <= {content for _, content in needed}
 

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from wavetank.core.extensions import loaded_extensions
-from wavetank.core.support.imported_files import find_imported_files, module_file, walk_ast
+from wavetank.core.support.imported_files import file_of_module, find_imported_files, walk_ast
 from wavetank.search.explore.space import SearchProblem
 
 _DYNAMIC_GETTERS = ("getattr", "attrgetter")
@@ -18,8 +18,7 @@ def find_user_files(question: SearchProblem | None = None) -> list[Path]:
     """Return the files of extensions, rules and invariants, and their non-library imports."""
     extensions = loaded_extensions()
     paths = {str(each.path) for each in extensions}
-    modules = sys.modules.copy()
-    pending = [name for name, each in modules.items() if module_file(each) in paths]
+    pending = [each for each in list(sys.modules) if file_of_module(each) in paths]
     pending += [each.given for each in extensions]
     if question is not None:
         functions = (*(r.step for r in question.rules), *(i.check for i in question.invariants))

@@ -10,9 +10,10 @@ from traceback import walk_stack, walk_tb
 from types import FrameType, TracebackType
 from typing import NoReturn
 
+from wavetank.core.support.imported_files import is_users_module
 from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.support.forced_exit import forcing_exit
-from wavetank.stateful.support.user_source import is_users_module, parse_file
+from wavetank.stateful.support.user_source import parse_file
 
 MAX_CALLS_WHILE_UNWINDING = 100
 """``finally`` blocks and bounded retries make fewer calls, and then end by themselves."""

@@ -12,16 +12,12 @@ import attrs
 
 from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.runs.run import Run
+from wavetank.core.support.imported_files import file_of_module
 from wavetank.core.variants.effects import describe_unused_limits
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.model.interface import Model
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
-from wavetank.stateful.support.user_source import (
-    class_definition,
-    file_of_module,
-    is_library_class,
-    parse_file,
-)
+from wavetank.stateful.support.user_source import class_definition, is_library_class, parse_file
 
 
 def warn_of_ineffective_parts(machine: Any, start: Run[Any]) -> None:

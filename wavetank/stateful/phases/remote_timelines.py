@@ -17,13 +17,13 @@ from attrs import frozen
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.support.imported_files import file_of_module
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.digest import make_caching_digest
 from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.phases.context import MachineTest, case_conditions, running
 from wavetank.stateful.phases.timeline_instances import shared_state_of, start_worker
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
-from wavetank.stateful.support.user_source import file_of_module
 from wavetank.stateful.workers.reports import PassReport
 
 

@@ -11,12 +11,8 @@ from pathlib import Path
 from typing import Any, TypeAlias
 from weakref import WeakKeyDictionary
 
-from wavetank.stateful.support.user_source import (
-    class_definition,
-    file_of_module,
-    is_result_used,
-    users_frame,
-)
+from wavetank.core.support.imported_files import file_of_module
+from wavetank.stateful.support.user_source import class_definition, is_result_used, users_frame
 
 PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
 """On the class that ``tank_simulation`` makes: the name of the test, and its function."""

@@ -13,7 +13,7 @@ from types import FrameType
 from typing import Any, Protocol
 
 from wavetank.core.support.context_variables import setting
-from wavetank.stateful.support.user_source import is_users_module
+from wavetank.core.support.imported_files import is_users_module
 
 _FRAMEWORKS = sys.stdlib_module_names | {"wavetank", "hypothesis", "_pytest"}
 

@@ -17,13 +17,10 @@ from pathlib import Path
 from types import CodeType, FrameType, SimpleNamespace
 from typing import Any
 
+from wavetank.core.support.imported_files import file_of_module
+
 _PROJECT_MARKERS = ("pyproject.toml", "pytest.ini", "setup.cfg", "tox.ini", ".git")
 _SKIPPED_FOLDERS = ("__pycache__", "node_modules", "site-packages")
-
-
-def file_of_module(module: str) -> str:
-    """Return the file of a loaded module, or ""."""
-    return getattr(sys.modules.get(module), "__file__", None) or ""
 
 
 def parse_file(file: str) -> ast.Module:
@@ -98,15 +95,6 @@ def is_library_class(cls: type) -> bool:
         "abc",
         "unittest",
     )
-
-
-def is_users_module(module: str) -> bool:
-    """Return whether a module is loaded from the project, and not from a library."""
-    package = module.partition(".")[0]
-    if package == "wavetank" or package in sys.stdlib_module_names:
-        return False
-    file = file_of_module(module)
-    return bool(file) and "site-packages" not in file and "dist-packages" not in file
 
 
 def is_read_by_user(name: str, machine: type[Any]) -> bool:

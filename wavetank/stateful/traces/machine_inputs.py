@@ -16,10 +16,10 @@ from pathlib import Path
 from types import FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, TypeAlias
 
+from wavetank.core.support.imported_files import is_users_module
 from wavetank.invariants.visibility import with_nested_code
 from wavetank.stateful.options.claims import ONE_LINE_CLAIM_ATTRIBUTE, Claim
 from wavetank.stateful.options.paths import manifest_paths
-from wavetank.stateful.support.user_source import is_users_module
 
 Input: TypeAlias = tuple[str, Any]
 """The name of a variable, and its value or a part of that."""

@@ -28,6 +28,7 @@ from wavetank.core.extensions import (
 from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.imported_files import file_of_module
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.support.secret_texts import hide_in_message
@@ -80,7 +81,7 @@ from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.own_invariants import deadline_key, failed_subject, original_error
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
-from wavetank.stateful.support.user_source import assert_statement_at, file_of_module
+from wavetank.stateful.support.user_source import assert_statement_at
 from wavetank.stateful.traces.corrections import (
     has_saved_configuration,
     is_due_to_correction,
