@@ -60,6 +60,17 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish() -> None:
+    """Collect the garbage before an xdist worker reports that it has finished.
+
+    execnet sends SIGINT to a worker that still runs five seconds after its connection is closed.
+    pytest's last collections come in that time, and would traverse all the caches of a long run.
+    """
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.fixture(scope="session", autouse=True)
 def brief_hunts() -> Iterator[None]:
     """A hunt that has found something tries one more run for a shorter case, not 20,000 steps.
