@@ -44,8 +44,9 @@ from wavetank.core.models import (
 from wavetank.core.proofs.refinement import is_refinement, refinement_invariant, refinement_names
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.support.add_ons import LABORATORY, is_installed
-from wavetank.core.support.added_invariants import added_files
+from wavetank.core.support.added_invariants import NAMED_FILES, added_files
 from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.context_variables import setting
 from wavetank.core.support.deprecation import FORMER_TOP_LEVEL
 from wavetank.core.support.discovery import import_definitions
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
@@ -143,8 +144,11 @@ def load_extensions(names: Iterable[str] = ()) -> None:
 
     Raises ``BadInput`` with file and line if one cannot be imported or violates the contract.
     """
-    _load_added_files()
-    _load((*_installed_extensions(), *names))
+    names = (*_installed_extensions(), *names)
+    files = (Extension.of(name).path for name in names)
+    with setting(NAMED_FILES, frozenset(filter(None, files))):
+        _load_added_files()
+        _load(names)
 
 
 def _load_added_files() -> None:
@@ -153,7 +157,7 @@ def _load_added_files() -> None:
 
 
 def load_added_file(path: Path) -> ModuleType:
-    """Return the module of a file that was added to ``invariants/``, which is loaded once."""
+    """Return the module of a file that is named or added to ``invariants/``. It is loaded once."""
     if path not in _module_names:
         _load([relative_filename(str(path))])
     return sys.modules[_module_names[path]]

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Sequence
+from contextvars import ContextVar
 from functools import cache
 from glob import iglob
 from importlib import import_module
@@ -17,6 +18,9 @@ from pathlib import Path
 from types import ModuleType
 
 _PACKAGE = "wavetank.invariants"
+
+NAMED_FILES: ContextVar[frozenset[Path]] = ContextVar("named_files", default=frozenset())
+"""The extension files that are being loaded by name. They may import each other in the same way."""
 
 
 @cache
@@ -44,10 +48,10 @@ class _AddedFileFinder:
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        if _PACKAGE not in sys.modules or not added_files():
+        if _PACKAGE not in sys.modules or not (files := NAMED_FILES.get().union(added_files())):
             return None
         spec = PathFinder.find_spec(name, path)
-        if spec is None or spec.origin is None or Path(spec.origin).resolve() not in added_files():
+        if spec is None or spec.origin is None or Path(spec.origin).resolve() not in files:
             return None
         spec.loader = _ExtensionLoader(name, spec.origin)
         return spec
