@@ -168,6 +168,10 @@ def read_documents(
     for document in documents:
         item, place = as_replica_set(document.item), document.place
         try:
+            if item is not document.item and (row := resolve_kind(document.item, place, defined)):
+                # An error names the kind and the fields that the user has written.
+                written = read_object(row, document.item, place, defined, excused)
+                _check_unique_name(*written, locations_by_name)
             resolved = resolve_kind(item, place, defined)
             if resolved is None:
                 resources.append(Resource.of(item, place))
