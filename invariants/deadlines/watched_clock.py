@@ -1,6 +1,6 @@
 """Finds for how long a condition that reads the clock keeps its value in an idle cluster.
 
-The condition is evaluated once more, in the present state, with a clock that notes what it is
+The condition is evaluated again, in the present state, with a clock that notes what it is
 compared with. After ``clock < 40`` at second 25, time may jump by 15 seconds. Sums, differences,
 quotients and remainders are followed. After any other arithmetic, time passes second by second.
 """
@@ -20,16 +20,29 @@ from wavetank.model.evolve import evolve
 
 _COMPARISONS = "lt le eq ne gt ge"
 _OTHER_ARITHMETIC = (
-    "abs and ceil divmod float floor hash int mul neg pow rfloordiv rmod rmul round rtruediv "
-    "truediv trunc"
+    "abs and ceil divmod float floor hash int mul neg pow rdivmod rfloordiv rmod rmul round rpow "
+    "rtruediv truediv trunc"
 )
 
 
-def steady_seconds(state: Any, evaluate: Callable[[Any], object], limit: int) -> int:
+def steady_seconds(
+    state: Any, evaluate: Callable[[Any], object], limit: int, *, may_use_floats: bool = True
+) -> int:
     """Return the seconds, up to ``limit``, after which ``evaluate(state)`` may first differ."""
+    if may_use_floats:
+        try:
+            limit = _watch(_WatchedFloat, state, evaluate, limit)
+        except Exception:  # it needs an int; any other error is raised again below
+            limit = min(limit, 1)
+    return _watch(_WatchedInt, state, evaluate, limit)
+
+
+def _watch(
+    kind: type[_WatchedTime], state: Any, evaluate: Callable[[Any], object], limit: int
+) -> int:
     watch = _Watch(limit)
     plane = control_plane_of(state)
-    watched = evolve(plane, clock=_WatchedTime(plane.clock, 1, watch))
+    watched = evolve(plane, clock=kind(plane.clock, 1, watch))
     try:
         evaluate(watched if plane is state else evolve(state, plane=watched))
     finally:
@@ -48,14 +61,16 @@ class _Watch:
         self.seconds = min(self.seconds, seconds)
 
 
-class _WatchedTime(int):
+class _WatchedTime:
     """A number that grows by ``rate`` each second. ``real`` is its present value as a plain int."""
 
+    real: Any = 0
     rate: int
     watch: _Watch
 
     def __new__(cls, value: int, rate: int, watch: _Watch) -> _WatchedTime:
-        time = super().__new__(cls, value)
+        time = super().__new__(cls, value)  # type: ignore[call-arg]
+        time.real = value.real
         time.rate = rate
         time.watch = watch
         return time
@@ -82,11 +97,28 @@ class _WatchedTime(int):
             return _apply(self, "__mod__", period)
         remainder = self.real % period
         self.watch.note_change(period - remainder)
-        return _WatchedTime(remainder, 1, self.watch)
+        return type(self)(remainder, 1, self.watch)
 
     def __floordiv__(self, period: Any) -> Any:
         self % period  # the quotient changes when the remainder wraps around
         return self.real // period
+
+
+class _WatchedInt(_WatchedTime, int):
+    """Notices its conversion to a float, as in ``math.sqrt(clock)``."""
+
+
+class _WatchedFloat(_WatchedTime, float):
+    """Notices ``61.0 <= clock``: a float defers only to a right operand that subclasses float."""
+
+    def __index__(self) -> Any:
+        return self.real
+
+    def __repr__(self) -> str:
+        return repr(self.real)
+
+    def __format__(self, spec: str) -> str:
+        return format(self.real, spec)
 
 
 def _is_running(number: Any) -> bool:
@@ -101,9 +133,9 @@ def _rate_of(number: Any) -> int:
 def _combine(operation: Callable[[Any, Any], Any], left: Any, right: Any) -> Any:
     """Return a sum or a difference."""
     time = next(filter(_is_running, (left, right)), None)
-    if time is not None and isinstance(left, int) and isinstance(right, int):
+    if time is not None and all(isinstance(each, int | _WatchedTime) for each in (left, right)):
         rate = operation(_rate_of(left), _rate_of(right))
-        return _WatchedTime(operation(left.real, right.real), rate, time.watch)
+        return type(time)(operation(left.real, right.real), rate, time.watch)
     if time is not None:
         time.watch.note_change(1)
     return operation(getattr(left, "real", left), getattr(right, "real", right))
@@ -128,7 +160,7 @@ def _apply(time: _WatchedTime, name: str, *others: Any) -> Any:
     """Return the result of an operation that is not followed."""
     if time.rate:
         time.watch.note_change(1)
-    return getattr(int, name)(time, *others)
+    return getattr(time.real, name)(*(e.real if isinstance(e, _WatchedTime) else e for e in others))
 
 
 for _names, _method in ((_COMPARISONS, _compare), (_OTHER_ARITHMETIC, _apply)):

@@ -1,6 +1,6 @@
 """A deadline sees every second: one long wait gives the verdict of many short ones."""
 
-from math import floor
+from math import floor, sqrt
 
 import pytest
 from hypothesis.stateful import invariant, precondition, rule
@@ -25,6 +25,7 @@ CONDITIONS = {
     "other arithmetic": (lambda t: abs(t - 64) * 2 > 5, 5),
     "rounded": (lambda t: not 61 <= floor(t) < 68, 7),
     "divisor": (lambda t: 600 // (t + 1) != 9, 6),
+    "float on the left": (lambda t: not 61.0 <= t < 68, 7),
     "set": (lambda t: t not in {62, 63, 64}, 3),
 }
 
@@ -201,3 +202,15 @@ def test_a_time_that_a_condition_has_kept_stands_still(tank_simulation):
     assert steady_seconds(state, lambda watched: kept[0] > watched.clock, 100) == 30
     assert steady_seconds(state, lambda watched: kept[0] - watched.clock >= 10, 100) == 21
     assert steady_seconds(state, lambda watched: kept[0] * 2, 100) == 100
+
+
+def test_floats_on_either_side_of_the_clock(tank_simulation):
+    state = tank_simulation(machine=Quiet).state
+
+    def jump(holds):
+        return steady_seconds(state, lambda watched: holds(watched.clock - state.clock), 100)
+
+    assert jump(lambda t: 60.5 < t < 70) == jump(lambda t: t > 60.5) == 61
+    assert jump(lambda t: 60.5 - t > 0) == jump(lambda t: 0.5 * t > 30) == 1
+    assert jump(lambda t: sqrt(t) > 8) == jump(lambda t: t.bit_length() > 5) == 1
+    assert jump(lambda t: f"{t:d} s, {t!r}") == 100

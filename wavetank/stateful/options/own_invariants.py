@@ -227,7 +227,7 @@ class UserInvariantChecker:
     def limit_jump(self, machine: Any, is_initialized: bool, seconds: int) -> int:
         """Return how many of these seconds can pass before one with a deadline may change.
 
-        This evaluates them once more, in a copy of the run, and records nothing.
+        This evaluates them again, in a copy of the run, and records nothing.
         """
         execution = machine._wavetank
         run = execution.run
@@ -242,8 +242,10 @@ class UserInvariantChecker:
                 if _is_false(check) != (key in recorded):
                     changed.add(key)
 
+        timed = (e.function for e in self.invariants if e.function.__name__ in self._deadlines)
+        has_users_code = not all(hasattr(each, ONE_LINE_CLAIM_ATTRIBUTE) for each in timed)
         try:
-            seconds = steady_seconds(run.state, evaluate, seconds)
+            seconds = steady_seconds(run.state, evaluate, seconds, may_use_floats=has_users_code)
         finally:
             execution.run = run
             self.false_since = recorded
