@@ -191,3 +191,8 @@ def test_a_test_for_an_unknown_service_is_an_error(check):
     code, _, error = check(app(replicas=1), "--write-test", "wep")
     assert code == 2
     assert "did you mean 'web'" in error
+
+
+def test_a_test_cannot_be_written_without_questions(check):
+    code, output, error = check(app(), "--write-test", "web", "--no-questions")
+    assert (code, output) == (2, "") and "remove --no-questions" in error

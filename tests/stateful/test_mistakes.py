@@ -8,7 +8,7 @@ HEADER = """
 from hypothesis import settings
 from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 from wavetank import ApiEvent, Pod, always, eventually, history, transition
-from wavetank.stateful import KubeMachine
+from wavetank.stateful import KubeMachine, requests_succeed
 
 BRIEF = settings(max_examples=1, stateful_step_count=1, database=None, deadline=None)
 
@@ -27,6 +27,8 @@ class Small(KubeMachine):
 
 MISTAKES = {
     "manifest = 'web.yaml'": "manifest is not an option; did you mean manifests?",
+    "state = requests_succeed('web')": "named state hides self.state; give it another name",
+    "@invariant()\n    def state(self): assert self.state.nodes": "named state hides self.state",
     "fualts = {}": "did you mean faults?",
     "operations = ['drain']": "did you mean user_operations?",
     "maxDisturbances = 1": "did you mean max_disturbances?",

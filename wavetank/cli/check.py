@@ -226,6 +226,8 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput("standard input can hold only one version; save the other to a file")
     if options.write_test and "-" in options.paths:
         raise BadInput("--write-test: a test cannot read standard input; save it to a file")
+    if options.write_test and not options.questions:
+        raise BadInput("--write-test needs the table of answers; remove --no-questions")
     settings, not_in_effect = read_settings(options)
     fail_on = FAIL_ON_LEVELS[options.fail_on or settings.fail_on or "error"]
     folder, html = trace_folder_of(options), html_path_of(options)

@@ -1,5 +1,7 @@
 """The option ``control_plane``: its defaults, its errors, and its place in traces."""
 
+from unittest.mock import patch
+
 import pytest
 from attrs import evolve
 
@@ -7,6 +9,7 @@ from tests.stateful.control_plane.observe import holder, scales, seconds_until
 from tests.support.shipped_traces import shipped_traces
 from wavetank import BadInput, ControlPlaneConfig, FullConfig, RaftConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
+from wavetank.core.variants import warm_ups
 from wavetank.stateful import FullMachine
 
 
@@ -27,6 +30,17 @@ from wavetank.stateful import FullMachine
 def test_an_invalid_control_plane_is_rejected(options, message):
     with pytest.raises(ValueError, match=message):
         ControlPlaneConfig(**options)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("quota", [1, 10_000, 30_000])
+def test_a_quota_that_the_start_exceeds_is_reported_at_once(full, quota):
+    with (
+        patch.object(warm_ups, "run_fair_round", wraps=warm_ups.run_fair_round) as rounds,
+        pytest.raises(BadInput, match=f"etcd has reached its quota of {quota:,} bytes; raise"),
+    ):
+        full(quota=quota)
+    assert 0 < rounds.call_count <= 3
 
 
 def test_stacked_etcd_needs_the_whole_stack(tank_simulation):

@@ -14,6 +14,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.cluster_import import UNREADY_GATE
 from wavetank.model.cluster.endpoint_lag import propagation_delays
+from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.cluster.load import cpu_load
 from wavetank.model.controllers.autoscaling.controller import SYNC_PERIOD_SECONDS
 from wavetank.model.controllers.autoscaling.replicas import CPU_SAMPLE_WINDOW
@@ -174,6 +175,10 @@ def rounds_to_converge(model: Model[Any], config: Any, warm_ups: WarmUps | None 
     for rounds, state in enumerate(islice(states, 1, MAX_ROUNDS + 1), 1):
         pending = pending_work(state)
         plane = getattr(state, "plane", state)
+        if pending and isinstance(plane, ControlPlane) and plane.store.alarms:
+            why = f"etcd has reached its quota of {topology_of(plane).quota:,} bytes"
+            advice = "raise ControlPlaneConfig(quota=...), and fill the database in the test"
+            raise NotConverged(f"cannot start converged: {why}; {advice}", config, rounds)
         is_early = rounds < MAX_AUTOSCALER_ROUNDS and _may_scale_for_load(plane)
         if recent and not recent[-1] and not pending and not is_early:
             return rounds

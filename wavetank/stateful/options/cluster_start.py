@@ -40,6 +40,8 @@ def explain_not_converged(model: Model[Any], error: NotConverged) -> BadInput:
     """Return the error with the causes under each workload that is not available."""
     history = _warm_up_history(model, with_cluster_config(error.config, warm_up=0), error.rounds)
     plane = history.plane
+    if plane.store.alarms:  # no workload is at fault
+        return BadInput(error.reason)
     lines_by_workload: dict[str, str] = {}
     for name, line in pending_objects(plane):
         lines_by_workload.setdefault(workload_of(plane, object_named(plane, name)), line)

@@ -99,6 +99,10 @@ def _class_location_prefix(machine: type[Any]) -> str:
 def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
+    reads_state = own.kind is MachineKind.CLUSTER and not is_plain_test(machine)
+    hides_state = any(each.function.__name__ == "state" for each in own.invariants)
+    if hides_state and (reads_state or own.has_request_claim):
+        raise BadInput("a claim or invariant named state hides self.state; give it another name")
     has_checks = bool(own.invariants) or own.has_assertions or is_plain_test(machine)
     doubts = (*check_class(machine, has_checks=has_checks), *describe_shadowed(machine))
     modules = {each.__module__ for each in machine.__mro__}
