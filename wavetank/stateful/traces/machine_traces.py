@@ -119,6 +119,9 @@ FIRST_DEFERRING_VERSION = 7
 FIRST_VERSION_WITH_CORNERS = 12
 """A trace of an earlier format has passed without the other corners, so they only warn."""
 
+_PYTEST_DETAILS = re.compile(r"^ *\+  +(where|and) .*|^  \? .*|\x1b\[[\d;]*m", re.MULTILINE)
+"""pytest's intermediate values, the markers under the lines of its diffs, and their colours."""
+
 _BARE_ASSERT = re.compile(
     r"^assert (?P<value>\(\)|\[\]|\{\}|set\(\)|False|None|0|'')$"
     r"(\n \+  where (?P=value) = (?P<expression>.*))?",
@@ -342,13 +345,21 @@ def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     lines = [_format_frame(each) for each in frames if each.filename == file][-1:]
     message = str(error) if isinstance(error, AssertionError) else _format_exception(error)
     message = _BARE_ASSERT.sub(_explain_bare_assert, message)
-    lines += [
-        line for line in message.splitlines() if line.strip() and not line.lstrip().startswith("+")
-    ]
-    lines = lines[:MAX_EVIDENCE_LINES] or [type(error).__name__]
+    lines += _first_lines(message, MAX_EVIDENCE_LINES - len(lines))
+    lines = lines or [type(error).__name__]
     if failure.refusal:
         lines.append(failure.refusal)
     return tuple(with_facts_of_error(_escape_and_truncate(each), error) for each in lines)
+
+
+def _first_lines(message: str, count: int) -> list[str]:
+    """Return the start of a message. If that has one side of pytest's diff, add the other."""
+    lines = [each for each in _PYTEST_DETAILS.sub("", message).splitlines() if each.strip()]
+    first = lines[:count]
+    missing = {"  - ", "  + "} - {each[:4] for each in first}
+    if len(missing) == 1:
+        first += [each for each in lines if each[:4] in missing][:1]
+    return first
 
 
 def _is_built_in_claim(frame: traceback.FrameSummary) -> bool:
