@@ -9,7 +9,8 @@ The product of all these choices is too large, so the placements take turns in t
 """
 
 from dataclasses import dataclass, replace
-from itertools import cycle, islice, product
+from itertools import cycle, groupby, islice, pairwise, product
+from operator import itemgetter
 from pathlib import Path
 from random import Random
 
@@ -99,8 +100,11 @@ class Player:
                     self.meter.observe(self.state)
 
             Measured.durations = durations
-            self._tests[key] = MachineTest(Measured)
+            self._tests[key] = self.new_test(Measured)
         return self._tests[key]
+
+    def new_test(self, machine):
+        return MachineTest(machine)
 
     def _play_out(self, run, meter):
         repaired = run.clock + max(self._plane.options.get("fault_seconds", {}).values(), default=0)
@@ -131,6 +135,11 @@ class _Meter:
             changes.append((before.clock, int(not OBSTACLES[name](before))))
         if self.failing:
             self.last_failure = state.clock
+
+    def outages(self, name):
+        """Return the seconds of each outage that has ended."""
+        turns = [next(same) for _, same in groupby(self._changes[name], key=itemgetter(1))]
+        return [end - start for (start, works), (end, _) in pairwise(turns) if not works]
 
     def longest(self, name):
         changes = self._changes[name]
@@ -167,13 +176,25 @@ class BruteForce:
         self.measures = self._player.measures
         self.outcomes = {}
 
-    def run(self):
+    def _starts(self):
         usual = usual_script(self._plane)
         starts = [replace(usual, leader=a, holder=b) for a, b in placements(self._plane)]
         self._random.shuffle(starts)
         if self._plane.disturbs_pods or self._plane.calls("wait_until"):
             starts = [replace(each, is_slow=self._random.random() < 0.6) for each in starts]
-        self._play(usual)
+        return starts
+
+    def sample(self, count):
+        """Return some scripts from one random start, half of them pairs if the limits allow it."""
+        singles = list(self._singles(self._starts()[:1]))
+        scripts = self._random.sample(singles, min(count, len(singles)))
+        if len(self._plane.disturbance_names) > 1:
+            scripts[::2] = map(self._with_second_event, scripts[::2])
+        return scripts
+
+    def run(self):
+        starts = self._starts()
+        self._play(usual_script(self._plane))
         singles = list(self._singles(starts))
         for script in singles:
             self._play(script)

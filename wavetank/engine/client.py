@@ -70,6 +70,7 @@ class SearchBudget:
     - ``inside_steps``: the step limit for faults inside rules under the luckiest assumptions. The
       other assumptions share as many.
     - ``repair_steps``: that limit for ending those faults early.
+    - ``reads_only_etcd``: whether its claims and options allow the slice for claims about etcd.
     """
 
     steps: int
@@ -82,6 +83,7 @@ class SearchBudget:
     scale: float = 1
     inside_steps: float = 0
     repair_steps: float = 0
+    reads_only_etcd: bool = False
 
 
 class Client(Protocol[F_co]):

@@ -3,6 +3,8 @@
 After a pass, the whole cluster gets its single disturbances. A failure stays on the slice, which
 its assumptions then name. If other workloads may affect the slice, a failure is repeated on the
 whole cluster instead, and so is the search after a pass.
+
+Claims about etcd have a slice without workloads. Its failures are always repeated on the whole.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.setup import Setup
-from wavetank.engine.slices import Reduction, Scope, why_not_sliced
+from wavetank.engine.slices import ETCD_SLICE, Reduction, Scope, why_not_sliced
 from wavetank.engine.thresholds import with_fewest_assumptions
 from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.invariants.deadlines.repairs import control_plane_of
@@ -51,9 +53,13 @@ WHOLE_CLUSTER_SHARE = 0.2
 MAX_NAMED = 4
 """Most workloads that the summary names in one list."""
 
+FAILED_ONLY_ON_SLICE = "a timeline failed on a slice, but not on the whole cluster"
+
 
 def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> TimelineOutcome[F]:
     """Call ``search`` for a slice of the client's cluster, and for the whole of it as needed."""
+    if client.budget.reduces and client.budget.reads_only_etcd:
+        return _search_etcd_slice(client, coverage, search) or search(client, coverage)
     setup = client.setups.under()
     plane = control_plane_of(setup.start.state)
     workloads = sum(each.kind in WORKLOAD_KINDS for each in plane.config.objects)
@@ -68,6 +74,33 @@ def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> 
     if workloads >= MIN_WORKLOADS_FOR_NOTE:
         coverage.reduction = (f"no workload was left out of the timelines, because {found}",)
     return search(client, coverage)
+
+
+def _search_etcd_slice(
+    client: Client[F], coverage: Coverage, search: Search[F]
+) -> TimelineOutcome[F] | None:
+    """Return the outcome from the slice for etcd, or None if the whole cluster must be searched."""
+    try:
+        with client.setups.reduced(ETCD_SLICE):
+            kept = control_plane_of(client.setups.under().start.state)
+            outcome = search(client, coverage)
+        if outcome.failing_timeline is not None:
+            coverage.reduction = (FAILED_ONLY_ON_SLICE,)
+            return _repeat_on_whole(client, ETCD_SLICE, outcome)
+    except OutsideSlice as outside:
+        reason = outside.reads.everything
+        coverage.reduction = (f"the timelines ran on the whole cluster, because the test {reason}",)
+        return None
+    outcome, sample = _play_first_singles(client)
+    nodes = control_plane_of(client.setups.under().start.state).nodes
+    coverage.reduction = (
+        f"these timelines ran on a slice with etcd, the API servers, the scheduler and "
+        f"{len(kept.nodes):,} of {format_count(len(nodes), 'kubelet')}, without workloads or "
+        "controllers",
+        f"the whole cluster had {sample} single disturbances and the random runs "
+        "(reduce = False searches it)",
+    )
+    return outcome
 
 
 def _why_not_sliced(setup: Setup, has_patterns: bool) -> str:
@@ -137,7 +170,7 @@ def _continue_on_whole(
         repeat = repeat_on_slice if is_decisive else _repeat_on_whole
         if (repeated := repeat(client, sliced, outcome)) is not None:
             return repeated
-        coverage.reduction = ("a timeline failed on a slice, but not on the whole cluster",)
+        coverage.reduction = (FAILED_ONLY_ON_SLICE,)
         coverage.failed_only_on_slice = _describe_failure_on_slice(client, plan, outcome)
     elif plan.contention.reasons:
         assert coverage.timelines is not None
@@ -152,16 +185,23 @@ def _continue_on_whole(
         return search(client, coverage)
 
 
-def _sample_whole(client: Client[F], coverage: Coverage, whole: Reduction) -> TimelineOutcome[F]:
-    """Play the first single disturbances on the whole cluster, where all pods move."""
+def _play_first_singles(client: Client[F]) -> tuple[TimelineOutcome[F], str]:
+    """Return the outcome of the first single disturbances, and their count, such as ``3 of 4``."""
     share = WHOLE_CLUSTER_SHARE / STAGE_SHARES[SearchStage.SINGLES]
-    with client.setups.reduced(whole):
-        search = new_timeline_search(client, only_singles=True, scale=share)
-        outcome = play_search(client, search)
-    plan, sample = client.setups.slices.plan(whole), search.coverage()
+    search = new_timeline_search(client, only_singles=True, scale=share)
+    outcome = play_search(client, search)
+    sample = search.coverage()
     played = len(sample.singles)
     # The disturbances are listed when the first is played.
     count = f"{played:,} of {played + sample.left[SearchStage.SINGLES]:,}" if played else "no"
+    return outcome, count
+
+
+def _sample_whole(client: Client[F], coverage: Coverage, whole: Reduction) -> TimelineOutcome[F]:
+    """Play the first single disturbances on the whole cluster, where all pods move."""
+    with client.setups.reduced(whole):
+        outcome, count = _play_first_singles(client)
+    plan = client.setups.slices.plan(whole)
     room = "are assumed to leave it enough room on the generated nodes"
     if not client.setups.slices.whole.has_generated_nodes:
         lost = format_count(plan.lost_nodes, "node")
@@ -253,6 +293,8 @@ def _repeat_on_whole(
                 return with_fewest_assumptions(
                     client, TimelineOutcome(moved.to_json(model), failure)
                 )
+    if sliced.is_for_etcd:
+        return None
     # Another node or pod may have the part that these have in the slice.
     kinds = frozenset(type(each) for _, each in timeline.disturbances)
     kinds |= frozenset(map(type, timeline.injected()))

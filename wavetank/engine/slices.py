@@ -13,6 +13,7 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.core.variants.restrictions import MAX_COUNT
 from wavetank.engine.setup import Setup
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
@@ -20,6 +21,7 @@ from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.durations import RUN, STARTUP
 from wavetank.search.reduction.dependencies import DependencyGraph
+from wavetank.search.reduction.etcd_slice import EtcdWatcher, etcd_slice_config
 from wavetank.search.reduction.plan import SlicePlan, plan_slice
 from wavetank.search.reduction.reads import ClaimReads, ReadWatcher
 from wavetank.search.reduction.slicing import has_same_placement, slice_config, with_placement
@@ -44,13 +46,15 @@ class Scope(Enum):
 class Reduction:
     """The ``scope`` of a search, for claims with these ``reads`` and so many ``disturbances``.
 
-    ``only`` restricts the whole cluster's disturbances to some types of action.
+    ``only`` restricts the whole cluster's disturbances to some types of action. A slice that
+    ``is_for_etcd`` has no workloads. It is never stored, since its failures move to the whole.
     """
 
     scope: Scope
     reads: ClaimReads = ClaimReads()
     disturbances: int = 2
     only: frozenset[type] | None = None
+    is_for_etcd: bool = False
 
     def to_text(self) -> str:
         """Return a slice as the text that traces and the example database keep."""
@@ -85,6 +89,9 @@ class Reduction:
             return None
 
 
+ETCD_SLICE = Reduction(Scope.SLICE, is_for_etcd=True)
+
+
 def why_not_sliced(setup: Setup) -> str:
     """Return what in a set-up rules a slice out, or ""."""
     config = setup.start.config
@@ -112,7 +119,7 @@ class ReducedSetups(Generic[S]):
 
     @cached_property
     def graph(self) -> DependencyGraph:
-        return DependencyGraph(self.whole.start.state)
+        return DependencyGraph(control_plane_of(self.whole.start.state))
 
     def plan(self, reduction: Reduction) -> SlicePlan:
         """Return the slice for a reduction's reads."""
@@ -134,7 +141,8 @@ class ReducedSetups(Generic[S]):
     def sliced(self, reduction: Reduction, assumptions: Assumptions) -> S:
         """Return the set-up of a slice. Raises ``NotConverged``."""
         if reduction not in self._setups:
-            self._setups[reduction] = self._build_slice(reduction)
+            build = self._build_etcd_slice if reduction.is_for_etcd else self._build_slice
+            self._setups[reduction] = build(reduction)
         setup = self._setups[reduction]
         return setup if assumptions == LUCKIEST else setup.under(assumptions)
 
@@ -169,6 +177,16 @@ class ReducedSetups(Generic[S]):
             return order([each for each in actions if only is None or type(each) in only])
 
         return evolve(self.whole, select=select)
+
+    def _build_etcd_slice(self, reduction: Reduction) -> S:
+        whole = self.whole.assumptions
+        assert whole is not None
+        config = etcd_slice_config(whole.config)
+        space = whole.of_slice(config, config, (), self.graph.plane.config.warm_up)
+        space.ranges = whole.ranges  # the summary also covers the runs of the whole cluster
+        setup = self.whole.with_config(space.config_under(LUCKIEST))
+        watcher = EtcdWatcher(self.graph, reduction.reads, set())
+        return evolve(setup, known=StepCache(), assumptions=space, watcher=watcher)
 
     def _build_slice(self, reduction: Reduction) -> S:
         graph, plan, space = self.graph, self.plan(reduction), self.whole.assumptions

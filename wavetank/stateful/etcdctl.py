@@ -96,7 +96,7 @@ class Etcdctl:
         self._execution = machine._wavetank
         if self._plane.infrastructure is None:
             raise BadInput("etcdctl: needs a control plane; set control_plane=ControlPlaneConfig()")
-        self._execution.needs_whole_cluster("calls etcdctl")
+        self._execution.note_read()
 
     @property
     def _plane(self) -> ControlPlane:
@@ -144,6 +144,7 @@ class Etcdctl:
 
     def compact(self, revision: int = 0, *, endpoint: int = 0) -> EtcdAnswer:
         """Discard the history before a revision, by default the present one."""
+        self._execution.needs_etcd_clients("compacts etcd")
         checked_count("compact", "revision", revision)
         return self._send(CompactEtcd(self._endpoint(endpoint), revision))
 
@@ -202,6 +203,7 @@ class Etcdctl:
         ``bump_revision`` is etcdutl's flag, together with ``--mark-compacted``. The members get new
         IDs from 1. From here on, the built-in safety invariants of Kubernetes are not checked.
         """
+        self._execution.needs_etcd_clients("restores etcd")
         saved = range(len(self._plane.etcd_snapshots))
         if not isinstance(snapshot, EtcdAnswer) or snapshot.snapshot not in saved:
             raise BadInput(

@@ -78,7 +78,6 @@ class Hosts:
         self._execution = machine._wavetank
         if not has_hosts(self._plane):
             raise BadInput("hosts: there are none; set control_plane=ControlPlaneConfig(hosts=3)")
-        self._execution.needs_whole_cluster("operates the hosts of the control plane")
 
     @property
     def _plane(self) -> ControlPlane:
@@ -101,6 +100,8 @@ class Hosts:
             remedy = "leave out role" if is_etcd_host else "set ControlPlaneConfig(hosts=3)"
             raise BadInput(f"add: the control plane has no hosts with the role {role}; {remedy}")
         name = name or next_host_name(self._plane, is_etcd_host)
+        if (watcher := self._execution.setup.watcher) is not None:
+            watcher.note_new_host(name)
         if is_removed(self._plane, name):
             former = host_status(self._plane, name)
             if zone not in ("", former.zone) or is_etcd_host == bool(former.api_server):

@@ -136,6 +136,7 @@ class Kubectl:
 
     def __init__(self, machine: ModelMachine[Any]) -> None:
         self._execution = machine._wavetank
+        self._execution.needs_etcd_clients("calls kubectl")
 
     @property
     def _plane(self) -> ControlPlane:

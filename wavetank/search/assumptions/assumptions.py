@@ -208,8 +208,8 @@ class AssumptionSpace:
 
         def restrict(config: Any) -> Any:
             config = self._restrict(config)
-            if config.warm_up < warm_up:
-                config = evolve(config, warm_up=warm_up)
+            if (cluster := cluster_config(config)) and cluster.warm_up < warm_up:
+                config = with_cluster_config(config, warm_up=warm_up)
                 self._warm_ups.prepare(config)
             return config
 

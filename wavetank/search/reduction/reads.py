@@ -117,6 +117,14 @@ class ReadWatcher:
         """Record an access that may concern any object."""
         self._widen(evolve(self.reads, everything=self.reads.everything or reason))
 
+    def note_etcd_clients(self, reason: str) -> None:
+        """Record a dependence on controllers or kubelets. A slice of workloads has them."""
+
+    def note_new_host(self, name: str) -> None:
+        """Record the name of a new host, which a node outside the slice may have already."""
+        if name in self._graph.plane.machines:
+            self.note_everything(f"adds a host with the name of node {name}")
+
     def note_nodes(self) -> None:
         """Record that nodes are read."""
         self._widen(evolve(self.reads, nodes=True))

@@ -360,6 +360,11 @@ class Execution(Generic[W]):
         if self.setup.watcher is not None:
             self.setup.watcher.note_everything(reason)
 
+    def needs_etcd_clients(self, reason: str) -> None:
+        """Record a dependence on controllers or kubelets. This ends a run on the slice for etcd."""
+        if self.setup.watcher is not None:
+            self.setup.watcher.note_etcd_clients(reason)
+
     def call_rule(
         self, call: RuleInvocation, function: Callable[..., Any], arguments: dict[str, Any]
     ) -> Any:

@@ -24,6 +24,7 @@ from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.spot_nodes import ReclaimSpotNodes
 from wavetank.model.faults import fault_label
 from wavetank.model.interface import Action, Row
+from wavetank.search.reduction.etcd_slice import fits_etcd_slice
 from wavetank.stateful.execution.budgets import allow_extra_fault
 from wavetank.stateful.execution.call_outcomes import Refusal
 from wavetank.stateful.execution.execution import Execution
@@ -144,7 +145,10 @@ def _note_target(execution: Execution[Any], fault: str, target: tuple[Any, ...])
     """Make sure that a slice has what the fault hits."""
     if (watcher := execution.setup.watcher) is None:
         return
-    action = _checked_fault_rule(execution.run, fault, ()).action
+    rule = _checked_fault_rule(execution.run, fault, ())
+    if not fits_etcd_slice([rule]):
+        watcher.note_etcd_clients(f"injects {fault}")
+    action = rule.action
     field = next((each.name for each in attrs.fields(action)), "")  # type: ignore[arg-type]
     if action in (ExhaustMemory, ReclaimSpotNodes):
         watcher.note_everything(f"injects {fault}, which any workload may suffer from")

@@ -18,7 +18,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import first_items, format_count
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.control_plane_health import why_controllers_stall, why_writes_fail
-from wavetank.model.cluster.hosts import is_timed
+from wavetank.model.cluster.hosts import is_timed, topology_of
 from wavetank.stateful.options.acknowledged_writes import WriteLedger
 from wavetank.stateful.options.claims import Claim
 from wavetank.stateful.options.outage_timer import OutageTimer
@@ -106,7 +106,9 @@ class ControlPlaneClaim(Claim):
             execution = machine._wavetank
             if not isinstance(plane := control_plane_of(execution.run.state), ControlPlane):
                 raise InvalidDefinition(f"{self} needs KubeMachine, NetworkMachine or FullMachine")
-            execution.needs_whole_cluster("has a claim about the control plane")
+            execution.note_read()
+            if plane.etcd is None or self.function == CONTROLLERS_RECONCILE:
+                execution.needs_whole_cluster("has a claim about the control plane")
             if violation := self._violation(execution, name, plane):
                 headline, details = violation
                 report_failed_call(self.function, plane, headline)
@@ -136,6 +138,10 @@ class _OutageClaim(ControlPlaneClaim):
         if (timer := execution.outage_timers.get(name)) is None:
             self._check_cluster(plane)
             timer = execution.outage_timers[name] = OutageTimer(self.obstacle)
+        # Other writes can leave another member ahead, which wins up to one timeout later.
+        slack = topology_of(plane).election_timeout if plane.etcd else 0
+        if timer.since is None and timer.longest_ended + slack > (self.within or 0):
+            execution.needs_etcd_clients(f"has an outage near the limit of {name}")
         if timer.since is None:
             execution.own_invariants.false_since.pop(name, None)
             return None

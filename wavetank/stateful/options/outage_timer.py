@@ -12,12 +12,14 @@ class OutageTimer:
 
     What is true only between two steps of the same second neither begins an outage nor ends one.
     ``since`` is when the outage began that has lasted until now, and ``reason`` is its last cause.
+    ``longest_ended`` is the length of the longest outage before it.
     """
 
     def __init__(self, obstacle: Callable[[ControlPlane], str]) -> None:
         self._obstacle = obstacle
         self.since: int | None = None
         self.reason = ""
+        self.longest_ended = 0
 
     def observe(self, before: ControlPlane, after: ControlPlane) -> None:
         """Add the next step."""
@@ -25,6 +27,8 @@ class OutageTimer:
             return
         self.reason = self._obstacle(before)
         if not self.reason:
+            if self.since is not None:
+                self.longest_ended = max(self.longest_ended, before.clock - self.since)
             self.since = None
         elif self.since is None:
             self.since = before.clock

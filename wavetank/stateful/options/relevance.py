@@ -35,6 +35,9 @@ _HOST_NAMES = (
 _LEASE_NAMES = "controller|lease|process|inject"
 """Parts of the names by which code can depend on who holds the Leases."""
 
+_WRITE_NAMES = "revision|db_size|^asdict$|^astuple$|attrgetter"
+"""Parts of the names by which code can read from etcdctl's answers how much was written."""
+
 
 class Relevance:
     """What matters to the claims and the rules of a ``machine`` class, in a ``cluster``."""
@@ -66,6 +69,15 @@ class Relevance:
         # A state has ``get``, but so have etcdctl and a dict.
         may_get_objects = self._uses("^get$") and self._uses("^state$|^run_until$")
         return own.has_assertions and (may_get_objects or self._uses(_POD_NAMES))
+
+    @property
+    def has_etcd_clients(self) -> bool:
+        """Whether it can change the verdict which controllers and kubelets write to etcd."""
+        topology = self._cluster.control_plane
+        claims = {each.function for each in self._definitions.control_plane_claims}
+        if self.has_pods or CONTROLLERS_RECONCILE in claims or topology is None:
+            return True
+        return not topology.hosts or bool(topology.quota) or self._uses(_WRITE_NAMES)
 
     @property
     def boots_hosts(self) -> bool:

@@ -14,11 +14,13 @@ from wavetank.core.support.errors import BadInput
 from wavetank.engine.client import ETCD_SCALE, Play, SearchBudget, TimelineOutcome
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.own.tracking import registered_controllers
-from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.search.assumptions.assumptions import DURATIONS, PLACEMENT, Assumptions
 from wavetank.search.climb.nearness import Measure
+from wavetank.search.reduction.etcd_slice import fits_etcd_slice
+from wavetank.search.timelines.disturbances import disturbance_rules
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful.execution.scripts import MachineFailure
-from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.options.assumptions import has_claims_to_vary, runs_like_timelines
 from wavetank.stateful.options.cluster_source import generates_clusters
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.machine_setup import MachineSetup
@@ -84,6 +86,24 @@ def _measures_of(machine: type[ModelMachine[Any]], setup: MachineSetup) -> tuple
     return (Measure.DEADLINE,) if own.deadlines else ()
 
 
+def _reads_only_etcd(machine: type[ModelMachine[Any]], setup: MachineSetup) -> bool:
+    """Return whether no option, claim or disturbance concerns what the slice for etcd leaves out.
+
+    What the rules do is watched as they run. A ``config`` can tie Raft to the number of writes.
+    """
+    plane = control_plane_of(setup.start.state)
+    if plane.etcd is None or setup.assumptions is None or machine.config is not None:
+        return False
+    return (
+        runs_like_timelines(machine, setup)
+        and plane.config.warm_up > 0
+        and not read_option(machine, "margins")
+        and {DURATIONS, PLACEMENT}.isdisjoint(setup.assumptions.vary)
+        and fits_etcd_slice(disturbance_rules(setup.start))
+        and not Relevance(machine, setup.start.model, plane.config).has_etcd_clients
+    )
+
+
 class MachineClient:
     """The :class:`~wavetank.engine.client.Client` for instances like ``machine``."""
 
@@ -113,6 +133,7 @@ class MachineClient:
             scale=scale,
             inside_steps=inside_steps,
             repair_steps=repair_share * inside_steps,
+            reads_only_etcd=_reads_only_etcd(cls, execution.setup),
         )
 
     @property

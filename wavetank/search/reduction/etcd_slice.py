@@ -1,0 +1,82 @@
+"""The slice for claims about etcd: the control plane's hosts, with two of their clients.
+
+Workloads, controllers and kubelets affect etcd only by writing to it. Without a quota or a slow
+disk, it matters that they write, so that a stopped member falls behind, but not how much. One
+kubelet keeps writing. The scheduler stands for all components with a Lease: they exit in an outage,
+and their host is not ready until they have restarted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from wavetank.core.variants.restrictions import with_cluster_config
+from wavetank.model.interface import Row
+from wavetank.model.scheduler.scheduler import SCHEDULER_PROCESS_NAMES
+from wavetank.search.reduction.reads import ReadWatcher, WatchedState
+
+SLICE_DISTURBANCES = frozenset(
+    (
+        *("crash_host", "cut_host", "pause_host", "lose_zone", "crash_server"),
+        *("pause_member", "raft.crash", "raft.cut", "raft.isolate"),
+        *("add_member", "promote_member", "remove_member", "move_etcd_leader"),
+        *("defragment_member", "save_snapshot"),
+    )
+)
+"""The faults and operations whose effect on etcd depends on no client, message or revision.
+
+They are listed by name, so that a new one gets the whole cluster.
+"""
+
+_SLICE_QUERIES = frozenset(("clock", "leader", "leaders", "host", "hosts"))
+
+
+def etcd_slice_config(config: Any) -> Any:
+    """Return the slice of a ``FullConfig`` with hosts. A host that is a Node keeps its kubelet."""
+    hosts = {each.name for each in config.kube.control_plane.all_hosts}
+    nodes = config.kube.nodes
+    workers = [each for each in nodes if each.metadata.name not in hosts]
+    return with_cluster_config(
+        config,
+        nodes=tuple(each for each in nodes if each.metadata.name in hosts or each is workers[0]),
+        controllers=SCHEDULER_PROCESS_NAMES[:1],
+        extra_controllers=(),
+        schedulers=(),
+        objects=(),
+        edits=(),
+        static_pods=(),
+        running=None,
+        adopts_running=False,
+    )
+
+
+def fits_etcd_slice(disturbances: Iterable[Row[Any]]) -> bool:
+    """Return whether these kinds of disturbance do the same to etcd on the slice."""
+    return all(each.name in SLICE_DISTURBANCES for each in disturbances)
+
+
+class EtcdWatcher(ReadWatcher):
+    """Ends a run on the slice as soon as it depends on more than the hosts and etcd's members."""
+
+    def view(self, state: Any) -> Any:
+        return _WatchedHosts(state, self)
+
+    def note_etcd_clients(self, reason: str) -> None:
+        self.note_everything(reason)
+
+    def note_lost_node(self, name: str, run: object) -> None:
+        """Allow the loss of a zone. Any other fault of a node has already ended the run."""
+
+
+class _WatchedHosts(WatchedState):
+    """Stands in for a ``FullState``."""
+
+    __slots__ = ()
+
+    def __getattr__(self, name: str) -> Any:
+        if name in WatchedState.__slots__:
+            raise AttributeError(name)
+        if name not in _SLICE_QUERIES:
+            self._watcher.note_everything(f"reads state.{name}")
+        return getattr(self._state, name)
