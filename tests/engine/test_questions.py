@@ -319,3 +319,16 @@ def test_zone_loss_is_undecided_if_the_cluster_with_further_nodes_does_not_start
     objects = app(replicas=2, pod=spread(HOST))
     (answer,) = answer_questions(read(objects), questions=[Question.ZONE_LOSS])
     assert str(answer) == "undecided"
+
+
+@pytest.mark.slow
+def test_a_slice_that_starts_only_as_placed_gives_way_to_the_whole_cluster():
+    """Without the bystander, the rival takes the only node on which ``web`` can run."""
+    pinned = {"nodeSelector": {HOST: "n1"}}
+    objects = [
+        *map(node, ("n1", "n2")),
+        workload(container(cpu="500m"), name="bystander", pod=pinned),
+        workload(name="rival", pod=apart(HOST)),
+        *app(replicas=1, pod=pinned),
+    ]
+    assert cells(objects, Question.NODE_LOSS) == ["stays down"]

@@ -26,6 +26,7 @@ from wavetank.core.support.secret_texts import format_json
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.fixes.diffs import NO_CONTEXT_NOTE
 from wavetank.manifests.fixes.merging import MergedFixes, pop_fixes, record_fix
+from wavetank.manifests.fixes.patches import build_patch
 from wavetank.manifests.fixes.workload_edits import new_budget_edit
 from wavetank.manifests.inventory.calls import all_calls
 from wavetank.manifests.read import read_manifests_text
@@ -271,3 +272,16 @@ def test_no_output_of_check_has_a_copy(capsys):
     assert any('"value": "redacted_1"' in each for each in traces)
     files = (*Path("out").iterdir(), Path("summary.md"), Path("page.html"))
     assert_hidden("".join([*capsys.readouterr(), *map(Path.read_text, files)]))
+
+
+@pytest.mark.slow
+def test_one_patch_for_two_releases_hides_the_values_of_each(helm):
+    chart(f"replicaCount: 1\na: {PLAIN}\n", "{{ .Values.a | quote }}")
+    write({"staging.yaml": "replicaCount: 1\na: MARKER-other\n"})
+    projects = [Project("chart", each) for each in ("prod.yaml", "staging.yaml")]
+    patch = build_patch(
+        (each.loaded.manifests, each.workload.kind_and_key, [each.edit("spec.replicas", 2)])
+        for each in projects
+    )
+    assert {Path(each).name for each in patch.hunks} == {"prod.yaml", "staging.yaml"}
+    assert_hidden(str(patch.hunks))

@@ -331,6 +331,20 @@ def test_a_restore_is_the_cause_if_it_left_stale_caches_or_lost_the_object(start
     )
 
 
+def test_the_remedy_for_a_small_bump_is_a_larger_one(start):
+    cluster = start(machine=FullMachine, check_model=False)
+    snapshot = cluster.etcdctl.snapshot_save()
+    assert cluster.kubectl.scale("web", 3)
+    cluster.run_for(1)
+    assert cluster.etcdctl.snapshot_restore(snapshot, bump_revision=1)
+    cluster.run_for(3)
+
+    def has_three_replicas(state):
+        assert state.get("Deployment", "web").spec.replicas == 3
+
+    assert "bump the revision beyond any" in " ".join(lines(cluster, has_three_replicas))
+
+
 def test_a_restore_of_the_atomic_store(start):
     cluster = start(check_model=False)
     cluster.kubectl.scale("web", 3)

@@ -167,3 +167,8 @@ def test_undeclared_access_by_a_rule_is_detected() -> None:
     assert searched.remarks == [
         "turn also accesses 2, which it does not declare; the search included it"
     ]
+
+
+def test_a_conflict_of_options_names_the_present_flag() -> None:
+    with pytest.raises(BadInput, match="--jobs"):
+        explore(QUESTION, means=SearchOptions(workers=2), exact=True)

@@ -146,7 +146,7 @@ def test_a_reinstalled_host_has_lost_its_member(full):
 def test_spare_members_limits_the_additions(full):
     cluster = full(hosts=1, spare_members=1)
     join(cluster)
-    with pytest.raises(BadInput, match="spare_members"):
+    with pytest.raises(BadInput, match=r"raise ControlPlaneConfig\(spare_members=\.\.\.\)"):
         cluster.etcdctl.member_add()
 
 

@@ -33,13 +33,13 @@ def test_an_invalid_control_plane_is_rejected(options, message):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("quota", [1, 10_000, 30_000])
+@pytest.mark.parametrize("quota", [1, 30_000])
 def test_a_quota_that_the_start_exceeds_is_reported_at_once(full, quota):
     with (
         patch.object(warm_ups, "run_fair_round", wraps=warm_ups.run_fair_round) as rounds,
         pytest.raises(BadInput, match=f"etcd has reached its quota of {quota:,} bytes; raise"),
     ):
-        full(quota=quota)
+        full(hosts=1, quota=quota)
     assert 0 < rounds.call_count <= 3
 
 

@@ -1,0 +1,26 @@
+"""How the summary of a search counts its timelines."""
+
+from collections import Counter
+
+import pytest
+
+from wavetank.engine.coverage import SearchScope
+from wavetank.engine.search_summary import _add_later_stages
+from wavetank.search.assumptions.assumptions import LUCKIEST
+from wavetank.search.timelines.search import SearchStage, TimelineCoverage
+from wavetank.stateful import KubeMachine
+from wavetank.stateful.options.setup import load_machine_setup
+
+
+@pytest.mark.slow
+def test_a_single_pair_is_not_counted_as_all_pairs():
+    class Fixed(KubeMachine):
+        start_converged = True
+        check_model = False
+        vary = ()
+
+    played = Counter({SearchStage.VARIATIONS: 2, SearchStage.PAIRS: 1})
+    scope = SearchScope()
+    space = load_machine_setup(Fixed).assumptions
+    _add_later_stages(scope, space, {LUCKIEST: TimelineCoverage(played)})
+    assert scope.complete == ["all 2 other timings", "the one pair"]
