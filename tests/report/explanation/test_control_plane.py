@@ -331,7 +331,7 @@ def test_a_restore_is_the_cause_if_it_left_stale_caches_or_lost_the_object(start
     )
 
 
-def test_the_remedy_for_a_small_bump_is_a_larger_one(start):
+def test_a_restore_with_a_small_bump_undoes_a_scaling(start):
     cluster = start(machine=FullMachine, check_model=False)
     snapshot = cluster.etcdctl.snapshot_save()
     assert cluster.kubectl.scale("web", 3)
@@ -342,7 +342,9 @@ def test_the_remedy_for_a_small_bump_is_a_larger_one(start):
     def has_three_replicas(state):
         assert state.get("Deployment", "web").spec.replicas == 3
 
-    assert "bump the revision beyond any" in " ".join(lines(cluster, has_three_replicas))
+    cause = " ".join(lines(cluster, has_three_replicas))
+    assert "lost the latest writes of Deployment web" in cause
+    assert "bump the revision beyond any" in cause
 
 
 def test_a_restore_of_the_atomic_store(start):

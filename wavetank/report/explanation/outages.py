@@ -16,6 +16,7 @@ from attrs import evolve
 from wavetank.model.api.pod import is_active
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
+from wavetank.model.cluster.users import Scale
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.report.explanation.causes import (
     Cause,
@@ -130,7 +131,10 @@ def _awaits_control_plane(plane: ControlPlane, cause: Cause) -> bool:
     if cause.kind is not CauseKind.SCALED:
         return cause.kind in _AWAITING_RECONCILIATION
     pods = [each for each in pods_of_workload(plane, cause.workload) if is_active(each)]
-    is_complete = len(pods) == desired_pods(object_named(plane, cause.workload))
+    desired = desired_pods(object_named(plane, cause.workload))
+    if isinstance(cause.trigger, Scale) and cause.trigger.replicas != desired:
+        return True  # etcd may have lost the write
+    is_complete = len(pods) == desired
     return not (is_complete and all(is_pod_ready(plane, each) for each in pods))
 
 
