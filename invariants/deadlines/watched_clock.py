@@ -79,7 +79,7 @@ class _WatchedTime:
         return int, (self.real,)
 
     def __bool__(self) -> bool:
-        return self != 0
+        return bool(_compare(self, "__ne__", 0))
 
     def __add__(self, other: Any) -> Any:
         return _combine(operator.add, self, other)

@@ -213,4 +213,5 @@ def test_floats_on_either_side_of_the_clock(tank_simulation):
     assert jump(lambda t: 60.5 < t < 70) == jump(lambda t: t > 60.5) == 61
     assert jump(lambda t: 60.5 - t > 0) == jump(lambda t: 0.5 * t > 30) == 1
     assert jump(lambda t: sqrt(t) > 8) == jump(lambda t: t.bit_length() > 5) == 1
+    assert jump(lambda t: not t - 30) == 30
     assert jump(lambda t: f"{t:d} s, {t!r}") == 100
