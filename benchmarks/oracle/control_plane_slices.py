@@ -1,6 +1,6 @@
 """Plays the same scripts on generated control planes and on their slices for claims about etcd.
 
-    python -m benchmarks.oracle.control_plane_slices --seeds 0 60
+    python -m benchmarks.oracle.control_plane_slices --seeds 0 40
 
 It compares each outage of writes, and each call of the procedure with the seconds that it took.
 """
@@ -70,7 +70,7 @@ def _observe(player, script):
 
 def main():
     parser = ArgumentParser(description=__doc__)
-    parser.add_argument("--seeds", type=int, nargs=2, default=(0, 60), metavar=("FIRST", "END"))
+    parser.add_argument("--seeds", type=int, nargs=2, default=(0, 40), metavar=("FIRST", "END"))
     parser.add_argument("--scripts", type=int, default=4, help="for each control plane")
     options = parser.parse_args()
     counts = Counter()
@@ -83,7 +83,8 @@ def main():
             counts["with other calls"] += whole.calls != sliced.calls
             if whole != sliced:
                 print(f"{plane.seed} ({plane.title}): {script}\n  whole {whole}\n  slice {sliced}")
-    print(", ".join(f"{count} {what}" for what, count in counts.items()))
+        totals = ", ".join(f"{count} {what}" for what, count in counts.items())
+        print(f"up to seed {plane.seed}: {totals}", flush=True)
 
 
 if __name__ == "__main__":

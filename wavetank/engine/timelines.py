@@ -8,6 +8,7 @@ from typing import Any
 
 from wavetank.engine.client import Client, F, Play, TimelineOutcome
 from wavetank.engine.progress import record_covered
+from wavetank.engine.slices import ETCD_SLICE
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.climb.search import ClimbSearch
 from wavetank.search.lineage.search import LineageSearch
@@ -33,6 +34,9 @@ INSIDE_PAIRS_SHARE = 0.25
 
 MAX_INSIDE_PAIRS = 1.5
 """The most of those steps, in the unit of ``STAGE_SHARES``."""
+
+ETCD_SLICE_COST = 0.25
+"""The steps of a timeline on the slice for etcd, for each on the example cluster, rounded up."""
 
 CLIMB_SHARE = 0.5
 """The most steps of the climb, in the unit of ``STAGE_SHARES``. The pairs give them up."""
@@ -72,7 +76,10 @@ def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale:
     budget = client.budget
     pairs = min(INSIDE_PAIRS_SHARE * budget.inside_steps, MAX_INSIDE_PAIRS * budget.steps)
     search.set_limit(SearchStage.INSIDE, scale * budget.inside_steps)
-    search.set_limit(SearchStage.REPAIRS, scale * budget.repair_steps)
+    repairs = budget.repair_steps
+    if client.setups.reduction == ETCD_SLICE and repairs < budget.inside_steps:
+        repairs *= ETCD_SLICE_COST  # a sample that is as large as on the whole cluster
+    search.set_limit(SearchStage.REPAIRS, scale * repairs)
     search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)
 
 

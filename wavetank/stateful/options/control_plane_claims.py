@@ -138,8 +138,8 @@ class _OutageClaim(ControlPlaneClaim):
         if (timer := execution.outage_timers.get(name)) is None:
             self._check_cluster(plane)
             timer = execution.outage_timers[name] = OutageTimer(self.obstacle)
-        # Other writes can leave another member ahead, which wins up to one timeout later.
-        slack = topology_of(plane).election_timeout if plane.etcd else 0
+        # Other writes can make another member the leader, whose loss costs a further election.
+        slack = 2 * topology_of(plane).election_timeout if plane.etcd else 0
         if timer.since is None and timer.longest_ended + slack > (self.within or 0):
             execution.needs_etcd_clients(f"has an outage near the limit of {name}")
         if timer.since is None:
