@@ -213,7 +213,10 @@ def leader_election_eventually_stabilizes(
 
 
 @sometimes(
-    "kube", source="client-go leaderelection: a lease expires", needs=is_leader_election_enabled
+    "kube",
+    source="client-go leaderelection: a lease expires",
+    needs=is_leader_election_enabled,
+    when=processes,
 )
 def lease_taken_over(plane: ControlPlane) -> bool:
     """A leader has taken over the Lease from an earlier holder."""

@@ -37,10 +37,14 @@ def stored_objects(keys: FrozenMap[str, KeyValue]) -> FrozenMap[str, tuple[Any, 
 _servers_and_store = attrgetter("plane.servers", "plane.store")
 
 
+def _store_and_caches(state: FullState) -> tuple[object, ...]:
+    return state.plane.store, *(each.cache for each in state.plane.servers.values())
+
+
 @transition(
     "full",
     source="wavetank design: replicated etcd behaves like a single atomic store",
-    when=_servers_and_store,
+    when=_store_and_caches,
 )
 def watch_cache_matches_etcd_at_same_revision(
     before: FullState, action: Action, after: FullState
