@@ -66,11 +66,16 @@ def format_counterexample(
     With ``with_loop``, a livelock also lists the steps of the fair rounds that repeat.
     ``shared_steps`` is the number of its first steps that the report has printed for another trace.
     """
-    steps, small_actions = _format_all_steps(trace, shared_steps, with_loop=with_loop)
     shows_loop = bool(trace.loop) or (with_loop and trace.verdict != "violated")
+    may_fold = not (shared_steps or shows_loop) and should_fold_steps(trace)
+    is_folded = may_fold and len(trace.actions) > MAX_UNFOLDED_LINES
+    steps: list[str] = []
+    small_actions: list[Action] = []
+    if not (is_folded and trace.is_own_check):  # which needs neither
+        steps, small_actions = _format_all_steps(trace, shared_steps, with_loop=with_loop)
     if shared_steps:
         steps.insert(0, f"  (the first {format_count(shared_steps, 'step')} as above)")
-    elif len(steps) > MAX_UNFOLDED_LINES and not shows_loop and should_fold_steps(trace):
+    elif is_folded or (may_fold and len(steps) > MAX_UNFOLDED_LINES):
         steps = [line for line, _ in format_folded_steps(EventRanker.of(trace))]
     details = [
         *format_explanation(trace, "  ", quotes_diff=True),

@@ -7,7 +7,7 @@ chose them. Only this package changes the fields of a run; other code calls its 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import filterfalse
 from typing import Any, Generic, Self
@@ -45,6 +45,9 @@ from wavetank.model.interface import (
 
 MAX_CACHED_INITIAL_STATES = 32
 """Number of recently used configurations whose initial state is cached."""
+
+MAX_FULLY_DIGESTED_ACTIONS = 300
+SAMPLED_DIGESTS = 20
 
 _last_started = deque[tuple[object, object]](maxlen=MAX_CACHED_INITIAL_STATES)
 
@@ -440,12 +443,28 @@ def state_after(model: Model[Any], state: Any, action: Action) -> Any:
         return state
 
 
-def state_digests(model: Model[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
-    """Return the digest of the initial state, and of the state after each action."""
+def state_digests(
+    model: Model[Any], config: Any, actions: Iterable[Action], *, every: int = 1
+) -> tuple[str, ...]:
+    """Return the digest of the initial state, and of the state after each action.
+
+    Only the first state, the last and ``every`` nth have one. The others have "".
+    """
     state = initial_state(model, config)
     digest = make_caching_digest()
     digests = [digest(state)]
     for action in actions:
         state = state_after(model, state, action)
-        digests.append(digest(state))
+        digests.append("" if len(digests) % every else digest(state))
+    digests[-1] = digests[-1] or digest(state)
     return tuple(digests)
+
+
+def sampled_digests(model: Model[Any], config: Any, actions: Sequence[Action]) -> tuple[str, ...]:
+    """Return :func:`state_digests`, but only an even sample of them for a long run.
+
+    A state has etcd's history, so the cost of all digests grows with the square of the length.
+    """
+    is_long = len(actions) > MAX_FULLY_DIGESTED_ACTIONS
+    every = len(actions) // SAMPLED_DIGESTS if is_long else 1
+    return state_digests(model, config, actions, every=every)

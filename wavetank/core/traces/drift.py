@@ -81,9 +81,10 @@ class DriftDetector:
     def differs(self, step: int, state: Any) -> bool:
         """Return whether ``state`` differs from the saved state after ``step`` (0: the start).
 
-        Returns False for a trace without digests.
+        Returns False if the trace has no digest of that state.
         """
-        if not self._trace.digests or self._digest(state) == self._trace.digests[step]:
+        saved = self._trace.digests and self._trace.digests[step]
+        if not saved or self._digest(state) == saved:
             return False
         return self._trace.version != 1 or not self._find_saved_names(step, state)
 

@@ -16,7 +16,7 @@ from attrs import define, evolve, field
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.extensions import invariants_named
 from wavetank.core.models import model_named
-from wavetank.core.runs.run import Run, state_digests
+from wavetank.core.runs.run import Run, sampled_digests
 from wavetank.core.support.input_warnings import report_warning
 from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.support.secret_texts import HIDDEN_IN_TRACES, hide_in_message, replace_values
@@ -63,7 +63,7 @@ def without_secret_copies(trace: Trace) -> Trace:
         hidden = _hide_most(trace, checked, list(everything.found))
         if hidden is trace or not trace.digests:
             return hidden
-        digests = state_digests(model, hidden.config, hidden.actions)
+        digests = sampled_digests(model, hidden.config, hidden.actions)
     return evolve(hidden, digests=digests, version=TRACE_VERSION)
 
 

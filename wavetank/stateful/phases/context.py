@@ -14,6 +14,7 @@ from hypothesis import Phase, settings
 from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.failure_listener import announce_machine
@@ -87,6 +88,7 @@ class MachineTest:
     - ``shipped_failure``: the failure of a shipped trace, once it ``has_played_shipped_traces``.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
+    - ``case_steps``: the steps of those timelines, each of which Hypothesis repeats.
     - ``starts``: the source of generated clusters, if the machine has them.
     - ``setups``: its cluster under each of the assumptions, and the slice that is being searched.
     - ``random_share``: the share of ``max_examples`` that random runs of the whole cluster get.
@@ -111,6 +113,7 @@ class MachineTest:
         self.last_failure: CaseFailure | None = None
         self.availability = WorstAvailability()
         self.timeline_plans: dict[bytes, object] = {}
+        self.case_steps = StepCache()
         self.starts: RunStartGenerator | None = None
         self.last_shrunk: tuple[str, MachineFailure] | None = None
         self.selections: dict[str, Selection] = {}

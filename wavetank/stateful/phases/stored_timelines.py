@@ -109,7 +109,9 @@ def play_timeline_of_case(
         timeline = evolve(timeline, assumptions=timeline.assumptions.without_slice())
     with exclude_from_deadline():
         play = partial(play_timeline, timeline=timeline)
-        failure = play_on_new_instance(machine, StepCache(), play, assumptions=timeline.assumptions)
+        failure = play_on_new_instance(
+            machine, test.case_steps, play, assumptions=timeline.assumptions
+        )
         is_stored = searched.failing_timeline is None and timeline.assumptions == LUCKIEST
         if failure is None and is_stored and machine._wavetank.setup.defers_built_ins:
             failure = play_on_new_instance(machine, StepCache(), play, checks_model=True)

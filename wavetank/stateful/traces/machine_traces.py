@@ -26,7 +26,7 @@ from wavetank.core.extensions import (
     user_invariants_for,
 )
 from wavetank.core.models import has_user_extensions, model_named
-from wavetank.core.runs.run import Run, state_digests
+from wavetank.core.runs.run import Run, sampled_digests
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.imported_files import file_of_module
 from wavetank.core.support.safe_text import escape_output
@@ -263,7 +263,7 @@ def _build_trace(
         verdict="violated"
         if run.recovery is None or not failure.is_built_in
         else run.recovery.verdict,
-        digests=() if is_long else state_digests(run.model, run.config, actions),
+        digests=() if is_long else sampled_digests(run.model, run.config, actions),
         driver="Hypothesis machine",
         made_by=describe_provenance(needed),
         machine=record,
