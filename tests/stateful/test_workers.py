@@ -323,7 +323,7 @@ def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
 
     with showing_test_progress(lambda: nullcontext(show)), pytest.raises(KeyboardInterrupt) as stop:
         run_test(base, examples=10)
-    assert re.match(r"timelines: singles \d+ of .*; 2 workers", shown[-1])
+    assert re.match(r"\d+ of \d+ known timelines; .*; 2 workers", shown[-1])
     title, timelines, runs = stop.value.__notes__[0].splitlines()
     assert title.startswith("Base was interrupted, so it is undecided")
     assert timelines.startswith("  timelines: singles ") and runs == "  random runs: 0"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
@@ -28,12 +29,19 @@ class _Progress:
         self._prefix = prefix
         self._show: Callable[[str], None] | None = None
         self.covered: dict[str, str] = {}
+        self.other_searches: Counter[str] = Counter()
+        self.count_search: Callable[[], Counter[str]] = Counter
+
+    def _describe_total(self) -> str:
+        total = self.other_searches + self.count_search()
+        return f"{total['played']:,} of {total.total():,} known timelines; " if total else ""
 
     def show(self, describe: Callable[[], str]) -> None:
         if monotonic() < self._due:
             return
         self._show = self._show or self._stack.enter_context(status_line_of_test())
-        began, text = monotonic(), describe()
+        began = monotonic()
+        text = self._describe_total() + describe()
         self._due = began + max(REFRESH_SECONDS, (monotonic() - began) / MAX_TIME_SHARE)
         self._show(self._prefix + text)
 
@@ -64,6 +72,21 @@ def showing_progress(prefix: str = "") -> Iterator[_Progress]:
     with ExitStack() as stack, sigterm_as_interrupt():
         stack.callback(_PROGRESS.reset, _PROGRESS.set(progress := _Progress(stack, prefix)))
         yield progress
+
+
+@contextmanager
+def counting_timelines(count: Callable[[], Counter[str]]) -> Iterator[None]:
+    """Add one turn of a search to the total of the status line, which spans all searches."""
+    if (progress := _PROGRESS.get()) is None:
+        yield
+        return
+    progress.other_searches -= count()
+    progress.count_search = count
+    try:
+        yield
+    finally:
+        progress.other_searches += count()
+        progress.count_search = Counter
 
 
 def show_progress(describe: Callable[[], str]) -> None:

@@ -8,13 +8,15 @@
 5. The early repairs of those faults, and the pairs at the main places.
 6. Other timings and the other pairs.
 
-The last three run under each of the main assumptions and placements of the leaders.
+The last three run under each of the main assumptions and placements of the leaders. A procedure
+gets its first injections under the luckiest assumptions before any others are begun.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property
+from itertools import islice
 from math import inf
 from typing import Any
 
@@ -25,6 +27,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.corners import further_corners, inner_points, unequal_corners
 from wavetank.search.timelines.search import (
+    KEY_INJECTIONS,
     MAIN_PAIRS,
     STAGE_SHARES,
     SearchStage,
@@ -34,6 +37,14 @@ from wavetank.search.timelines.search import (
 
 FIRST_TURN_STEPS = 2_500
 """The steps of single disturbances after which the next assumptions get their first turn."""
+
+SINGLES_BEFORE_INJECTIONS = 5_000
+"""The further steps of single disturbances before a procedure's injections. A fault that fails
+without the procedure has the simpler cause, but a large pool has too many to wait for.
+"""
+
+EARLY_SAMPLE_TURNS = 4
+"""The steps for a procedure's other injections before the next assumptions, in first turns."""
 
 CORNERS_SHARE = 0.5
 """The step limit of all further corners together, in the unit of ``STAGE_SHARES``."""
@@ -86,7 +97,11 @@ class SearchOrder:
         return WARM_UP_STEPS_PER_POD * len(control_plane_of(self._setup.start.state).objects("Pod"))
 
     def __iter__(self) -> Iterator[TimelineSearch]:
-        yield from self.singles()
+        singles = self.singles()
+        yield from islice(singles, 1)
+        if self._client.budget.has_procedure:
+            yield from self._first_injections(self._searches[LUCKIEST])
+        yield from singles
         for search in self._searches.values():
             if search.stage in (SearchStage.RETRIES, SearchStage.INSIDE):
                 yield search.continue_until(SearchStage.INSIDE)
@@ -95,13 +110,19 @@ class SearchOrder:
         for search in self._searches.values():
             yield search.continue_until(SearchStage.INSIDE_PAIRS)
 
+    def _first_injections(self, search: TimelineSearch) -> Iterator[TimelineSearch]:
+        with search.postponing_singles(after=SINGLES_BEFORE_INJECTIONS):
+            yield search.continue_until(KEY_INJECTIONS)
+            yield search.continue_until(SearchStage.INSIDE, EARLY_SAMPLE_TURNS * self._first_turn)
+
     def singles(self) -> Iterator[TimelineSearch]:
         """Yield the turns in which only single disturbances are played."""
         for assumptions in self._main_assumptions():
             self.main.append(assumptions)
             if (search := self._new_search(assumptions)) is not None:
                 self._searches[assumptions] = search
-                steps = inf if self.space is None else self._first_turn
+                is_alone = self.space is None and not self._client.budget.has_procedure
+                steps = inf if is_alone else self._first_turn
                 yield search.continue_until(SearchStage.SINGLES, steps)
         for search in self._searches.values():
             yield search.continue_until(SearchStage.SINGLES)

@@ -7,11 +7,12 @@ from math import inf
 from typing import Any
 
 from wavetank.engine.client import Client, F, Play, TimelineOutcome
-from wavetank.engine.progress import record_covered
+from wavetank.engine.progress import counting_timelines, record_covered
 from wavetank.engine.slices import ETCD_SLICE
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.climb.search import ClimbSearch
 from wavetank.search.lineage.search import LineageSearch
+from wavetank.search.timelines.inside_rules import Tier
 from wavetank.search.timelines.search import SearchStage, TimelineSearch
 
 LATER_STAGE_SHARE = 0.03
@@ -37,6 +38,11 @@ MAX_INSIDE_PAIRS = 1.5
 
 ETCD_SLICE_COST = 0.25
 """The steps of a timeline on the slice for etcd, for each on the example cluster, rounded up."""
+
+ASSURED_INJECTIONS = 200
+"""The key injections of a procedure that are played whatever they cost, as each run of a long one
+takes many steps. The other assumptions share as many, and only for lines.
+"""
 
 CLIMB_SHARE = 0.5
 """The most steps of the climb, in the unit of ``STAGE_SHARES``. The pairs give them up."""
@@ -81,6 +87,10 @@ def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale:
         repairs *= ETCD_SLICE_COST  # a sample that is as large as on the whole cluster
     search.set_limit(SearchStage.REPAIRS, scale * repairs)
     search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)
+    if budget.has_procedure:
+        search.assured[Tier.LINE] = scale * ASSURED_INJECTIONS
+        if search.timeline.assumptions == LUCKIEST:
+            search.assured[Tier.ROLE] = scale * ASSURED_INJECTIONS
 
 
 def play_search(
@@ -89,7 +99,10 @@ def play_search(
     """Play a search's timelines until one fails. A further call continues after that one."""
     outcome = TimelineOutcome[F]()
     try:
-        with client.workers(search, is_counted) as advance:
+        with (
+            counting_timelines(search.count_timelines),
+            client.workers(search, is_counted) as advance,
+        ):
             outcome = first_failure(client, search, is_counted, advance)
     finally:
         if is_counted and outcome.failing_timeline is None:
@@ -129,7 +142,7 @@ def outcome_of(
     return TimelineOutcome(search.timeline.to_json(failure.run.model), failure)
 
 
-def title_of(search: TimelineSearch) -> str:
+def title_of(search: TimelineSearch, noun: str = "timelines") -> str:
     """Return a phrase such as ``timelines (startup=longest)``."""
     words = search.timeline.assumptions.words()
-    return f"timelines ({', '.join(words)})" if words else "timelines"
+    return f"{noun} ({', '.join(words)})" if words else noun

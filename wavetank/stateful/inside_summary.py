@@ -8,6 +8,8 @@ from attrs import evolve
 
 from wavetank.core.traces.places import Interruption
 from wavetank.engine.inside_summary import InsideCoverage
+from wavetank.invariants.plurals import format_count, join_first
+from wavetank.model.grouping import group_pairs
 from wavetank.search.timelines.inside_rules import FAULT, USER_OPERATION
 from wavetank.stateful.options.rule_options import RuleOptions
 
@@ -26,8 +28,11 @@ def describe_inside_rules(
         covered = evolve(covered, first=evolve(covered.first, is_sample=True))
     if text := covered.describe():
         yield f"inside rules: {text}"
+    if covered.first.left and all(covered.counts.lines.values()):
+        yield f"lines and roles: {_describe_order(covered)}"
     gaps = [gap for name in rules for gap in _gaps(covered, name, rules[name], has_faults)]
     gaps += (f"some places of {name}, which does not repeat itself" for name in unrepeatable)
+    gaps += filter(None, (missed_lines(covered, e) for e in rules if e not in unrepeatable))
     if len(procedures := [name for name in rules if rules[name].is_procedure]) > 1:
         gaps.append(f"concurrent procedures ({' and '.join(procedures)} never overlapped)")
     if has_request_faults and rules:
@@ -42,6 +47,23 @@ def describe_inside_rules(
         gaps.append(f"faults that end early in {', '.join(names)}")
     if gaps:
         yield f"not tried inside rules: {'; '.join(gaps)}"
+
+
+def _describe_order(covered: InsideCoverage) -> str:
+    """Say what a search that has reached its limit has covered nevertheless."""
+    lines = "every line of the undisturbed run got each kind of event"
+    roles = "each role of a target in the first, a middle and the last iteration"
+    if left := covered.counts.keys_left:
+        return f"incomplete; {lines}, but {roles} needs {format_count(left, 'more injection')}"
+    return f"complete; {lines}, on {roles}; other targets and moments were only sampled"
+
+
+def missed_lines(covered: InsideCoverage, rule: str) -> str:
+    """Return a phrase such as ``kill at test_roll.py:31 in roll``, or "" if no line lacks any."""
+    missed = [e for e, is_hit in covered.counts.lines.items() if e.rule == rule and not is_hit]
+    kinds = group_pairs((" > ".join(each.lines), each.kind) for each in missed)
+    phrases = [f"{' or '.join(dict.fromkeys(kinds[line]))} at {line}" for line in kinds]
+    return f"{join_first(phrases)} in {rule}" if missed else ""
 
 
 def _rules_without(covered: InsideCoverage, rules: Iterable[str], kind: str) -> list[str]:

@@ -34,7 +34,7 @@ from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.stateful.execution.call_outcomes import KubectlCallStats
 from wavetank.stateful.execution.determinism import UNREPEATABLE
 from wavetank.stateful.execution.scripts import RuleInvocation
-from wavetank.stateful.inside_summary import describe_inside_rules
+from wavetank.stateful.inside_summary import describe_inside_rules, missed_lines
 from wavetank.stateful.options.accepted_findings import describe_accepted
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
 from wavetank.stateful.options.claims import describe_unchecked_claim, unchecked_claims
@@ -327,6 +327,10 @@ class MachineTotals(Coverage):
             yield f"{name} was never checked, because its precondition never held"
         for query in describe_unmatched(self.queries)[:MAX_LISTED]:
             yield f"{query} never matched an object; check its labels, namespace and name"
+        for name, options in self.rule_options.items():
+            missed = missed_lines(self.inside, name)
+            if missed and options.is_procedure and UNREPEATABLE + name not in self.gaps:
+                yield f"the search reached its limit before it tried {missed}; raise max_examples"
         if self.confirms_with_z3 and not self.placement_questions:
             yield NO_QUESTIONS
         for name, selection in self.selections.items():

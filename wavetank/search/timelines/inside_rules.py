@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
+from enum import IntEnum
+from typing import NamedTuple, TypeAlias
 
 from attrs import define, field, frozen
 
 from wavetank.core.traces.places import Injection, Interruption, Place
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.plurals import format_count
-from wavetank.search.timelines.timeline import RuleChoice
+from wavetank.model.interface import Action
+
+Event: TypeAlias = Action | Interruption
+
+_STRIDE = 1_000_003
+"""A prime, so that steps of this length visit each event of a place once."""
 
 FAULT = "fault"
 USER_OPERATION = "user operation"
@@ -31,28 +38,89 @@ def kind_of(injection: Injection) -> str:
     return USER_OPERATION if event.kind() in USER_OPERATIONS.values() else FAULT
 
 
+class LineEvent(NamedTuple):
+    """A ``kind`` of event, such as ``crash_node``, at the calls of a ``method`` on one line.
+
+    ``lines`` has the line of the ``rule``, and then those of its helpers.
+    """
+
+    rule: str
+    lines: tuple[str, ...]
+    method: str
+    kind: str
+
+
+class Tier(IntEnum):
+    """Why an injection is played, in order. Those of lines and roles are the *key injections*."""
+
+    LINE = 0
+    ROLE = 1
+    SAMPLE = 2
+
+
+@frozen
+class InjectionGroup:
+    """The ``events`` of one kind and ``tier`` at a ``place``.
+
+    Within a tier, lines take turns. The group has its line's ``turn``, and one in each ``period``.
+    """
+
+    line: LineEvent
+    place: Place
+    events: tuple[Event, ...]
+    tier: Tier
+    turn: int
+    period: int = 1
+
+    def injection(self, number: int) -> Injection:
+        """Return one of them. Each place begins with another event, so a sample has them all."""
+        return Injection(self.place, self.events[(self.turn + number) * _STRIDE % len(self.events)])
+
+    def priority(self, number: int) -> tuple[int, int]:
+        """Return the sort key of that injection."""
+        return self.tier, self.turn + number * self.period
+
+
 @frozen
 class CallPlaces:
     """The places in one call of a rule.
 
     - ``path``: the calls that the rule made. Another path has other places.
-    - ``choices``: for each place, the same call with each further injection that is possible there.
+    - ``groups``, ``repairs``: the further injections that are possible, and the early repairs.
     - ``is_procedure``: whether the rule is one, and so does not count as a disturbance.
     - ``has_failed_call``: whether one of its calls has returned an error.
     """
 
     path: Hashable
-    choices: list[list[RuleChoice]]
+    groups: list[InjectionGroup]
+    repairs: list[Injection]
     is_procedure: bool = False
     has_failed_call: bool = False
 
 
 @define
 class InjectionCounts:
-    """The ``places`` that got an injection, each with its rule, and the ``kinds`` of event."""
+    """The ``places`` that got an injection, each with its rule, and the ``kinds`` of event.
+
+    - ``lines``: whether each line has had each kind of event that is possible there.
+    - ``keys_left``: the number of key injections that have not been played.
+    """
 
     places: set[tuple[str, Place]] = field(factory=set)
     kinds: set[str] = field(factory=set)
+    lines: dict[LineEvent, bool] = field(factory=dict)
+    keys_left: int = 0
+
+    def expect(self, groups: Iterable[InjectionGroup]) -> None:
+        """Record the lines and the key injections of a call."""
+        for each in groups:
+            self.lines.setdefault(each.line, False)
+            self.keys_left += each.tier is not Tier.SAMPLE
+
+    def cover(self, group: InjectionGroup) -> None:
+        """Record that an injection of an expected group was played."""
+        self.lines[group.line] = True
+        self.keys_left -= group.tier is not Tier.SAMPLE
 
     def add(self, rule: str, injection: Injection) -> None:
         """Count an injection that was played."""

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator
+from contextlib import contextmanager
 from heapq import heappop, heappush
 from math import inf
 from random import Random
@@ -20,12 +21,17 @@ from typing import Self, TypeAlias
 from attrs import define, evolve, field
 
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.traces.places import Interruption
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.corners import Peer
 from wavetank.search.timelines.explored import ExploredStates
-from wavetank.search.timelines.inside_rules import CallPlaces, InjectionCounts, kind_of
+from wavetank.search.timelines.inside_rules import (
+    CallPlaces,
+    InjectionCounts,
+    InjectionGroup,
+    Tier,
+    kind_of,
+)
 from wavetank.search.timelines.playback import InjectionPriority
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
@@ -66,6 +72,8 @@ _STAGE_TITLES = {
     SearchStage.INSIDE_PAIRS: "pairs inside rules",
 }
 
+KEY_INJECTIONS = SearchStage.INSIDE - 0.5
+"""The position among the stages of the injections that cover each line and each role."""
 
 MAIN_PAIRS = SearchStage.VARIATIONS - 0.5
 """The position among the stages of the pairs at the main places, if they are played early."""
@@ -73,11 +81,12 @@ MAIN_PAIRS = SearchStage.VARIATIONS - 0.5
 
 @define(eq=False)
 class _Task:
-    """A ``timeline`` to play, or one of its slots with the disturbances that are ``left`` there.
+    """A ``timeline`` to play, or one of its slots with the ``choices`` of disturbance there.
 
     - ``number``: its position among all tasks of the search.
     - ``cached_steps``: the most small steps of its prefix that count as cached.
-    - ``left``: None until a visit has listed them.
+    - ``choices``: None until a visit has listed them.
+    - ``group``: if given, the only choice is a call, which gets each of these injections.
     """
 
     number: int
@@ -85,9 +94,20 @@ class _Task:
     timeline: Timeline
     slot: Slot | None = None
     cached_steps: float = inf
-    left: deque[Disturbance] | None = None
+    choices: list[Disturbance] | None = None
+    group: InjectionGroup | None = None
     calls: Counter[str] = field(factory=Counter)
     visits: int = 0
+
+    @property
+    def left(self) -> int:
+        """The number of listed disturbances that have not been tried."""
+        return len(self.group.events if self.group else self.choices or ()) - self.visits
+
+    @property
+    def ordered_group(self) -> InjectionGroup | None:
+        """Its group, if that has the first injections of a rule. Others are sampled at random."""
+        return self.group if self.slot and self.slot.rank is InjectionPriority.MAIN else None
 
     @property
     def shape(self) -> tuple[object, ...]:
@@ -98,9 +118,11 @@ class _Task:
 
     def visit(self, ahead: int = 0) -> Visit:
         """Return its next visit, or the one that many after it."""
-        key = self.number, self.visits + ahead
-        disturbance = self.left[ahead] if self.left else None
-        return Visit(key, self.stage, self.timeline, self.slot, disturbance)
+        index = self.visits + ahead
+        disturbance = self.choices[0 if self.group else index] if self.choices else None
+        if self.group and isinstance(disturbance, RuleChoice):
+            disturbance = disturbance.with_injection(self.group.injection(index))
+        return Visit((self.number, index), self.stage, self.timeline, self.slot, disturbance)
 
 
 _Entry: TypeAlias = tuple[tuple[float, ...], int, _Task]
@@ -203,6 +225,7 @@ class TimelineSearch:
     - ``known``: the step cache that all subjects must use.
     - ``timeline``: the one that is being played, or was played last.
     - ``spent``: the steps that have been charged to the limits.
+    - ``assured``: for a tier, the number of injections up to which it ignores the step limit.
     """
 
     def __init__(
@@ -237,7 +260,9 @@ class TimelineSearch:
         self._opened_calls: set[Hashable] = set()
         self._spare_openings: deque[tuple[int, ...]] = deque()
         self.spent = 0.0
+        self.assured: dict[Tier, float] = {}
         self._pause_at = inf
+        self._played_stage = SearchStage.SINGLES
         self._last_stage: float = max(SearchStage)
         self._add_openings([()])
 
@@ -265,10 +290,15 @@ class TimelineSearch:
 
     def _has_next(self) -> bool:
         """Set aside the tasks of a stage that has reached its limit. Return whether any is left."""
-        while self._queue and self._limits[self._queue[0][2].stage] <= 0:
+        while self._queue and not self._may_play(self._queue[0][2], self._limits):
             self._skipped.append(heappop(self._queue))
         is_due = bool(self._queue) and self._queue[0][0][0] <= self._last_stage
         return is_due and self.spent < self._pause_at
+
+    def _may_play(self, task: _Task, limits: dict[SearchStage, float]) -> bool:
+        group = task.ordered_group
+        assured = self.assured.get(group.tier, 0) if group else 0
+        return limits[task.stage] > 0 or self._costs.get(task.stage, (0.0, 0))[1] < assured
 
     def upcoming(self) -> Iterator[Visit]:
         """Yield the next visit, and then those that will probably follow within the limits.
@@ -284,14 +314,14 @@ class TimelineSearch:
         while frontier:
             key, serial, index, ahead = heappop(frontier)
             task = queue[index][2]
-            if limits[task.stage] <= 0 or key[0] > self._last_stage:
+            if not self._may_play(task, limits) or key[0] > self._last_stage:
                 return
             yield task.visit(ahead)
             cost, count = self._costs.get(task.stage, (0.0, 1))
             limits[task.stage] -= cost / count
             for child in () if ahead else range(2 * index + 1, min(2 * index + 3, len(queue))):
                 heappush(frontier, (*queue[child][:2], child, 0))
-            if ahead + 1 < len(task.left or ()):
+            if ahead + 1 < task.left:
                 key = self._priority(task, task.visits + ahead + 1)
                 heappush(frontier, (key, serial + self._serial, index, ahead + 1))
 
@@ -304,6 +334,15 @@ class TimelineSearch:
         """The stage of the next timeline, or None if the search has ended or reached its limits."""
         return self._queue[0][2].stage if self._queue else None
 
+    def describe_stage(self) -> str:
+        """Return a phrase such as ``pairs`` for the timeline that was played last."""
+        return _STAGE_TITLES[self._played_stage]
+
+    def count_timelines(self) -> Counter[str]:
+        """Return the numbers of timelines ``played`` and ``left``; none before it has begun."""
+        coverage = self.coverage() if self.spent else TimelineCoverage()
+        return Counter(played=coverage.played.total(), left=coverage.left.total())
+
     def lift_limit(self, stage: SearchStage) -> None:
         """Let a stage run to its end, for a caller that stops the search itself."""
         self._limits[stage] = inf
@@ -315,6 +354,15 @@ class TimelineSearch:
     def lower_limit(self, stage: SearchStage, steps: float) -> None:
         """Take steps from a stage, for a caller that spends them itself."""
         self._limits[stage] -= steps
+
+    @contextmanager
+    def postponing_singles(self, after: float) -> Iterator[None]:
+        """Within the block, go on to the next stages ``after`` this many steps of singles."""
+        withheld = max(self._limits[SearchStage.SINGLES] - after, 0)
+        self._limits[SearchStage.SINGLES] -= withheld
+        yield
+        self._limits[SearchStage.SINGLES] += withheld
+        self.extend(0)
 
     def extend(self, steps: int) -> bool:
         """Give each stage more steps, for another iteration. Return whether anything is left."""
@@ -331,8 +379,8 @@ class TimelineSearch:
         for _, _, task in (*self._skipped, *self._queue):
             if task.slot is None:
                 left[task.stage] += 1
-            elif task.left is not None:
-                left[task.stage] += len(task.left)
+            elif task.choices is not None:
+                left[task.stage] += task.left
             else:
                 size = means[task.shape] if task.shape in means else self._guess_size(task.slot)
                 left[task.stage] += max(size, 1)
@@ -366,6 +414,7 @@ class TimelineSearch:
         By default, its prefix counts as cached if one process would have had room for it.
         """
         self.timeline = result.timeline
+        self._played_stage = task.stage
         if cached_steps is None:
             cached_steps = min(result.prefix_steps, task.cached_steps)
         cost = result.steps - cached_steps + REPLAYED_STEP_COST * (1 + result.actions)
@@ -394,6 +443,8 @@ class TimelineSearch:
             if task.stage is not SearchStage.REPAIRS:
                 coverage.opened_rules.add(last.rule)
             coverage.injected_kinds.add((last.rule, kind_of(last.inside[-1])))
+            if task.ordered_group:
+                coverage.injections.cover(task.ordered_group)
             if task.stage is SearchStage.INSIDE:
                 coverage.injections.add(last.rule, last.inside[-1])
         elif task.slot is not None and len(disturbances) == 1:
@@ -404,18 +455,17 @@ class TimelineSearch:
 
     def _advance_slot(self, task: _Task, result: VisitResult) -> None:
         if result.candidates is not None:
-            task.left = deque(result.candidates)
-            self._slot_sizes.setdefault(task.shape, []).append(len(task.left))
+            task.choices = list(result.candidates)
+            self._slot_sizes.setdefault(task.shape, []).append(task.left)
         if not result.is_tried:
             return
-        assert task.left is not None
-        task.left.popleft()
+        assert task.choices is not None
         task.visits += 1
         for each in result.revealed:
             assert isinstance(each, RuleChoice)
             task.calls[each.rule] += 1
             if task.calls[each.rule] < MAX_CALLS_PER_RULE:
-                task.left.append(each)
+                task.choices.append(each)
         if task.left and task.stage is SearchStage.PAIRS:
             # It takes no new number, so the early pairs do not change the samples of later tasks.
             heappush(self._queue, (self._priority(task, task.visits), task.number, task))
@@ -450,7 +500,7 @@ class TimelineSearch:
     def _open_call(
         self, parent: _Task, timeline: Timeline, places: CallPlaces, cached_steps: float
     ) -> None:
-        """Queue a task for each place inside the last call of a timeline.
+        """Queue the injections inside the last call of a timeline.
 
         After another disturbance, a call is opened only at the first moment that has its path.
         """
@@ -465,20 +515,18 @@ class TimelineSearch:
         assert isinstance(call, RuleChoice)
         # A rule that needs an earlier disturbance has had no injection yet, so it is first.
         is_new = is_alone or call.rule not in self._coverage.opened_rules
-        slot = Slot(point, InjectionPriority.MAIN if is_new else InjectionPriority.TIMER)
         prefix = evolve(timeline, disturbances=tuple(before))
-        for choices in places.choices:
-            left = deque[Disturbance](choices)
-            if choices[0].inside[-1].event is Interruption.REPAIR:
-                rank = InjectionPriority.MAIN if places.has_failed_call else InjectionPriority.TIMER
-                ending = Slot(point, rank)
-                task = _Task(self._serial, SearchStage.REPAIRS, prefix, ending, cached_steps, left)
-            elif size < self._max_disturbances:
-                # Each place begins with another event, so that a sample has them all.
-                left.rotate(-self._serial)
-                task = _Task(self._serial, stage, prefix, slot, left=left)
-            else:
-                continue
+        if size < self._max_disturbances:
+            rank = InjectionPriority.MAIN if is_new else InjectionPriority.TIMER
+            slot = Slot(point, rank, is_last=size + 1 == self._max_disturbances)
+            self._coverage.injections.expect(places.groups if is_new else ())
+            for group in places.groups:
+                task = _Task(self._serial, stage, prefix, slot, choices=[call], group=group)
+                self._enqueue(self._priority(task, 0), task)
+        if places.repairs:
+            rank = InjectionPriority.MAIN if places.has_failed_call else InjectionPriority.TIMER
+            task = _Task(self._serial, SearchStage.REPAIRS, prefix, Slot(point, rank), cached_steps)
+            task.choices = [call.with_injection(each) for each in places.repairs]
             self._enqueue(self._priority(task, 0), task)
 
     def _add_openings(self, picks: Iterable[tuple[int, ...]]) -> None:
@@ -501,8 +549,11 @@ class TimelineSearch:
         One before a timer or after a failover is a visit ahead of the others.
         """
         assert task.slot is not None
+        if group := task.ordered_group:
+            is_key = task.stage is SearchStage.INSIDE and group.tier is not Tier.SAMPLE
+            return KEY_INJECTIONS if is_key else task.stage, task.slot.rank, *group.priority(visits)
         draw = 0.0
-        if task.stage not in (SearchStage.SINGLES, SearchStage.INSIDE):
+        if task.stage is not SearchStage.SINGLES:
             draw = (self._random or Random(task.number << 32 | visits)).random()
         slot = task.slot
         is_main_pair = task.stage is SearchStage.PAIRS and slot.rank is InjectionPriority.MAIN

@@ -119,7 +119,7 @@ class TimelineTarget:
     def watch_next_call(self, on_last_injection: Callable[[], None]) -> None:
         """Have the next call list its places, and announce the last injection that it plans."""
 
-    def places_of_last_call(self) -> CallPlaces | None:
+    def places_of_last_call(self, *, only_repairs: bool = False) -> CallPlaces | None:
         """Return the places of a call that was watched, or None if it is atomic."""
         return None
 

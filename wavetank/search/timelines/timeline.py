@@ -28,6 +28,10 @@ class RuleChoice:
     picks: tuple[int, ...] = ()
     inside: tuple[Injection, ...] = ()
 
+    def with_injection(self, injection: Injection) -> RuleChoice:
+        """Return the same call with one more injection."""
+        return evolve(self, inside=(*self.inside, injection))
+
     def sentence(self) -> str:
         """Return a sentence such as ``the rule reboot is called``."""
         inside = (f", and {e.describe_event()} at its {e.place.call}" for e in self.inside)

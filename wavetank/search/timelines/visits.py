@@ -218,7 +218,7 @@ class VisitPlayer:
             disturbance = result.candidates[0]
         result.timeline, result.is_tried = visit.timeline.then(slot.point, disturbance), True
         if isinstance(disturbance, RuleChoice) and disturbance.inside:
-            self._play_inside(subject, disturbance)
+            self._play_inside(subject, slot, disturbance)
             return
         has_places = isinstance(disturbance, RuleChoice) and slot.rank is InjectionPriority.MAIN
         has_places &= visit.stage is SearchStage.PAIRS or not slot.is_last
@@ -243,7 +243,7 @@ class VisitPlayer:
         else:
             self._play_and_extend(subject, slot.rank)
 
-    def _play_inside(self, subject: TimelineTarget, call: RuleChoice) -> None:
+    def _play_inside(self, subject: TimelineTarget, slot: Slot, call: RuleChoice) -> None:
         """Play a call with its injections. Until the last of them, it repeats an earlier visit."""
 
         def end_prefix() -> None:
@@ -258,7 +258,7 @@ class VisitPlayer:
         result = self.result
         points = None
         if self._visit.stage is SearchStage.INSIDE:
-            result.places = subject.places_of_last_call()
+            result.places = subject.places_of_last_call(only_repairs=slot.is_last)
             points = InjectionPoints(subject) if subject.schedule.outages.ends_in(0) else None
         settle_and_recover_briefly(subject, points)
         subject.finish(False)

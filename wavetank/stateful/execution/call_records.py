@@ -9,7 +9,7 @@ from attrs import define, field, fields, has
 
 from wavetank.core.traces.places import Injection
 from wavetank.model.apiserver.requests import Response
-from wavetank.stateful.support.call_sites import CallSite
+from wavetank.stateful.support.call_sites import CallSite, SourceLine
 
 NOTHING_TO_CHANGE = "False (nothing to change)"
 
@@ -27,6 +27,8 @@ class CallRecord:
     - ``error``: the error that it reported, or "".
     - ``injected``: what the search injected before, during and after it.
     - ``arguments``: the objects, numbers and names that ``name`` lacks, such as ``endpoint=3``.
+    - ``values``: all its strings and numbers. They may be credentials, so no report shows them.
+    - ``stack``: its site, with the lines of all helpers in between.
     """
 
     name: str
@@ -37,6 +39,8 @@ class CallRecord:
     error: str = ""
     injected: list[Injection] = field(factory=list)
     arguments: tuple[str, ...] = ()
+    values: tuple[str | int, ...] = field(default=(), repr=False)
+    stack: tuple[SourceLine, ...] = ()
 
     def __str__(self) -> str:
         if not self.arguments:
@@ -45,7 +49,8 @@ class CallRecord:
         return f"{self.name.removesuffix(')')}{separator}{', '.join(self.arguments)})"
 
     def note_arguments(self, values: Sequence[Any], keywords: Mapping[str, object]) -> None:
-        """Record the arguments that a report may show."""
+        """Record the arguments, and which of them a report may show."""
+        self.values = tuple(e for e in (*values, *keywords.values()) if isinstance(e, str | int))
         objects = tuple(
             f"<{e.kind} {e.metadata.name}>"
             for e in values

@@ -7,18 +7,25 @@ places take a user operation, or the early end of a fault.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Hashable, Iterable, Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+from attrs import define, field
 
 from wavetank.core.traces.places import Injection, InjectionRecord, Interruption, Place, When
 from wavetank.core.variants.restrictions import ETCD_OPERATIONS
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.deadlines.timers import has_cluster_changed
 from wavetank.model.evolve import evolve
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.model.interface import Action
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
+from wavetank.search.timelines.inside_rules import Event, InjectionGroup, LineEvent
 from wavetank.search.timelines.playback import control_plane_roles
-from wavetank.stateful.execution.scripts import copy_containers
+from wavetank.stateful.execution.injection_order import Candidates, grouped, key_injections
+from wavetank.stateful.execution.scripts import RuleLog, copy_containers
+from wavetank.stateful.execution.target_roles import TargetRoles
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.support.snapshots import is_same_snapshot
@@ -42,16 +49,26 @@ def early_repairs(
     return [each for each in repairs if outages.held[each] in faults]
 
 
-class PlaceList:
-    """The places of one call of a rule. ``found`` has the events that are possible at each."""
+@define
+class _Moment:
+    """The ``state`` at a place, and the index of its ``call``. Its actions are listed on demand."""
 
-    def __init__(
-        self, execution: Execution[Any], options: RuleOptions, repairs: Callable[[], list[Action]]
-    ) -> None:
+    state: Any
+    call: int
+    takes_actions: bool
+    interruptions: list[Interruption] = field(factory=list)
+
+
+class PlaceList:
+    """The places of one call of a rule, whose calls are recorded in ``log``."""
+
+    def __init__(self, execution: Execution[Any], options: RuleOptions, log: RuleLog) -> None:
         self._execution = execution
         has_users = options.is_procedure and getattr(execution.machine, "user_operations", None)
         self._rows = [e for e in disturbance_rules(execution.setup.start) if e.fault or has_users]
-        self._repairs = repairs
+        self._options = options
+        self._log = log
+        self._start = execution.run.state
         self._repair_places: list[Place] = []
         self._places_before_failure = 0
         self._is_cluster = execution.definitions.kind is MachineKind.CLUSTER
@@ -59,19 +76,59 @@ class PlaceList:
         self._last_wait: tuple[Place, Any] | None = None
         self._state_before_call: Any = None
         self._last_kill = self._snapshot()
-        self.found: dict[Place, list[Action | Interruption]] = {}
+        self._found: dict[Place, _Moment] = {}
 
     def injections(self) -> list[list[Injection]]:
-        """Return the injections of each place that has any. Those of waits are first.
+        """Return the injections of each place that has any, waits first, and then the repairs.
 
-        The early repairs follow as one list, which begins after the first call that has failed.
+        Stored random runs depend on this order.
         """
-        places = sorted(self.found, key=lambda place: place.when is not When.DURING)
-        found = ([Injection(place, each) for each in self.found[place]] for place in places)
+        places = sorted(self._found, key=lambda place: place.when is not When.DURING)
+        found = ([Injection(place, each) for each in self._events_at(place)] for place in places)
+        return [each for each in (*found, self.repairs()) if each]
+
+    def repairs(self) -> list[Injection]:
+        """Return the early repairs, beginning after the first call that has failed."""
         first = self._places_before_failure
         ends = dict.fromkeys((*self._repair_places[first:], *self._repair_places[:first]))
-        repairs = [Injection(place, Interruption.REPAIR) for place in ends]
-        return [each for each in (*found, repairs) if each]
+        return [Injection(place, Interruption.REPAIR) for place in ends]
+
+    def groups(self, rule: str) -> list[InjectionGroup]:
+        """Return all other injections, waits first. A second injection is only sampled."""
+        groups: list[InjectionGroup] = []
+        for line, places in group_pairs(self._candidates(rule)).items():
+            keys = key_injections(places, self._log.records, self._roles)
+            groups += grouped(line, places, [] if self._log.injected else list(keys))
+        return sorted(groups, key=lambda each: each.place.when is not When.DURING)
+
+    def _candidates(self, rule: str) -> Iterator[tuple[LineEvent, Candidates]]:
+        """Places share equal events and equal tuples of them, since a pool has many of both."""
+        shared: dict[Any, Any] = {}
+        for place, moment in self._found.items():
+            stack = self._log.records[moment.call].stack
+            lines = tuple(f"{Path(each.file).name}:{each.number}" for each in stack)
+            for kind, found in group_by(self._events_at(place), _name_of).items():
+                events = tuple(shared.setdefault(each, each) for each in found)
+                line = LineEvent(rule, lines, place.call.partition("(")[0], kind)
+                yield line, Candidates(place, moment.call, shared.setdefault(events, events))
+
+    def _roles(self, found: Candidates) -> dict[Event, set[Hashable]]:
+        """Return the roles of each event. Raft and etcd have so few targets that each is one."""
+        if not self._is_cluster or isinstance(found.events[0], Interruption):
+            return {each: {each} for each in found.events}
+        plane = control_plane_of(self._found[found.place].state)
+        roles = TargetRoles(control_plane_of(self._start), plane, self._log.records, found.call)
+        return {each: set(roles.of(each)) for each in sorted(found.events, key=roles.rank)}
+
+    def _events_at(self, place: Place) -> list[Event]:
+        moment = self._found[place]
+        actions = self._actions_at(place, moment.state) if moment.takes_actions else []
+        events: list[Event] = [*moment.interruptions, *actions]
+        return sorted(events, key=lambda each: each is Interruption.LOST_REQUEST)
+
+    def note_request(self, place: Place) -> None:
+        """Record that the request of the call after this place can be lost."""
+        self._found[place].interruptions.append(Interruption.LOST_REQUEST)
 
     def note_failed_call(self) -> None:
         """Record that the present call has failed. A repair now lets the next one succeed."""
@@ -84,27 +141,25 @@ class PlaceList:
             return
         if place.when is When.BEFORE:
             self._state_before_call = state
-        events = self.found.setdefault(place, [])
+        events = self._add(place, state).interruptions
         if may_kill and self._is_new_kill():
             events.append(Interruption.KILL)
         if may_lose_reply:
             events.append(Interruption.LOST_REPLY)
-        if place.when is not When.AFTER:  # the place before the next call is the same
-            events += self._actions_at(place, state)
-            self._note_repair(place)
 
     def note_end_of_call(self, seconds: int) -> None:
         """Add the last second of a call that has waited that long."""
         if self._last_wait is not None and seconds:
             place, state = self._last_wait
-            place = evolve(place, second=seconds - 1)
-            self.found.setdefault(place, [*self._actions_at(place, state)])
-            self._note_repair(place)
+            self._add(evolve(place, second=seconds - 1), state)
         self._last_wait = None
 
-    def _note_repair(self, place: Place) -> None:
-        if self._repairs():
+    def _add(self, place: Place, state: Any) -> _Moment:
+        takes_actions = place.when is not When.AFTER  # the place before the next call is the same
+        if takes_actions and early_repairs(self._execution, self._options, self._log.injected):
             self._repair_places.append(place)
+        moment = _Moment(state, len(self._log.records) - 1, takes_actions)
+        return self._found.setdefault(place, moment)
 
     def _is_new_in_wait(self, place: Place, state: Any) -> bool:
         last_wait = self._last_wait
@@ -112,8 +167,8 @@ class PlaceList:
         if last_wait is not None:
             return self._has_changed(last_wait[1], state)
         before = evolve(place, when=When.BEFORE, second=0)
-        if state is self._state_before_call and before in self.found:  # it only waits
-            self.found[before] = [e for e in self.found[before] if isinstance(e, Interruption)]
+        if state is self._state_before_call and before in self._found:  # it only waits
+            self._found[before].takes_actions = False
             self._repair_places = [each for each in self._repair_places if each != before]
         return True
 
@@ -146,3 +201,7 @@ class PlaceList:
         faults = possible_disturbances(self._rows, state)
         select = self._execution.setup.select
         return faults if select is None else select(faults)
+
+
+def _name_of(event: Event) -> str:
+    return event.value if isinstance(event, Interruption) else event.kind()

@@ -42,6 +42,7 @@ from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.support.call_sites import (
     CallSite,
     call_site,
+    call_stack,
     describe_error,
     describe_injection,
 )
@@ -129,7 +130,7 @@ class RuleRun:
         self.log.seconds = execution.clock - self._began
         if is_procedure and not self.log.injected:
             self._note_effect()
-        self.log.places = [] if self._list is None else self._list.injections()
+        self.log.places = self._list
         return result
 
     def _note_effect(self) -> None:
@@ -259,6 +260,7 @@ class RuleRun:
         self._check_progress(targets, site)
         try:
             with self._in_call(name, site) as call:
+                self.log.records[-1].stack = call_stack(caller, self._code)
                 place = call.place(When.BEFORE)
                 while (fault := self._visit(place)) is not None:
                     self._execution.advance_within_call(fault)
@@ -310,7 +312,7 @@ class RuleRun:
             self._record(lost)
             return True
         if self._list is not None:
-            self._list.found[lost.place].append(lost.event)
+            self._list.note_request(lost.place)
         return False
 
     def note_result(self, result: object, *, has_reply: bool) -> bool:
@@ -432,7 +434,7 @@ class RuleRun:
     def _begin_listing(self) -> None:
         """Places before the last injection belong to a run with fewer injections."""
         if self._execution.lists_places and not self._pending:
-            self._list = PlaceList(self._execution, self._options, self._early_repairs)
+            self._list = PlaceList(self._execution, self._options, self.log)
 
     # Failures.
 

@@ -21,6 +21,7 @@ from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.rule_places import PlaceList
 from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
@@ -100,6 +101,12 @@ def rerun_script(
 
 def list_injections(machine: ModelMachine[Any], script: MachineScript) -> list[list[Injection]]:
     """Return, place by place, what could be added inside the call with which a script ends."""
+    places = list_places(machine, script)
+    return places.injections() if places else []
+
+
+def list_places(machine: ModelMachine[Any], script: MachineScript) -> PlaceList | None:
+    """Return the places of the call with which a script ends, if it returns."""
     executions: list[Execution[Any]] = []
 
     def watch(instance: ModelMachine[Any]) -> None:
@@ -108,7 +115,7 @@ def list_injections(machine: ModelMachine[Any], script: MachineScript) -> list[l
 
     rerun_script(machine, evolve(script, ends=False), on_start=watch)
     spans = (each for each in executions[0].spans if each.entry is script.entries[-1])
-    return next((each.log.places for each in spans if each.log is not None), [])
+    return next((each.log.places for each in spans if each.log is not None), None)
 
 
 def run_script_on_new_machine(

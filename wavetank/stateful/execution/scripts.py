@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, S
 from copy import deepcopy
 from dataclasses import is_dataclass
 from types import TracebackType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from unittest import SkipTest
 
 from attrs import Factory, define, evolve, field, frozen
@@ -31,6 +31,9 @@ from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.options.own_invariants import is_failed_assertion, is_invalid_invariant
 from wavetank.stateful.support.call_sites import CallSite
 from wavetank.stateful.support.strategy_values import sampled_from_values
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.rule_places import PlaceList
 
 
 class DrawnValues(list[Any]):
@@ -179,8 +182,7 @@ class RuleLog:
     - ``failed_call``: the last call of a procedure that returned an error, as a sentence.
     - ``last_change``: the last call of a procedure that changed the cluster, and its site.
     - ``faults_left``: the faults that were in place when a procedure failed, as sentences.
-    - ``places``: for each place after the last injection, the further ones that are possible there.
-      They are listed only on request (``Execution.lists_places``).
+    - ``places``: those after the last injection, listed on request (``Execution.lists_places``).
     - ``records``: its calls and its real sleeps. Those of a procedure have their results.
     - ``seconds``: how long it took, or None if it has not returned.
     - ``warnings``: what its code does that a simulation cannot follow, by topic.
@@ -191,7 +193,7 @@ class RuleLog:
     failed_call: str = ""
     last_change: tuple[str, CallSite] | None = None
     faults_left: tuple[str, ...] = ()
-    places: list[list[Injection]] = field(factory=list)
+    places: PlaceList | None = None
     records: list[CallRecord] = field(factory=list)
     seconds: int | None = None
     warnings: dict[str, str] = field(factory=dict)

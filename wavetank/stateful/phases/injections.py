@@ -13,11 +13,10 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
-from wavetank.core.support.round_robin import interleave
 from wavetank.core.traces.places import Injection, Interruption
 from wavetank.model.interface import Action
-from wavetank.search.timelines.inside_rules import FAULT, kind_of
-from wavetank.stateful.execution.script_replay import list_injections, rerun_script
+from wavetank.search.timelines.inside_rules import FAULT, InjectionGroup, kind_of
+from wavetank.stateful.execution.script_replay import list_injections, list_places, rerun_script
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.options.definitions import MachineKind
@@ -109,11 +108,17 @@ def _inject_from_start(
     initializers = execution.definitions.initializers
     first = (each for each in script.entries if getattr(each, "rule", "") in initializers)
     script = evolve(script, entries=(*first, call))
-    injections = list(interleave(map(iter, list_injections(machine, script))))
-    for each in injections[:MAX_FROM_START]:
+    places = list_places(machine, script)
+    groups = places.groups(call.rule) if places else []
+    inside.counts.expect(groups)
+    injections = [(group, number) for group in groups for number in range(len(group.events))]
+    injections.sort(key=lambda each: InjectionGroup.priority(*each))
+    for group, number in injections[:MAX_FROM_START]:
+        each = group.injection(number)
         if (failure := _play(machine, script, each)) is not None:
             return failure
         inside.first.played += 1
+        inside.counts.cover(group)
         inside.counts.add(call.rule, each)
         inside.kinds.add((call.rule, kind_of(each)))
     inside.first.left += len(injections[MAX_FROM_START:])

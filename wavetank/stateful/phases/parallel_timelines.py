@@ -122,4 +122,4 @@ class SharedSearch:
         where = self._obstacle and f"; one process, because {self._obstacle}"
         if self._workers is not None:
             where = f"; {self._workers.describe()}"
-        return f"{title_of(self._search)}: {self._search.coverage().describe_progress()}{where}"
+        return title_of(self._search, self._search.describe_stage()) + where

@@ -140,19 +140,17 @@ class MachineTimelineTarget(TimelineTarget):
         self._execution.lists_places = True
         self._execution.on_last_injection = on_last_injection
 
-    def places_of_last_call(self) -> CallPlaces | None:
+    def places_of_last_call(self, *, only_repairs: bool = False) -> CallPlaces | None:
         assert self._last_call is not None
         choice, position = self._last_call
         # It has no span if an argument had no value. The steps of invariants add further ones.
         log = next((each.log for each in self._execution.spans[position:]), None)
-        if log is None:
+        if log is None or log.places is None:
             return None
-        choices = [
-            [RuleChoice(choice.rule, choice.picks, (*choice.inside, each)) for each in place]
-            for place in log.places
-        ]
+        groups = [] if only_repairs else log.places.groups(choice.rule)
+        repairs = log.places.repairs()
         is_procedure = self._definitions.rule_options[choice.rule].is_procedure
-        return CallPlaces(tuple(log.calls), choices, is_procedure, bool(log.failed_call))
+        return CallPlaces(tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call))
 
     def select(self, actions: list[Action]) -> list[Action]:
         select = self._execution.setup.select

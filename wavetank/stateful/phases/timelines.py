@@ -134,6 +134,7 @@ class MachineClient:
             inside_steps=inside_steps,
             repair_steps=repair_share * inside_steps,
             reads_only_etcd=_reads_only_etcd(cls, execution.setup),
+            has_procedure=execution.definitions.has_procedure,
         )
 
     @property

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import linecache
 from pathlib import Path
-from traceback import walk_tb
+from traceback import walk_stack, walk_tb
 from types import CodeType, FrameType
 from typing import NamedTuple, TypeAlias
 
@@ -32,11 +32,18 @@ CallSite: TypeAlias = tuple[SourceLine, ...]
 
 def call_site(caller: FrameType, rule: CodeType | None) -> CallSite:
     """Return the site of the call that a frame is making for the rule with this code."""
-    frame: FrameType | None = caller
-    while frame is not None and frame.f_code is not rule:
-        frame = frame.f_back
-    frames = (caller,) if frame is None else (frame, caller)
-    return tuple(dict.fromkeys(SourceLine(e.f_code.co_filename, e.f_lineno) for e in frames))
+    stack = call_stack(caller, rule)
+    return tuple(dict.fromkeys((stack[0], stack[-1])))
+
+
+def call_stack(caller: FrameType, rule: CodeType | None) -> tuple[SourceLine, ...]:
+    """Like :func:`call_site`, with the lines of all helpers in between."""
+    lines = []
+    for frame, number in walk_stack(caller):
+        lines.append(SourceLine(frame.f_code.co_filename, number))
+        if frame.f_code is rule:
+            return tuple(reversed(dict.fromkeys(lines)))
+    return (lines[0],)
 
 
 def is_wait(call: str) -> bool:
