@@ -7,7 +7,7 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.support.clock import compute_forever, sleep_forever
-from wavetank.core.runs.run import Run, clear_initial_state_cache, state_digests
+from wavetank.core.runs.run import Run, clear_initial_state_cache, sampled_digests, state_digests
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (
     NO_STEP_HANGS,
@@ -16,6 +16,8 @@ from wavetank.core.runs.step_failures import (
     hang_watchdog,
     small_steps_checked,
 )
+from wavetank.core.traces.drift import DriftDetector
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.interface import Action, Component, Model, Observation, Rule, Schedule, Steps
@@ -341,3 +343,16 @@ def test_small_steps_are_counted_in_schedules() -> None:
     run, before = Run(MODEL, Settings(), Checker.of(MODEL, ())), small_steps_checked()
     run.follow([AddTwice(), Add()])
     assert small_steps_checked() - before == 3
+
+
+def test_long_run_has_a_sample_of_digests_that_still_reveals_drift() -> None:
+    model = evolve(MODEL, rules=(Rule(Add, lambda state, _: Moved(Counter(state.value + 1))),))
+    actions = (Add(),) * 401
+    assert all(sampled_digests(model, Settings(), actions[:300]))
+    digests = sampled_digests(model, Settings(), actions)
+    trace = Trace(
+        model="", config=None, actions=actions, invariant="", evidence=(), digests=digests
+    )
+    differs = DriftDetector(trace).differs
+    assert not any(differs(step, Counter(step)) for step in range(402))
+    assert [step for step in range(402) if differs(step, Counter(-1))] == [*range(0, 401, 20), 401]

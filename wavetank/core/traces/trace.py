@@ -23,6 +23,7 @@ TRACE_VERSION = 12
 Format 11 lacks the pytest test that ran a machine (``saved_by``, ``needs_test``),
 ``KubeConfig.extra_informers``, and the system objects among its ``assumed_objects``.
 It also lacks lost requests, early repairs, reboots of workers, and durations of one pod or host.
+It has the digests of all states, or of none.
 Format 10 also lacks the routes of clients, the back-off of control-plane processes, the jitter of
 standbys, the age of etcd's peer connections, and the topology labels of pods.
 Its generated nodes are all in the zone that one workload requires.
@@ -131,7 +132,7 @@ class Trace:
       ``not_reached`` (the bound was hit without a repetition); or ``held``, for a recorded session
       without a violation.
     - ``digests``: the digests of the initial state and of the state after each action; may be
-      empty.
+      empty. A long trace may have "" for most states.
     - ``driver``, ``seed``: how the trace was found.
     - ``made_by``: the versions of wavetank and Python, and the extensions that the trace needs.
     - ``manifests``: the paths of the manifests that the configuration came from, if any.

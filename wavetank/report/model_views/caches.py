@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
 
 from attrs import frozen
@@ -15,6 +15,7 @@ from wavetank.model.apiserver.watch_cache import (
 )
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
+from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.objects import describe_changes
@@ -59,7 +60,14 @@ def _lister_of(store: Store) -> Callable[[str], Mapping[str, CachedObject]]:
 
 def watched_streams(plane: ControlPlane, process: ProcessName) -> list[str]:
     """Return the streams for which a process has an informer."""
-    return [stream for stream, watching in plane.informers.items() if process in watching]
+    return list(_streams_by_process(plane.informers).get(process, ()))
+
+
+@memoize_last_call
+def _streams_by_process(
+    informers: Mapping[str, Iterable[ProcessName]],
+) -> Mapping[ProcessName, Iterable[str]]:
+    return group_pairs((name, stream) for stream, names in informers.items() for name in names)
 
 
 def stale_informer_objects(plane: ControlPlane, process: ProcessName) -> Iterator[StaleObject]:

@@ -28,9 +28,11 @@ from wavetank.model.cluster.process_actions import (
 )
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.fault_impact import stops
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action, Observation
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import ProcessName
+from wavetank.report.model_views.caches import watched_streams
 from wavetank.report.model_views.hosts import control_plane_cards
 from wavetank.report.model_views.kube_events import kube_events, sends_request
 from wavetank.report.model_views.kube_lanes import (
@@ -126,13 +128,17 @@ def _watch_arrow(
     return Arrow(_connected_server_lane(plane, name), lane.identity, message, label, fate)
 
 
+_fact_of = memoize_recent_calls(4096)(object_fact)
+"""Each step lists all objects, and changes few."""
+
+
 def _object_facts(plane: ControlPlane) -> Iterator[Fact]:
     yield Fact("clock", f"{plane.clock} s, revision {plane.store.revision}", minor=True)
     if plane.cut:
         yield Fact.listing("partitioned nodes", plane.cut, minor=True)
     for kv in plane.store.keys.values():
         if not isinstance(kv.value, Lease):
-            yield object_fact(kv.value)
+            yield _fact_of(kv.value)
 
 
 def _process_card(plane: ControlPlane, process: Process) -> Card:
@@ -159,10 +165,7 @@ def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
         yield Fact("awaiting response", "; ".join(awaiting), minor=True)
     if process.skew:
         yield Fact("clock", f"{process.skew} s ahead")
-    for stream, watching in plane.informers.items():
-        informer = watching.get(process.name)
-        if informer is None:
-            continue
+    for stream in watched_streams(plane, process.name):
         lag = plane.behind(process.name, stream)
         if not plane.is_watching(process.name, stream) and process.up:
             yield Fact(f"{stream} informer", "watch closed")
