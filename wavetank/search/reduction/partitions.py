@@ -1,4 +1,4 @@
-"""Splits a large cluster into partitions: each workload with its Services and budgets.
+"""Splits a large cluster into partitions: each workload with its Services, budgets and volumes.
 
 Starting a thousand pods takes too long, and most are unrelated. Partitions that are equal in
 everything that affects a rollout or drain are simulated once. A partition cannot show whether the
@@ -8,23 +8,35 @@ whole cluster has enough capacity.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
+from functools import partial
+from itertools import islice
+from string import digits
 from typing import Any
 
 from attrs import evolve, frozen
 
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import single_node_claims, stateful_set_claim_prefixes
 from wavetank.manifests.inventory.cascades import has_load_or_need
+from wavetank.manifests.inventory.placeholders import template_class_names
 from wavetank.manifests.inventory.workloads import (
+    POD_SOURCE_KINDS,
     Workload,
+    all_pod_sources,
     daemon_sets_of,
     kind_and_key_of,
+    representative_pods,
     selected_workloads,
     top_level_workloads,
     with_capped_replicas,
 )
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
+from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.api.volume_binding import claim_ref_of, volume_affinity_matches
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.node_copies import zone_of
 from wavetank.model.grouping import group_by, group_pairs
 from wavetank.search.reduction.object_dependencies import dependency_graph_of
 from wavetank.search.reduction.small_cluster import build_small_cluster_config, estimate_pod_count
@@ -51,39 +63,74 @@ def is_large_cluster(config: KubeConfig) -> bool:
 
 def partition_cluster(manifests: Manifests, config: KubeConfig) -> tuple[ClusterPartition, ...]:
     """Return one partition for each class of equal workloads, the most common first."""
-    groups = group_by(_connected_workloads(manifests), lambda each: _partition_signature(*each))
+    groups = group_by(
+        _connected_workloads(manifests), lambda each: _partition_signature(manifests, *each)
+    )
     partitions = []
     for group in sorted(groups.values(), key=len, reverse=True):
         titles = tuple(members[0].title for members, _ in group[1:])
-        partitions.append(ClusterPartition(_partition_config(config, *group[0]), titles))
+        members, linked = group[0]
+        objects = [*(each.as_scaled for each in members), *linked]
+        partitions.append(ClusterPartition(_partition_config(config, objects), titles))
     return tuple(partitions)
 
 
 def partition_around(manifests: Manifests, config: KubeConfig, service: str) -> KubeConfig:
     """Return the partition that has a Service, by kind and key. It can roll out every image.
 
-    It keeps its quotas. One with a load or a probe's need also keeps its replicas, its
-    autoscalers and what it needs.
+    It keeps its quotas, and the workloads that it needs. One with a load or a probe's need also
+    keeps its replicas and its autoscalers.
     """
     needed = dependency_graph_of(manifests).around([service], with_competitors=False)
-    objects = tuple(each for each in config.objects if kind_and_key_of(each) in needed)
+    unrelated = set(map(kind_and_key_of, manifests.objects)) - needed
+    objects = tuple(each for each in config.objects if kind_and_key_of(each) not in unrelated)
     if any(map(has_load_or_need, objects)):
         return evolve(config, objects=objects)
-    groups = _connected_workloads(manifests)
-    members, linked = next(each for each in groups if service in map(kind_and_key_of, each[1]))
-    quotas = (each for each in objects if each.kind == "ResourceQuota")
-    small = _partition_config(config, members, [*quotas, *linked])
+    kinds = (*POD_SOURCE_KINDS, "Service", "PodDisruptionBudget", "ResourceQuota")
+    small = _partition_config(config, [each for each in objects if each.kind in kinds])
     return evolve(small, images=config.images, bad_images=config.bad_images)
 
 
-def _partition_config(config: KubeConfig, members: list[Workload], linked: list[Any]) -> KubeConfig:
+def _partition_config(config: KubeConfig, objects: list[Any]) -> KubeConfig:
     # An integer minAvailable would change its meaning if the replicas were reduced.
-    needs_replicas = any(isinstance(getattr(o.spec, "min_available", None), int) for o in linked)
+    needs_replicas = any(isinstance(getattr(o.spec, "min_available", None), int) for o in objects)
     most = LARGE_CLUSTER_SIZE if needs_replicas else MAX_PARTITION_REPLICAS
-    owners = [with_capped_replicas(each.as_scaled, most) for each in members]
+    part = Manifests(tuple(with_capped_replicas(each, most) for each in objects))
+    members = all_pod_sources(part)
+    storage = _storage_of(config, part)
     # One node for each replica, and two spare ones.
     node_count = min(max(each.replicas for each in members), MAX_PARTITION_REPLICAS) + 2
-    return build_small_cluster_config(config, (*owners, *linked), node_count)
+    if storage or any(e.spec.affinity or e.spec.topology_spread_constraints for e in members):
+        # A pod that cannot leave its zone needs a second node there.
+        node_count = max(node_count, 2 * len(set(map(zone_of, config.nodes))))
+    small = build_small_cluster_config(config, (*storage, *part.objects), node_count)
+    nodes = list(small.nodes)
+    for volume in (each for each in storage if each.kind == "PersistentVolume"):
+        reaches = partial(volume_affinity_matches, volume)
+        if not any(map(reaches, nodes)):
+            nodes += islice(filter(reaches, config.nodes), 2)
+    return evolve(small, nodes=tuple(nodes))
+
+
+def _storage_of(config: KubeConfig, part: Manifests) -> list[Any]:
+    """Return the claims of these workloads, and the volumes and classes that they can get."""
+    keys = {key for pod in representative_pods(part.objects) for key in pod_claim_keys(pod)}
+    prefixes = stateful_set_claim_prefixes(part)
+
+    def is_own(key: str) -> bool:
+        return key in keys or key.rstrip(digits) in prefixes
+
+    def is_needed(obj: Any) -> bool:
+        if obj.kind == "PersistentVolume":
+            claim, _ = claim_ref_of(obj)
+            return not claim or is_own(claim)
+        if obj.kind == "PersistentVolumeClaim":
+            return is_own(key_of(obj))
+        return obj.kind in ("StorageClass", "CSIDriver")
+
+    if not (keys or prefixes):
+        return []
+    return list(filter(is_needed, (*config.assumed_objects, *config.objects)))
 
 
 def _connected_workloads(manifests: Manifests) -> Iterator[tuple[list[Workload], list[Any]]]:
@@ -108,12 +155,15 @@ def _connected_workloads(manifests: Manifests) -> Iterator[tuple[list[Workload],
             yield members, list(objects.values())
 
 
-def _partition_signature(members: list[Workload], linked: list[Any]) -> Hashable:
-    return tuple(map(_workload_signature, members)), tuple(map(_object_signature, linked))
+def _partition_signature(
+    manifests: Manifests, members: list[Workload], linked: list[Any]
+) -> Hashable:
+    claims = tuple(claim.spec for each in members for claim in single_node_claims(manifests, each))
+    return tuple(map(_workload_signature, members)), tuple(map(_object_signature, linked)), claims
 
 
 def _workload_signature(workload: Workload) -> Hashable:
-    """Return the workload's kind, replicas, update strategy and node constraints."""
+    """Return the workload's kind, replicas, update strategy, node constraints and classes."""
     spec, pod = workload.template_of.spec, workload.spec
     rollout_fields = ("strategy", "update_strategy", "pod_management_policy", "paused")
     spread = tuple(each.topology_key for each in pod.topology_spread_constraints)
@@ -123,6 +173,7 @@ def _workload_signature(workload: Workload) -> Hashable:
         workload.replicas,
         *(getattr(spec, name, None) for name in rollout_fields),
         placement,
+        *(template_class_names(workload.template_of) if workload.kind == "StatefulSet" else ()),
     )
 
 
