@@ -3,6 +3,7 @@
 A chart gets the values that it requires, and whatever else is local and unreadable is excluded.
 Remote input is skipped if a server remains to be checked, and otherwise downloaded. The input is
 read again with these options, since an exclusion can leave nothing, or reveal another failure.
+No exclusion may remove a workload that was checked.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 
 import yaml
@@ -26,12 +28,18 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.inventory.prepared_input import prepare_without_templates
-from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests.inventory.workloads import (
+    POD_SOURCE_KINDS,
+    all_pod_sources,
+    kind_and_key_of,
+)
+from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import ReadOptions, Renderer
 from wavetank.manifests.repository.contents import VALUES_FIX_HINT
 from wavetank.manifests.repository.discovery import read_repository
 from wavetank.manifests.repository.helm import ci_values_files
 from wavetank.manifests.repository.required_values import find_placeholders
+from wavetank.manifests.repository.workspace import is_within
 from wavetank.manifests.secret_values import may_be_credential
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
@@ -59,13 +67,13 @@ def with_next_command(
             typed = getattr(arguments, "command_line", ("check", *checked.paths))
             command = _format_command(typed, given, search.options, manifests)
             checked = evolve(checked, next_command=command)
-    if _has_servers([manifests]):
-        return checked
-    unread = (evolve(e, fix=_SKIP_REMOTE_ADVICE.sub("", e.fix)) for e in manifests.unread)
+    unread = list(map(search.with_safe_fix, manifests.unread))
+    if not _has_servers([manifests]):
+        unread = [evolve(e, fix=_SKIP_REMOTE_ADVICE.sub("", e.fix)) for e in unread]
     return evolve(checked, manifests=evolve(manifests, unread=tuple(unread)))
 
 
-@define
+@define(slots=False)
 class _OptionSearch:
     """Adds to the ``options`` until nothing is skipped. ``found`` is what they have last read."""
 
@@ -85,19 +93,55 @@ class _OptionSearch:
         self.options = evolve(self.options, skip_remote=is_offered and _has_servers(self.found))
         for finding in self.checked.causes:
             if skipped and finding.undecided and finding.about:
+                if self._removes_workload(finding.about):
+                    return False
                 self._exclude(finding.about)
         for _ in range(MAX_READINGS):
             for each in self._unsettled():
-                if not self._supply_values(each):
-                    self._exclude(*self._patterns_for(each))
+                if self._supply_values(each):
+                    continue
+                if not (patterns := self._safe_patterns_for(each)):
+                    return False
+                self._exclude(*patterns)
             if not self.can_read_again:
                 return self._settle_remote_input()
             self.renderer.options = self.options  # its cache spares most of the rendering
             repository = read_repository(self.checked.paths, self.renderer)
             self.found = list(map(prepare_without_templates, repository.environments))
             if not self._unsettled():
-                return self._settle_remote_input()
+                # An excluded application of applications takes other releases with it.
+                kept = {title for title, _ in _workloads_in(self.found)}
+                is_whole = all(title in kept for title, _ in self._workloads)
+                return is_whole and self._settle_remote_input()
         return False
+
+    def with_safe_fix(self, unread: UnreadInput) -> UnreadInput:
+        """Return it without the advice to exclude it, if a workload would go with it."""
+        fix = unread.fix.removesuffix(", or --exclude it")
+        if fix == unread.fix or self._safe_patterns_for(unread):
+            return unread
+        return evolve(unread, fix=fix)
+
+    @cached_property
+    def _workloads(self) -> list[tuple[str, SourceLocation]]:
+        return _workloads_in([e.manifests for e in (self.checked, *self.checked.parts.values())])
+
+    def _removes_workload(self, pattern: str) -> bool:
+        path = os.path.realpath(pattern.removesuffix("/**"))
+        for title, place in self._workloads:
+            files = [os.path.realpath(place.file)]
+            if rendering := place.rendering:
+                files += (*rendering.kustomizations, f"{rendering.folder}/Chart.yaml")
+            if pattern in (title, place.release) or any(is_within(each, path) for each in files):
+                return True
+        return False
+
+    def _safe_patterns_for(self, unread: UnreadInput) -> list[str]:
+        if unread.part:
+            return [unread.part]
+        if any(unread.title == place.release for _, place in self._workloads):
+            return []  # the file that defines it stands for the whole release too
+        return [each for each in self._patterns_for(unread) if not self._removes_workload(each)]
 
     def _unread(self) -> list[UnreadInput]:
         return [each for manifests in self.found for each in manifests.unread]
@@ -105,7 +149,7 @@ class _OptionSearch:
     def _unsettled(self) -> list[UnreadInput]:
         """Return the skipped parts that neither ``--download`` nor ``--skip-remote`` settles."""
         parts = {
-            each.identity: each
+            (each.identity, each.part): each
             for each in self._unread()
             if each.obstacle is not UnreadReason.EXCLUDED and not each.is_remote
             if not (self.options.skip_remote and _SKIP_REMOTE in each.fix)
@@ -168,6 +212,12 @@ class _OptionSearch:
         untried = [each for each in patterns if each not in self.renderer.options.exclude]
         exclude = dict.fromkeys((*self.options.exclude, *untried[:1]))
         self.options = evolve(self.options, exclude=tuple(exclude))
+
+
+def _workloads_in(environments: Sequence[Manifests]) -> list[tuple[str, SourceLocation]]:
+    """Return the kind and key of each workload, with its place."""
+    pairs = (pair for e in environments for pair in zip(e.objects, e.places, strict=False))
+    return [(kind_and_key_of(obj), place) for obj, place in pairs if obj.kind in POD_SOURCE_KINDS]
 
 
 def _anchored(path: str, checked_files: Sequence[str]) -> str:

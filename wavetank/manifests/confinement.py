@@ -7,6 +7,7 @@ the work tree: in CI it holds a token. Files outside any repository may refer to
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 from collections.abc import Iterable
 from pathlib import Path
@@ -81,6 +82,15 @@ def git_variables() -> dict[str, str]:
     """Return the environment without what Git sets for a hook, which would override ``-C``."""
     hook_variables = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
     return {name: value for name, value in os.environ.items() if name not in hook_variables}
+
+
+def is_ignored(path: str) -> bool:
+    """Return whether Git ignores a real path, which need not exist. It ignores no tracked file."""
+    root = git_root(path)
+    if not root or "\0" in path or not shutil.which("git"):
+        return False
+    command = ("git", "-C", root, "check-ignore", "-q", "--", path)
+    return subprocess.call(command, env=git_variables(), stderr=subprocess.DEVNULL) == 0
 
 
 def _links_in(path: str) -> list[str]:

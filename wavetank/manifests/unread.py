@@ -48,6 +48,7 @@ class UnreadInput:
     - ``kinds``: the only kinds that it is expected to hold, if that is known.
     - ``is_template``: it is another tool's template, and no Flux or Argo CD object deploys it.
     - ``document``: the object as it is written or, if it does not parse, its kind and names.
+    - ``part``: the file of a release that can be excluded alone, if that is what was not read.
     """
 
     title: str
@@ -63,6 +64,7 @@ class UnreadInput:
     kinds: tuple[str, ...] = field(default=(), kw_only=True)
     is_template: bool = field(default=False, kw_only=True)
     document: Document | None = field(default=None, kw_only=True, eq=False, repr=False)
+    part: str = field(default="", kw_only=True, repr=False)
 
     @classmethod
     def of_path(cls, noun: str, path: str, reason: str, fix: str = "", **more: Any) -> UnreadInput:

@@ -18,7 +18,8 @@ import yaml
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
-from wavetank.manifests.documents import Document, split_documents
+from wavetank.manifests.confinement import is_ignored
+from wavetank.manifests.documents import Document, digest_of, split_documents
 from wavetank.manifests.lenient_parsing import split_yaml_documents
 from wavetank.manifests.located_yaml import SourceLocation, parse_documents
 from wavetank.manifests.repository.build_settings import (
@@ -53,6 +54,9 @@ _REMOTE_RESOURCE_URL = re.compile(
 _ABSENT_OBJECT_ERROR = re.compile(
     r"(?:no (?:resource )?match|nothing selected|var '|\S+ does not match a config).*"
 )
+_EXTERNAL_KEY = "wavetank.external"
+"""The key that marks a generated Secret whose files Git ignores, whatever name it ends up with."""
+_ABSENT_DATA_ERROR = re.compile(r"data\W.*(is missing for replacement|not found in corresponding)")
 _RESOURCE_FIELDS = ("resources", "bases", "components")
 _PLUGIN_FIELDS = ("generators", "transformers", "validators")
 _ARBITRARY_EDIT_FIELDS = re.compile(
@@ -80,7 +84,7 @@ class KustomizeBuild:
     ``edits`` are the fields that Flux or Argo CD add to it. With them, the file need not exist.
     ``links`` are the paths that a kustomization lists, and that go through a symbolic link.
     ``output`` is what kustomize printed, once it has run. ``kustomizations`` are as in
-    ``Rendering``.
+    ``Rendering``. With ``needs_secrets``, a missing file of a Secret is never taken as external.
     """
 
     def __init__(
@@ -90,7 +94,10 @@ class KustomizeBuild:
         edits: Mapping[str, Any] | None = None,
         *,
         is_argo_cd_plugin: bool = False,
+        needs_secrets: bool = False,
     ) -> None:
+        self._edits = edits
+        self._needs_secrets = needs_secrets
         self.draft, self.space, self._is_argo_cd_plugin = draft, draft.space, is_argo_cd_plugin
         self.options = self.space.renderer.options
         self.folder = self.space.tree.resolve(folder)
@@ -150,7 +157,7 @@ class KustomizeBuild:
                 )
                 data[key] = list(filter(None, kept))
             elif isinstance(entries, list) and name == "secretgenerator":
-                data[key] = [each for each in entries if self._has_secret_files(folder, each)]
+                data[key] = list(filter(None, (self._secret_generator(folder, e) for e in entries)))
             elif entries and name == "helmchartinflationgenerator":
                 fix = "replace it with helmCharts"  # it can name a program and its arguments
                 self.left_out.append(
@@ -290,6 +297,11 @@ class KustomizeBuild:
                 self._record_if_link(folder, path)
                 self._copy_kustomization(real, {}, is_plugin)
                 return "./" + os.path.relpath(real, folder)
+            if not is_plugin and "secret" in entry.lower() and self._is_uncommitted(path):
+                name = self.space.shown(path)
+                reason = "Git ignores it, so its Secrets are assumed to exist"
+                self.draft.assume_external(f"file {name}", reason, name, kinds=("Secret",))
+                return ""
             self._copy_file(folder, entry)
             if self._skip_if_encrypted(path):
                 return ""
@@ -323,23 +335,38 @@ class KustomizeBuild:
         name = self.space.shown(path)
         if locked := detect_encrypted_or_lfs(name, self.files[path]):
             obstacle = UnreadReason.EXCLUDED if self.space.excludes(path) else locked.obstacle
-            self.left_out.append(NotRendered(f"{name}: {locked.reason}", locked.fix, obstacle))
+            self.left_out.append(
+                NotRendered(f"{name}: {locked.reason}", locked.fix, obstacle, name)
+            )
         return bool(locked)
 
-    def _has_secret_files(self, folder: str, generator: Any) -> bool:
-        """The files of a generated Secret are often not committed. The rest can still be built."""
-        for each in _file_references(generator):
-            if not (
-                _REMOTE_RESOURCE_URL.match(each) or self.space.tree.is_file(f"{folder}/{each}")
-            ):
-                path = self.space.shown(f"{folder}/{each}")
-                obstacle = (
-                    UnreadReason.EXCLUDED if self.space.excludes(path) else UnreadReason.FAILED
-                )
-                fix = "create the file with placeholder values, or --exclude it"
-                self.left_out.append(NotRendered(f"{path} does not exist", fix, obstacle))
-                return False
-        return True
+    def _is_uncommitted(self, path: str) -> bool:
+        return not self.space.tree.is_file(path) and is_ignored(self.space.tree.resolve(path))
+
+    def _secret_generator(self, folder: str, generator: Any) -> Any:
+        """Return the entry to build, or None. The files of a Secret are often not committed."""
+        local = (e for e in _file_references(generator) if not _REMOTE_RESOURCE_URL.match(e))
+        paths = (self.space.shown(f"{folder}/{each}") for each in local)
+        missing = [each for each in paths if not self.space.tree.is_file(each)]
+        if not missing:
+            return generator
+        if not self._needs_secrets and all(map(self._is_uncommitted, missing)):
+            kept = {k: v for k, v in generator.items() if not _FILE_FIELDS.fullmatch(k)}
+            return kept | {"literals": [f"{_EXTERNAL_KEY}={digest_of(generator)}"]}
+        path = missing[0]
+        obstacle = UnreadReason.EXCLUDED if self.space.excludes(path) else UnreadReason.FAILED
+        fix = "create the file with placeholder values, or --exclude it"
+        self.left_out.append(NotRendered(f"{path} does not exist", fix, obstacle, path))
+        return None
+
+    def _without_external_secrets(self, documents: list[Document]) -> Iterator[Document]:
+        for each in documents:
+            if each.kind == "Secret" and _EXTERNAL_KEY in each.text:
+                title = each.in_namespace(self.draft.namespace).title
+                reason = "Git ignores its files, so it is assumed to exist"
+                self.draft.assume_external(title, reason, each.text, is_invalid=True)
+            else:
+                yield each
 
     def _copy_files(self, folder: str, data: Any, is_restricted: bool = True) -> None:
         for reference in _file_references(data):
@@ -400,12 +427,24 @@ class KustomizeBuild:
             self.draft.skip(why)
         for error in self._errors:
             raise error
-        self.output = self._build()
+        try:
+            self.output = self._build()
+        except NotRendered as failure:
+            if self._needs_secrets or not _ABSENT_DATA_ERROR.search(failure.stderr):
+                raise
+            # A replacement may read an external Secret. The rest can be built without both.
+            return KustomizeBuild(
+                self.draft,
+                self.folder,
+                self._edits,
+                is_argo_cd_plugin=self._is_argo_cd_plugin,
+                needs_secrets=True,
+            ).run(rewrite)
         rewrite = rewrite or (lambda text: substitute_known_variables(text, self.options.variables))
-        found = []
+        found: list[Document] = []
         for text in split_yaml_documents(self.output):
             with self.draft.attempt():
-                found += self._parse_cached(rewrite(str(text)))
+                found += self._without_external_secrets(self._parse_cached(rewrite(str(text))))
         if not (file := find_kustomization_file(self.space, self.folder)):
             return found
         top = SourceLocation(self.space.shown(file), 1, 1, tree=self.space.settings(file).item)
@@ -436,7 +475,7 @@ class KustomizeBuild:
             if lost:
                 cause = self.left_out[0]
                 reason = f"{lost} is not applied, since {cause.reason}"
-                self.draft.skip(NotRendered(reason, cause.fix, cause.obstacle))
+                self.draft.skip(NotRendered(reason, cause.fix, cause.obstacle, cause.part))
             for folder, data in self._incomplete.items():
                 self._write_kustomization(folder, data)
 

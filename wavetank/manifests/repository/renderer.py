@@ -144,16 +144,22 @@ class NotRendered(Exception):
     """A release, or a part of it, cannot be rendered.
 
     ``stderr`` is the whole output of a tool that failed. It may hold secrets, and is never shown.
+    ``part`` is as in ``UnreadInput``.
     """
 
     stderr = ""
 
     def __init__(
-        self, reason: str, fix: str = "", obstacle: UnreadReason = UnreadReason.FAILED
+        self,
+        reason: str,
+        fix: str = "",
+        obstacle: UnreadReason = UnreadReason.FAILED,
+        part: str = "",
     ) -> None:
         reason = _CREDENTIALS.sub("***", reason)
         super().__init__(reason)
         self.reason, self.fix, self.obstacle = reason, fix, obstacle
+        self.part = part
 
 
 class Renderer:

@@ -204,9 +204,15 @@ class ReleaseDraft:
         fix = why.fix or "correct it, or --exclude it"
         place = evolve(self.place, release=self.name)
         found = UnreadInput(
-            self.name, why.reason, place, fix, self.namespace, obstacle=why.obstacle
+            self.name, why.reason, place, fix, self.namespace, obstacle=why.obstacle, part=why.part
         )
         self.unread.append(found)
+
+    def assume_external(self, title: str, reason: str, definition: str, **fields: Any) -> None:
+        """Record that Secrets come from outside Git. Only a new ``definition`` is a change."""
+        place = evolve(self.place, release=self.name)
+        found = UnreadInput(title, reason, place, digest=digest_of(definition), **fields)
+        self.unread.append(evolve(found, obstacle=UnreadReason.EXCLUDED))
 
     def warn(self, warning: ReaderWarning) -> None:
         """Record a warning about the release's definition, and not about one of its objects."""
