@@ -100,6 +100,13 @@ def find_denial(
     policies: Sequence[NetworkPolicy], source: Peer, target: Peer, port: int, protocol: str = "TCP"
 ) -> PolicyDenial | None:
     """Return why a connection to this port of the target is dropped, or None if it is allowed."""
+    return next(find_denials(policies, source, target, port, protocol), None)
+
+
+def find_denials(
+    policies: Sequence[NetworkPolicy], source: Peer, target: Peer, port: int, protocol: str
+) -> Iterator[PolicyDenial]:
+    """Yield the denial of each side that drops a connection, the source's first."""
     for direction, own, other in ((EGRESS, source, target), (INGRESS, target, source)):
         applying = isolating_policies(policies, own, direction)
         if applying and not any(
@@ -107,8 +114,7 @@ def find_denial(
             for each in applying
             for rule in policy_rules(each, direction)
         ):
-            return PolicyDenial(direction, tuple(map(key_of, applying)), f"{port}/{protocol}")
-    return None
+            yield PolicyDenial(direction, tuple(map(key_of, applying)), f"{port}/{protocol}")
 
 
 def find_dns_denial(

@@ -18,7 +18,9 @@ from wavetank.engine.answers import (
 )
 from wavetank.engine.question_conditions import Likelihood
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.selections import selections_of
+from wavetank.manifests.inventory.workloads import fewest_replicas
 from wavetank.manifests.inventory.zone_nodes import required_zones
 
 ARROW = "→"
@@ -50,6 +52,7 @@ class Cell(NamedTuple):
 
     ``finding`` says that its operation never ends. ``before`` is the answer in the base revision,
     and ``owed_to_node_size`` says that it survived there only because of the generated nodes' size.
+    ``is_unblocked``: its outage is the price of an operation that never ended there.
     """
 
     answer: Answer
@@ -57,6 +60,24 @@ class Cell(NamedTuple):
     finding: ManifestFinding | None = None
     before: Answer | None = None
     owed_to_node_size: bool = False
+    is_unblocked: bool = False
+
+    def is_unblocked_by(self, new: Cell) -> bool:
+        """Return whether its operation now ends, and could not have ended without an outage.
+
+        That is so for a single pod, and for pods that hand over a single-node volume.
+        """
+        answer = self.answer
+        if not answer.unfinished or new.answer.unfinished:
+            return False
+        backends = selections_of(self.manifests).get(answer.service, ())
+        if new.answer.likelihood is Likelihood.CERTAIN:
+            pods = sum(each.replicas for each in backends)
+        else:
+            pods = sum(fewest_replicas(self.manifests, each) for each in backends)
+        if answer.question is Question.ROLLOUT:
+            return pods == 1 or any(single_node_claims(self.manifests, e) for e in backends)
+        return answer.question is Question.DRAIN and pods == 1
 
     @property
     def text(self) -> str:
@@ -90,7 +111,7 @@ class Cell(NamedTuple):
         """Whether it is worse than a decided answer of the base, by more than noise."""
         old = self.before
         new = self.answer
-        if old is None:
+        if old is None or self.is_unblocked:
             return False
         if old.undecided and old.undecided not in _PARTLY_PLAYED:
             return False

@@ -120,7 +120,7 @@ class AnswerTable(NamedTuple):
 
     ``steps`` is what the answers have cost, in small steps. ``startups`` has the start-ups that
     differ from the default. ``accepting`` names the workloads that are assumed to accept
-    connections during a declared shutdown.
+    connections during a declared shutdown. ``storage`` is as in ``Answers``.
 
     If there are several ``environments``, that has the table of each by name, and ``rows`` has
     their worst cells. ``is_printed`` says that the report has shown those tables already.
@@ -133,6 +133,7 @@ class AnswerTable(NamedTuple):
     accepting: tuple[str, ...] = ()
     environments: tuple[tuple[str, AnswerTable], ...] = ()
     is_printed: bool = False
+    storage: tuple[str, ...] = ()
 
     @classmethod
     def of(
@@ -168,6 +169,7 @@ class AnswerTable(NamedTuple):
             answers.steps,
             tuple(assumed_startups(manifests, backends)),
             tuple(_assumed_to_accept(backends)),
+            storage=answers.storage,
         )
 
     @classmethod
@@ -183,7 +185,10 @@ class AnswerTable(NamedTuple):
         accepting = tuple(name for each in tables for name in each.accepting)
         steps = sum(each.steps for each in tables)
         environments = tuple(named for each in tables for named in each.environments)
-        return cls(tuple(ranked), tuple(assumed), steps, startups, accepting, environments)
+        storage = tuple(dict.fromkeys(note for each in tables for note in each.storage))
+        return cls(
+            tuple(ranked), tuple(assumed), steps, startups, accepting, environments, storage=storage
+        )
 
     def compared_with(self, base: AnswerTable, renamed: Mapping[str, str]) -> AnswerTable:
         """Return the table with the base's answers in its cells. ``renamed`` has the new names."""
@@ -196,8 +201,14 @@ class AnswerTable(NamedTuple):
         def compared(cell: Cell) -> Cell:
             if (old := earlier.get((cell.answer.service, cell.answer.question))) is None:
                 return cell._replace(before=None)
+            question = cell.answer.question
+            operation = Question.ROLLOUT if question is Question.BAD_RELEASE else question
             return cell._replace(
-                before=old.answer, owed_to_node_size=depends_on_node_size(old.answer, old.manifests)
+                before=old.answer,
+                owed_to_node_size=depends_on_node_size(old.answer, old.manifests),
+                is_unblocked=earlier.get((cell.answer.service, operation), old).is_unblocked_by(
+                    cell
+                ),
             )
 
         rows = (row._replace(cells=tuple(map(compared, row.cells))) for row in self.rows)

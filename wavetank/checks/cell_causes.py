@@ -9,6 +9,7 @@ from attrs import evolve
 from wavetank.checks.answer_table import Cell
 from wavetank.checks.finding_causes import remedy_targets
 from wavetank.checks.locations import object_index
+from wavetank.checks.rules.operations import no_surge_advice
 from wavetank.engine.answers import Counterexample, Question
 from wavetank.engine.fixes.candidates import in_order
 from wavetank.engine.fixes.question_trials import with_companions
@@ -21,7 +22,7 @@ MAX_CAUSES = 3
 _COLD_START_ADVICE = "this is the time to recover; to shorten it, start and stop the pods sooner"
 _ADVICE_IF_UNFINISHED = {
     "blocked": "let the PodDisruptionBudget allow a disruption, and leave room for evicted pods",
-    "stuck": "leave room for a surge pod, or set maxUnavailable: 1",
+    "stuck": "leave room for the new pods",
     "pods Pending": "add nodes, or relax what ties the pods to the drained one",
 }
 
@@ -49,6 +50,8 @@ def explain_cell(cell: Cell) -> CellExplanation:
             return CellExplanation((answer.undecided,), place)
         text = f"the {answer.question.value} does not complete: {answer.unfinished}"
         advice = _ADVICE_IF_UNFINISHED.get(answer.unfinished)
+        if advice and answer.question is Question.ROLLOUT:
+            advice = ", or ".join((advice, *no_surge_advice(workloads[0])))
         return CellExplanation((text,), place, (advice,) if advice else ())
     causes = _own_causes(cell, found)
     lines = list(dict.fromkeys(each.text for each in causes))[:MAX_CAUSES]

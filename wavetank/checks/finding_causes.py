@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from wavetank.checks.findings import Fix, ManifestFinding, Remedy
+from wavetank.checks.rules.operations import ROLLOUT_STUCK
 from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import Candidate, Workloads, in_order
 from wavetank.engine.questions import annotated_behaviours
@@ -89,9 +90,15 @@ def fixes_for(finding: ManifestFinding, workload: Workload, targets: Workloads) 
             return
         text = ", and ".join(each.suggestion for each in proposals)
         has_advice = _MAPPINGS[finding.type.id].has_advice
+        edits = tuple(targets.edits(candidate, targets.source_of(name)))
+        if any(each.value == {"type": "Recreate"} for each in edits):
+            if workload.replicas > 1 and not targets.has_one_volume(name):
+                return  # the gate refuses an outage that more room would avoid
+            if finding.is_a(ROLLOUT_STUCK):
+                has_advice = False  # its own sentence names another setting
         yield Fix(
             finding.suggestion if has_advice else text,
-            tuple(targets.edits(candidate, targets.source_of(workload.kind_and_key))),
+            edits,
             finding.remedies if has_advice else tuple(_summary_of(candidate, workload)),
             "; ".join(filter(None, (each.cause for each in proposals))),
             candidate=candidate,

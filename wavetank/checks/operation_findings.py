@@ -58,7 +58,7 @@ from wavetank.checks.rules.operations import (
     UNREADY_BLOCKS_DRAIN,
     ZONE_LOSS_UNSCHEDULABLE,
     ZONE_OUTAGE,
-    max_unavailable_advice,
+    no_surge_advice,
 )
 from wavetank.engine.operations.plans import OperationKind
 from wavetank.invariants.statements import (
@@ -367,11 +367,10 @@ def _adapt_to_evidence(failure: OperationFailure, template: _FindingTemplate) ->
     ] == [1]:
         return evolve(template, suggestion=f"run at least 2 replicas, and {ADD_BUDGET_ADVICE}")
     is_startup = failure.plan.kind is OperationKind.REST
-    strategy_advice = max_unavailable_advice(
-        failure.owner and getattr(failure.owner.spec, "replicas", 0)
-    )
+    is_rollout = failure.plan.kind is OperationKind.ROLLOUT
+    strategy_advice = no_surge_advice(failure.owner) if is_rollout else []
     if FailureReason.QUOTA in reasons:
-        suffix = f", or {strategy_advice}" if failure.plan.kind is OperationKind.ROLLOUT else ""
+        suffix = "".join(f", or {each}" for each in strategy_advice)
         if _lacks_replica_sets(failure):
             suffix = ": a Deployment needs revisionHistoryLimit + 2 ReplicaSets"
         return _FindingTemplate(
@@ -386,7 +385,7 @@ def _adapt_to_evidence(failure: OperationFailure, template: _FindingTemplate) ->
             PVC_UNBOUND, UNBOUND_CLAIM_ADVICE, assumes=(Assumption.NO_PROVISIONER,)
         )
     if template.type == ROLLOUT_STUCK:
-        return evolve(template, suggestion=f"{strategy_advice}, or {template.suggestion}")
+        return evolve(template, suggestion=", or ".join((*strategy_advice, template.suggestion)))
     return template
 
 

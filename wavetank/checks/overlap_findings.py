@@ -20,7 +20,7 @@ from wavetank.checks.rules.operations import (
     PODS_NEVER_READY,
     PODS_REJECTED,
     ROLLOUT_OUTAGE,
-    max_unavailable_advice,
+    no_surge_advice,
 )
 from wavetank.checks.scripted_pods import declared_behaviours
 from wavetank.core.runs.run import Run
@@ -40,6 +40,13 @@ from wavetank.model.cluster.users import Drain, RollOut, Scale, workload_display
 from wavetank.model.interface import Action
 
 _OPERATION_NAMES: dict[type, str] = {Drain: "drain", RollOut: "rollout", Scale: "scale"}
+
+_SURGE_ADVICE = "roll out with maxUnavailable: 0 and maxSurge: 1 (type RollingUpdate)"
+_KEEP_SERVING_ADVICE = {
+    "Deployment": f"run one more replica, or {_SURGE_ADVICE}",
+    "DaemonSet": _SURGE_ADVICE,
+}
+"""The advice for the kinds that can start a pod before they stop one."""
 
 
 class TimelineRunner(PairSearch):
@@ -113,7 +120,7 @@ def pair_findings(target: OperationsTarget, subject: Subject) -> Iterator[Manife
             if any(isinstance(each, Scale) for each in target.operations):
                 advice += ", or lower maxReplicas"
             if isinstance(second, RollOut) and name == subject.name:
-                advice += f", or {max_unavailable_advice(subject.workload.replicas)}"
+                advice = ", or ".join((advice, *no_surge_advice(subject.workload.as_scaled)))
             yield ManifestFinding(
                 OVERLAP_STUCK,
                 (f"{headline} {when}", *details, "each of the two operations succeeds alone"),
@@ -166,7 +173,10 @@ def _explain_outage(subject: Subject, first: Action, second: Action) -> tuple[st
         )
     return (
         "a rollout counts only the pods of its own workload, and ignores PodDisruptionBudgets",
-        "run one more replica, or roll out with maxUnavailable: 0",
+        _KEEP_SERVING_ADVICE.get(
+            subject.workload.kind,
+            "run one more replica, or let each operation finish before the next",
+        ),
     )
 
 

@@ -63,6 +63,7 @@ _QUESTIONS_BY_REMEDY = {
     remedies.READINESS_PROBE: {Question.ROLLOUT, Question.BAD_RELEASE},
     remedies.BUDGET: {Question.DRAIN},
     remedies.NODE_SPREAD: {Question.NODE_LOSS},
+    remedies.ANTI_AFFINITY: {Question.NODE_LOSS},
     remedies.ZONE_SPREAD: {Question.ZONE_LOSS},
 }
 """The cells whose improvement counts for a remedy. For other remedies, any cell does."""
@@ -220,15 +221,22 @@ def plan_patch(
         each.weight is not Severity.NOTE for own in parts.values() for each in own
     )
     manual: list[_Part] = []
+    substitutes: dict[_Part, _Part] = {}
     while parts:
         patch = _plan_of(parts, CheckPatch(), is_tried=False).build()
         kept = _without(parts, _unwritten(parts, patch))
-        manual += (each for each in parts if each not in kept)
-        if gate is not None and len(kept) == len(parts):
+        unwritten = {each: own for each, own in parts.items() if each not in kept}
+        manual += (each for each in unwritten if each not in substitutes.values())
+        if gate is not None and not unwritten:
             kept = _without(parts, _refused(parts, plan, gate, patch, asks_questions))
         if len(kept) == len(parts):
             break
-        parts = kept
+        for each, own in unwritten.items():
+            if substitute := _as_anti_affinity(each):
+                substitutes[each] = substitute
+                kept[substitute] = own
+        parts = _without(kept, ())
+    manual = [each for each in manual if substitutes.get(each) not in parts]
     _plan_of(parts, plan, is_tried=gate is not None and asks_questions)
     _add_manual(plan, manual)
     for each in (*parts, *manual):
@@ -236,6 +244,14 @@ def plan_patch(
         if reason and each.workload in plan.unsafe:
             plan.notes.append(f"for its other findings, {display_name(each.workload)} {reason}")
     return plan
+
+
+def _as_anti_affinity(part: _Part) -> _Part | None:
+    """Return what can replace a spread over nodes. More charts have a value for ``affinity``."""
+    if part.remedy is not remedies.NODE_SPREAD:
+        return None
+    changes = part.targets.with_certain(frozenset(), remedies.ANTI_AFFINITY, part.workload)
+    return next((part._replace(change=each) for each in changes), None)
 
 
 def _proposed_parts(
@@ -441,7 +457,7 @@ def _riskiest(parts: _Parts) -> list[_Part]:
             return 0
         if any(each.weight is Severity.WRONG for each in parts[part]):
             return 1
-        return 3 if part.remedy is remedies.ZONE_SPREAD else 2
+        return 3 if part.remedy in (remedies.ZONE_SPREAD, remedies.ANTI_AFFINITY) else 2
 
     highest = max(map(risk, parts))
     return [each for each in parts if risk(each) == highest]

@@ -235,11 +235,13 @@ class Answers:
     """The ``answers`` for each Service and question, and what they have ``assumed``.
 
     ``steps`` is their cost in small steps, which does not depend on the number of processes.
+    ``storage`` has a note for each way in which their storage is assumed.
     """
 
     answers: tuple[Answer, ...] = ()
     assumed: tuple[str, ...] = ()
     steps: int = 0
+    storage: tuple[str, ...] = ()
 
     def __iter__(self) -> Iterator[Answer]:
         return iter(self.answers)

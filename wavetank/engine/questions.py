@@ -30,6 +30,7 @@ from wavetank.engine.question_runs import NODE_QUESTIONS, key_in
 from wavetank.engine.search import search
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import behaviours_in_annotations
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.calls import pod_from_template
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
@@ -133,7 +134,8 @@ class ServiceSurvey:
         rows = ((name, self._found[like].values()) for name, like in self._played_for.items())
         cells = tuple(evolve(each, service=name) for name, row in rows for each in row)
         assumed = dict.fromkeys(", ".join(each.assumed) for each in cells if each.assumed)
-        return Answers(cells, tuple(assumed), self._steps)
+        storage = tuple(describe_assumed_storage(self._config))
+        return Answers(cells, tuple(assumed), self._steps, storage)
 
     def play(
         self, steps: float, on_progress: Callable[[str], None] = lambda text: None, jobs: int = 1

@@ -11,7 +11,7 @@ from attrs import evolve, frozen
 from wavetank.checks.comparison.baseline import Baseline, may_be_replaced
 from wavetank.checks.comparison.mounted_files import check_mounted_files
 from wavetank.checks.comparison.pairing import EnvironmentPair
-from wavetank.checks.comparison.regressions import find_regressions
+from wavetank.checks.comparison.regressions import downgrade_if_unblocked, find_regressions
 from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.custom_resource_findings import rewrite_for_custom_resources
 from wavetank.checks.fault_injection import restrict_hunt, run_hunt
@@ -201,6 +201,7 @@ def compare_results(
         found += rewrite_for_custom_resources(lost_files, new)
     if pair.is_upgrade:
         head = evolve(head, table=head.table.compared_with(base.table, pair.renamed))
+        found = [downgrade_if_unblocked(each, head.table) for each in found]
         found += find_regressions(head.table, pair, old, new)
     # With the two versions swapped, this finds the base's findings that still exist.
     head_findings = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})

@@ -6,12 +6,16 @@ import re
 import shlex
 from collections.abc import Iterator
 
+from attrs import evolve
+
 from wavetank.checks.answer_table import AnswerTable, ServiceRow
 from wavetank.checks.cell_causes import explain_cell
 from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules.operations import ROLLOUT_OUTAGE
 from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION
 from wavetank.core.support.differences import find_differences
+from wavetank.engine.answers import Question
 from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests
 from wavetank.model.grouping import group_pairs
@@ -32,6 +36,15 @@ def find_regressions(
             needed = (each.around([row.service], with_competitors=False) for each in graphs)
             changed = pair.changed & set().union(*needed) or pair.changed
             yield _finding_for(row, [_describe_edit(pair, each) for each in sorted(changed)])
+
+
+def downgrade_if_unblocked(finding: ManifestFinding, table: AnswerTable) -> ManifestFinding:
+    """Return the outage of a rollout as a note, if it is the price of ending a stuck one."""
+    cells = (each for row in table.rows if row.service == finding.about for each in row.cells)
+    is_price = any(e.is_unblocked and e.answer.question is Question.ROLLOUT for e in cells)
+    if is_price and finding.is_a(ROLLOUT_OUTAGE):
+        return evolve(finding, weight=Severity.NOTE)
+    return finding
 
 
 def _finding_for(row: ServiceRow, edits: list[str]) -> ManifestFinding:

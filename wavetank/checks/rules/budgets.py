@@ -211,6 +211,8 @@ def _check_allowed_disruptions(
     status = compute_budget_status(budget, owned)
     min_available, limit = budget.spec.min_available, describe_limit(budget)
     desired = status.desired_healthy if status is not None and status.expected_pods else None
+    # A budget with both limits is invalid.
+    instead = "" if min_available is None else " in place of minAvailable"
     if expected > 1 and desired == 0:
         yield ManifestFinding(
             PDB_ALLOWS_ALL_EVICTIONS,
@@ -218,7 +220,7 @@ def _check_allowed_disruptions(
                 f"{kind_and_key_of(budget)} ({limit}) allows all {expected:,} pods to be evicted "
                 "at once",
             ),
-            "set maxUnavailable: 1",
+            f"set maxUnavailable: 1{instead}",
             Severity.WARNING,
             about=kind_and_key_of(budget),
             experiment=Experiment(
@@ -236,7 +238,7 @@ def _check_allowed_disruptions(
         if isinstance(min_available, int)
         else ""
     )
-    suggestion = ALLOW_ONE_DISRUPTION_ADVICE + alternative
+    suggestion = ALLOW_ONE_DISRUPTION_ADVICE + instead + alternative
     if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in selected) and desired is None:
         suggestion = INTEGER_BUDGET_ADVICE
     field = next(iter(disruption_limit_fields(budget)), "")

@@ -20,7 +20,7 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
 from wavetank.checks.isolated_trials import group_similar
 from wavetank.checks.rules.cluster_health import DELETION_STUCK
-from wavetank.checks.rules.operations import POD_CHURN
+from wavetank.checks.rules.operations import PARALLEL_ADVICE, POD_CHURN
 from wavetank.invariants.operations.object_intent import (
     deletion_is_not_stuck_on_finalizer,
     hpa_does_not_scale_up_at_low_load,
@@ -194,7 +194,7 @@ def _check_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterator
             "rollback from a revision that never becomes ready gets stuck",
             *describe_similar_objects(others),
         ),
-        "delete the unready pod manually after the rollback, or set podManagementPolicy: Parallel",
+        f"delete the unready pod manually after the rollback, or {PARALLEL_ADVICE}",
         Severity.WARNING,
         about=kind_and_key_of(owner),
         experiment=Experiment(

@@ -265,6 +265,20 @@ def _check_calls(
         )
         if not remark:
             fix += f" {peer_phrase}"
+        _, *others = network_policy.find_denials(
+            manifests.of_kind("NetworkPolicy"),
+            source,
+            _workload_as_peer(manifests, target),
+            resolve_target_port(target, ports[0]) or 0,
+            ports[0].protocol,
+        )
+        for other in others:
+            why += (
+                f"; no ingress rule of NetworkPolicy {', '.join(other.policies)} allows it either"
+            )
+            fix += (
+                f", and add an ingress rule that allows port {other.port} from {call.caller.title}"
+            )
         expected_reason = FailureReason.DENIED  # a failed DNS query does not demonstrate this
         finding = report_failed_call(
             manifests, call, NETWORK_POLICY_BLOCKS_CALL, why, fix, not is_self, expected_reason

@@ -5,6 +5,8 @@ The operations are simulated in ``engine/operations/``.
 
 from __future__ import annotations
 
+from typing import Any
+
 from wavetank.checks.finding_types import FindingType
 from wavetank.engine.acceptance.finding_ids import DRAIN_OUTAGE as DRAIN_OUTAGE
 from wavetank.engine.acceptance.finding_ids import NODE_OUTAGE as NODE_OUTAGE
@@ -12,6 +14,9 @@ from wavetank.engine.acceptance.finding_ids import OVERLAP_OUTAGE as OVERLAP_OUT
 from wavetank.engine.acceptance.finding_ids import ROLLOUT_OUTAGE as ROLLOUT_OUTAGE
 from wavetank.engine.acceptance.finding_ids import TWO_DRAINS_OUTAGE as TWO_DRAINS_OUTAGE
 from wavetank.engine.acceptance.finding_ids import ZONE_OUTAGE as ZONE_OUTAGE
+from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.workloads import Deployment
+from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
 
 DRAIN_BLOCKED = FindingType(
     "pdb-blocks-drain", "PodDisruptionBudget blocks every drain", "a budget blocks every drain"
@@ -92,6 +97,7 @@ SIMULATION_TIMEOUT = FindingType(
 
 
 ALLOW_ONE_DISRUPTION_ADVICE = "allow one disruption: set maxUnavailable: 1"
+PARALLEL_ADVICE = "set podManagementPolicy: Parallel (immutable, so recreate the StatefulSet)"
 INTEGER_BUDGET_ADVICE = (
     "set minAvailable to an integer below the pod count; other forms need an owner with replicas"
 )
@@ -100,6 +106,15 @@ ADD_BUDGET_ADVICE = (
 )
 
 FINDING_TYPES = tuple(each for each in tuple(globals().values()) if isinstance(each, FindingType))
+
+
+def no_surge_advice(owner: Any) -> list[str]:
+    """Return how a workload can roll out without a surge pod, or nothing if it starts none."""
+    if isinstance(owner, Deployment) and owner.spec.strategy.type != "Recreate":
+        return [max_unavailable_advice(owner.spec.replicas)]
+    if isinstance(owner, DaemonSet) and resolve_max_surge(owner, 1):
+        return ["set maxSurge: 0 and maxUnavailable: 1"]  # only one of them may be above 0
+    return []
 
 
 def max_unavailable_advice(replicas: int) -> str:

@@ -17,6 +17,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules.operations import PARALLEL_ADVICE
 from wavetank.checks.rules.port_clashes import command_and_env_text
 from wavetank.checks.scripted_pods import pod_annotations_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
@@ -152,7 +153,7 @@ def _check_ordered_restart(manifests: Manifests, workload: Workload) -> Iterator
                 f"{program.why}, but OrderedReady starts no second pod of {workload.title} until "
                 "the first is ready: after all pods have stopped, it deadlocks if the first member "
                 "waits for its peers",
-                "set podManagementPolicy: Parallel",
+                PARALLEL_ADVICE,
             )
             return
 
@@ -341,7 +342,7 @@ def _report_quorum_deadlock(
         yield ManifestFinding(
             QUORUM_DEADLOCK,
             (f"{lead_in} OrderedReady starts no second pod until the first is ready",),
-            "set podManagementPolicy: Parallel" + (publish_advice and f", and {publish_advice}"),
+            PARALLEL_ADVICE + (publish_advice and f", and {publish_advice}"),
             Severity.WRONG if is_declared else Severity.WARNING,
             assumes=Assumption.BEHAVIOUR.unless(is_declared),
             about=kind_and_key_of(owner),

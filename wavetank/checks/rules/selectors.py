@@ -74,7 +74,8 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "HorizontalPodAutoscalers and PodDisruptionBudgets that use its selector "
                     "would count them too",
                 ),
-                "give each workload a unique label in its selector and pod template",
+                "give each workload a unique label in its selector and pod template (a selector "
+                "is immutable, so recreate a running workload)",
                 Severity.NOTE if is_harmless else Severity.WARNING,
                 about=kind_and_key_of(owner.template_of),
                 triggers=(each.kind_and_key for each in others),

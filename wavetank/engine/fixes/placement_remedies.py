@@ -117,8 +117,10 @@ def _anti_affinity(target: Target, _: int) -> Proposal:
     if anti_affinity_of(target.workload.spec) or find_obstacle(target.manifests, target.workload):
         return NO_PROPOSAL
     term = {"topologyKey": HOSTNAME_LABEL, "labelSelector": selector_of(target.workload)}
+    if target.workload.kind == "Deployment":  # a surge pod may then share an old pod's node
+        term["matchLabelKeys"] = ["pod-template-hash"]
     path = "affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution"
-    caveat = "it needs a node for each replica, and one more for rollouts and drains"
+    caveat = "it needs a node for each replica, and one more for drains"
     return Proposal("required pod anti-affinity", (target.edit_pod(path, [term]),), caveat)
 
 

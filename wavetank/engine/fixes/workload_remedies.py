@@ -24,6 +24,7 @@ from wavetank.manifests.fixes.workload_edits import (
     new_budget_edit,
     replica_edits,
 )
+from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.nodes import is_pinned_to_node, one_pod_per_node_reason
 from wavetank.manifests.inventory.workloads import (
     SCALABLE_KINDS,
@@ -94,7 +95,7 @@ def _rolling_update(target: Target, _: int) -> Proposal:
 
 
 def _no_surge(target: Target, strength: int) -> Proposal:
-    """Stop one old pod first. Stop all if that is not enough, or if they hold a volume or data."""
+    """Stop one old pod first. Stop all if that is not enough, or for a volume or a lone store."""
     limits = {"maxUnavailable": 1, "maxSurge": 0}
     if target.workload.kind == "DaemonSet":
         edits = (target.edit("spec.updateStrategy.rollingUpdate", limits),)
@@ -104,7 +105,9 @@ def _no_surge(target: Target, strength: int) -> Proposal:
     if resolved is None:  # the strategy is Recreate
         return NO_PROPOSAL
     outage = "no pod serves during a rollout"
-    if strength > 1 or resolved.max_unavailable or holds_state(target.manifests, target.workload):
+    is_only_store = replicas == 1 and holds_state(target.manifests, target.workload)
+    must_stop = is_only_store or single_node_claims(target.manifests, target.workload)
+    if strength > 1 or resolved.max_unavailable or must_stop:
         edit = target.edit("spec.strategy", {"type": "Recreate"})
         return Proposal("strategy Recreate", (edit,), outage, verb="use")
     return Proposal(

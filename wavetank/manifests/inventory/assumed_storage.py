@@ -173,8 +173,8 @@ def _missing_volumes(given: Manifests, claims: Sequence[Any]) -> Iterator[Persis
 def without_assumed_attachment(config: KubeConfig) -> KubeConfig:
     """Return the configuration in which assumed storage attaches only if its name says so.
 
-    ``check`` simulates this, so that a failure of a simulation never rests on the assumption. Its
-    rules for shared claims report what attachment would break, and say that they assume it.
+    The routine operations of ``check`` run on this, so that their errors never rest on the
+    assumption. Its table and its rules for shared claims assume attachment, and say so.
     """
 
     def adapted(obj: Any) -> Any:

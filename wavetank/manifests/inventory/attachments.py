@@ -44,7 +44,8 @@ def is_storage_known(manifests: Manifests, claim: PersistentVolumeClaim) -> bool
 
     A class whose name implies block storage also counts as known.
     """
-    sources, releases = _claim_volumes_or_classes(manifests, claim), release_index_of(manifests)
+    sources = claim_volumes_or_classes(manifests, claim)
+    releases = release_index_of(manifests)
     # A default class counts only in the claim's own cluster.
     if storage_class_name_of(claim) is None:
         sources = [each for each in sources if not releases.may_be_alternatives(each, claim)]
@@ -69,7 +70,8 @@ def _volume_requires_attach(manifests: Manifests, obj: Any) -> bool:
     return is_attachable(obj) and _driver_requires_attach(manifests, driver)
 
 
-def _claim_volumes_or_classes(manifests: Manifests, claim: PersistentVolumeClaim) -> list[Any]:
+def claim_volumes_or_classes(manifests: Manifests, claim: PersistentVolumeClaim) -> list[Any]:
+    """Return the volumes of the input that a claim may get, or else its class."""
     class_name, volume_name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
     return [
         each
@@ -89,7 +91,7 @@ def _claim_volumes_or_classes(manifests: Manifests, claim: PersistentVolumeClaim
 def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
     """Return whether the claim's volume may have to be attached to one node at a time."""
     class_name, volume_name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
-    sources = _claim_volumes_or_classes(manifests, claim)
+    sources = claim_volumes_or_classes(manifests, claim)
     if not sources:  # nothing is known of an absent volume without a class
         return bool(class_name or not volume_name) and _driver_requires_attach(
             manifests, class_name or ""
@@ -123,7 +125,7 @@ def _is_never_mounted(manifests: Manifests, obj: Any) -> bool:
     claims = {
         key_of(claim)
         for claim in manifests.of_kind("PersistentVolumeClaim")
-        if key_of(obj) in map(key_of, _claim_volumes_or_classes(manifests, claim))
+        if key_of(obj) in map(key_of, claim_volumes_or_classes(manifests, claim))
     }
     has_templates = any(e.spec.volume_claim_templates for e in manifests.of_kind("StatefulSet"))
     return bool(claims) and claims <= unmounted and not has_templates

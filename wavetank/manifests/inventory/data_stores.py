@@ -7,6 +7,7 @@ direction only withholds a remedy, so any one sign is enough.
 from __future__ import annotations
 
 import re
+from typing import Any
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import command_line_of, image_name_of
@@ -80,16 +81,26 @@ def may_be_data_store(container: Container) -> bool:
 def writes_to_own_volume(manifests: Manifests, workload: Workload) -> bool:
     """Return whether it may write to a folder of its node, or to a claim of unknown access mode."""
     claims = {key_of(each) for each in manifests.of_kind("PersistentVolumeClaim")}
-    mounts = (m for each in workload.spec.containers for m in each.rest.get("volumeMounts") or ())
-    written = {each["name"] for each in mounts if not each.get("readOnly")}
-    for volume in (e for e in workload.spec.rest.get("volumes") or () if e["name"] in written):
-        path = (volume.get("hostPath") or {}).get("path")
-        if path and workload.kind != "DaemonSet" and not _SYSTEM_FOLDER.fullmatch(path):
+    for volume in written_volumes(workload):
+        if host_data_path(volume) and workload.kind != "DaemonSet":
             return True
         claim = volume.get("persistentVolumeClaim") or {}
         if claim and f"{workload.namespace}/{claim.get('claimName')}" not in claims:
             return True
     return False
+
+
+def written_volumes(workload: Workload) -> list[Any]:
+    """Return the volumes that a container mounts for writing."""
+    mounts = (m for each in workload.spec.containers for m in each.rest.get("volumeMounts") or ())
+    written = {each["name"] for each in mounts if not each.get("readOnly")}
+    return [each for each in workload.spec.rest.get("volumes") or () if each["name"] in written]
+
+
+def host_data_path(volume: Any) -> str:
+    """Return a volume's ``hostPath``, or "" if it has none or that belongs to the node's system."""
+    path = (volume.get("hostPath") or {}).get("path") or ""
+    return "" if _SYSTEM_FOLDER.fullmatch(path) else path
 
 
 def _words(name: str) -> list[str]:
