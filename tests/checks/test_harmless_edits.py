@@ -6,14 +6,16 @@ import pytest
 import yaml
 
 from tests.checks.harmless_edits import BYSTANDER, with_former_names, with_harmless_edits
-from tests.checks.small_inputs import as_text
+from tests.checks.small_inputs import as_text, workload
 from tests.checks.zone_inputs import TIED_TO_A_ZONE, with_claim
 from tests.support.paths import ROOT, TESTS
 from wavetank.checks.advice import review_findings
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
+from wavetank.engine.questions import Question, answer_questions
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests_text
+from wavetank.search.reduction.partitions import LARGE_CLUSTER_SIZE
 
 pytestmark = pytest.mark.slow
 
@@ -125,3 +127,14 @@ def test_the_table_and_all_findings_stay_and_agree(check, name):
     failing = {QUESTION_OF_ERROR[word] for word in words & QUESTION_OF_ERROR.keys()}
     surviving = {question for (_, question), cell in cells.items() if cell["answer"] == "survives"}
     assert not failing & surviving
+
+
+@pytest.mark.parametrize("name", ["assumed class", "claim template", "named volume"])
+def test_a_large_unrelated_workload_changes_no_cell(name):
+    def cells(objects):
+        manifests = read_manifests_text([("app.yaml", as_text(objects))])
+        answers = answer_questions(manifests, questions=[Question.DRAIN, Question.NODE_LOSS])
+        return [each.describe() for each in answers]
+
+    large = workload(name=BYSTANDER, replicas=LARGE_CLUSTER_SIZE)
+    assert cells([*BUILT[name], large]) == cells(BUILT[name])

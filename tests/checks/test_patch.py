@@ -87,13 +87,12 @@ def test_a_workload_that_writes_to_its_own_volume_gets_no_replica(run, volume, i
     assert ("+  replicas: 2" in run([web, small.service()], "--no-questions")) == is_scaled
 
 
-def test_recreate_is_left_out_because_the_gate_rejects_its_outage(run):
+def test_recreate_is_in_the_patch_if_a_volume_blocks_the_rollout(run):
     volumes = small.claim_volumes()
     probed = volumes["containers"][0] | {"readinessProbe": {"tcpSocket": {"port": 80}}}
     web = small.workload(probed, pod={"volumes": volumes["volumes"]})
     output = run([web, small.service(), small.claim()])
-    assert "type: Recreate" not in output
-    assert "no patch: Deployment web has no safe remedy: " in output
+    assert "Deployment web: strategy Recreate" in output and "no patch" not in output
 
 
 def test_an_accepted_outage_gets_no_replica(run, tmp_path):

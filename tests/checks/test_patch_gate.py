@@ -58,7 +58,9 @@ def test_a_chart_gets_a_new_values_file_that_passes_the_gate(wavetank, helm):
     assert "a PodDisruptionBudget" in manual
     assert apply_patch().returncode == 0
     assert apply_patch().returncode == 1
-    assert NEW_VALUES.read_text() == "replicas: 2\n"
+    values = yaml.safe_load(NEW_VALUES.read_text())
+    assert values["replicas"] == 2 and "podAntiAffinity" in values["affinity"]
+    assert "a spread over nodes" not in manual
     assert "replicas: 1" in Path("chart/values.yaml").read_text()
     gate = wavetank("check", ".", "--base", "HEAD", "--strict", "--steps", "1", "--no-patch")
     assert gate.returncode == 0

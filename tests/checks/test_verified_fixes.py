@@ -6,7 +6,7 @@ import pytest
 
 from tests.checks import small_inputs as small
 from tests.checks.test_patch import as_yaml
-from tests.checks.zone_inputs import application, with_claim
+from tests.checks.zone_inputs import OVER_ZONES, REQUIRED, application, with_claim
 from wavetank.checks.entry_point import check
 from wavetank.checks.patch import TrialBudget
 from wavetank.checks.patch_gate import PatchGate
@@ -20,10 +20,24 @@ def quota(pods):
     return small.obj("ResourceQuota", "pods", spec={"hard": {"pods": str(pods)}})
 
 
+def surging_daemons():
+    server = small.container(ports=[{"containerPort": 80, "hostPort": 80}])
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    return [small.workload(server, kind="DaemonSet", updateStrategy=strategy)]
+
+
+def one_on_each_node(*others):
+    term = OVER_ZONES | {"topologyKey": "kubernetes.io/hostname"}
+    pod = {"affinity": {"podAntiAffinity": {REQUIRED: [term]}}}
+    return [small.node("a"), small.node("b"), small.workload(replicas=2, pod=pod), *others]
+
+
 CASES = {
     "volume": (with_claim(), "rollout-blocked-by-volume"),
     "quota": (application(quota(1)), "rollout-stuck"),
     "budget": (application(small.budget(maxUnavailable=0), kind="StatefulSet"), "pdb-blocks-drain"),
+    "host port": (surging_daemons(), "rollout-stuck"),
+    "full nodes": (one_on_each_node(small.budget(minAvailable=2)), "rollout-stuck"),
 }
 
 

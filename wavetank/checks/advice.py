@@ -176,6 +176,8 @@ class _FixChooser:
             fixes += (Fix(f"{ACCEPT_OUTAGE}, or {MAKE_ROOM}", remedies=(Remedy.MAKE_ROOM,)),)
         elif not fixes and finding.type.id != "rollout-outage" and workload.kind != "DaemonSet":
             fixes = (Fix("relax what ties its pods to the same nodes, or add nodes"),)
+        elif not fixes and finding.type.id != "rollout-outage":
+            fixes = (Fix("let it run on more nodes, or add nodes"),)
         return self._choose(finding, fixes)
 
     def _choose(self, finding: ManifestFinding, fixes: tuple[Fix, ...]) -> ManifestFinding:

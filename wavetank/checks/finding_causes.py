@@ -6,9 +6,11 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from wavetank.checks.findings import Fix, ManifestFinding, Remedy
-from wavetank.checks.rules.operations import ROLLOUT_STUCK
+from wavetank.checks.rules.operations import HPA_REPLICAS_CONFLICT, ROLLOUT_STUCK
+from wavetank.checks.upgrade.plan import manifest_entries, plan_release_upgrade
 from wavetank.engine.fixes import remedies
-from wavetank.engine.fixes.candidates import Candidate, Workloads, in_order
+from wavetank.engine.fixes.candidates import Candidate, Change, Workloads, in_order
+from wavetank.engine.fixes.placement_remedies import MIN_DOMAINS_CAVEAT
 from wavetank.engine.questions import annotated_behaviours
 from wavetank.invariants.statements import FailureReason
 from wavetank.manifests import Manifests
@@ -91,20 +93,45 @@ def fixes_for(finding: ManifestFinding, workload: Workload, targets: Workloads) 
         text = ", and ".join(each.suggestion for each in proposals)
         has_advice = _MAPPINGS[finding.type.id].has_advice
         edits = tuple(targets.edits(candidate, targets.source_of(name)))
+        step = ""
         if any(each.value == {"type": "Recreate"} for each in edits):
             if workload.replicas > 1 and not targets.has_one_volume(name):
                 return  # the gate refuses an outage that more room would avoid
             if finding.is_a(ROLLOUT_STUCK):
                 has_advice = False  # its own sentence names another setting
+            step = _step_before_recreate(name, targets)
+        elif finding.is_a(HPA_REPLICAS_CONFLICT) and workload.template_of.spec.replicas > 1:
+            step = (
+                "; first remove it with kubectl apply edit-last-applied, or the apply leaves 1 pod"
+            )
         yield Fix(
-            finding.suggestion if has_advice else text,
+            (finding.suggestion if has_advice else text) + step,
             edits,
             finding.remedies if has_advice else tuple(_summary_of(candidate, workload)),
             "; ".join(filter(None, (each.cause for each in proposals))),
             candidate=candidate,
+            gate_may_warn=bool(step) or any(_has_price(e, targets) for e in candidate),
         )
         if has_advice:
             return
+
+
+def _has_price(change: Change, targets: Workloads) -> bool:
+    """Return whether it can leave a pod Pending, or make a single pod's note a warning."""
+    proposal = targets.proposal(change)
+    if change.remedy is remedies.MORE_REPLICAS:
+        return proposal.is_guess
+    return proposal.caveat == MIN_DOMAINS_CAVEAT
+
+
+def _step_before_recreate(name: str, targets: Workloads) -> str:
+    """Server-side apply keeps a defaulted ``rollingUpdate``, with which Recreate is invalid."""
+    source = targets.source_of(name)
+    place = manifest_entries(source)[name].place
+    tool = plan_release_upgrade(source, source, release=place.release, members=[name]).tool
+    if tool not in ("helm", "server-side"):
+        return ""
+    return "; with Flux or Helm 4, first switch a running Deployment to Recreate with kubectl patch"
 
 
 def _summary_of(candidate: Candidate, workload: Workload) -> Iterator[Remedy]:

@@ -50,7 +50,8 @@ class Fix:
     """A candidate suggestion: its ``text``, and its ``edits`` if it is mechanical.
 
     ``cause`` is added to the finding's explanation if the fix is chosen. ``candidate`` has the
-    engine's remedies that it stands for.
+    engine's remedies that it stands for. If the ``gate_may_warn`` of it, it is not called
+    verified.
     """
 
     text: str
@@ -58,6 +59,7 @@ class Fix:
     remedies: tuple[Remedy, ...] = ()
     cause: str = ""
     candidate: Candidate = field(default=frozenset(), kw_only=True, eq=False, repr=False)
+    gate_may_warn: bool = field(default=False, kw_only=True)
 
 
 class PlannedFix(NamedTuple):

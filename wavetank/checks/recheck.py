@@ -75,7 +75,9 @@ def with_best_fix(
                 suggestion=fix.text,
                 remedies=fix.remedies,
                 planned=finding.planned and finding.planned._replace(candidate=fix.candidate),
-                verified=fix.edits if trial.effect is FixEffect.WORKS else (),
+                verified=fix.edits
+                if trial.effect is FixEffect.WORKS and not fix.gate_may_warn
+                else (),
             )
         refuted.append((fix, trial.caused))
     if not refuted:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.checks import small_inputs as small
 from tests.checks.pairs import shop
 from tests.manifests.repository.layouts import BASE, URL, chart, gitops_object, write
 from wavetank.cli import main
@@ -185,3 +186,43 @@ def test_no_command_is_printed_that_would_leave_nothing(kustomize, check):
     code, out = check({"a/kustomization.yaml": "resources: [gone.yaml]"})
     assert code == 3 and "wavetank check" not in out
     assert out.splitlines()[-1].startswith("to get a verdict: correct it")
+
+
+def with_secret(entry):
+    """Return a kustomization whose pods need a key of the Secret ``db``."""
+    variable = {"name": "A", "valueFrom": {"secretKeyRef": {"name": "db", "key": "A"}}}
+    text = small.as_text([small.workload(small.container(env=[variable])), small.service()])
+    return {"app/kustomization.yaml": f"resources:\n- web.yaml\n{entry}", "app/web.yaml": text}
+
+
+GENERATOR = "secretGenerator: [{name: db, envs: [secret.env]}]"
+
+
+@pytest.mark.parametrize("entry", [GENERATOR, "- secret.yaml"], ids=["generator", "resource"])
+def test_an_ignored_secret_is_external_and_the_gate_stays_on(kustomize, check, entry):
+    files = with_secret(entry)
+    write(files | {".gitignore": "secret.*"})
+    commit()
+    text = files["app/web.yaml"]
+    code, out = check({"app/web.yaml": text.replace("main:1", "main:2")}, "--base=HEAD", "--strict")
+    assert code == 0 and "was not checked" not in out
+    assert check({}, "--strict")[0] == 0
+    misspelt = text.replace('"selector": {"app": "web"}', '"selector": {"app": "wbe"}')
+    assert check({"app/web.yaml": misspelt}, "--base=HEAD")[0] == 1
+
+
+def test_only_the_file_of_a_secret_is_excluded_if_a_replacement_reads_it(kustomize, check, follow):
+    source = "{kind: Secret, name: db, fieldPath: data.A}"
+    target = "{select: {kind: Service}, fieldPaths: [metadata.name]}"
+    entry = f"{GENERATOR}\nreplacements: [{{source: {source}, targets: [{target}]}}]"
+    write(with_secret(entry) | {".gitignore": "secret.*"})
+    commit()
+    code, out = check({})
+    assert code == 3 and out.endswith(" --no-patch --exclude=app/secret.env\n")
+    assert "no errors in 1 workload" in follow(out)[1]
+
+
+def test_no_command_excludes_a_checked_workload(kustomize, check):
+    files = with_secret("") | {"app/kustomization.yml": "resources: []", "k8s/shop.yaml": shop()}
+    code, out = check(files)
+    assert code == 3 and "--exclude" not in out

@@ -201,12 +201,12 @@ def compare_results(
         found += rewrite_for_custom_resources(lost_files, new)
     if pair.is_upgrade:
         head = evolve(head, table=head.table.compared_with(base.table, pair.renamed))
-        found = [downgrade_if_unblocked(each, head.table) for each in found]
         found += find_regressions(head.table, pair, old, new)
     # With the two versions swapped, this finds the base's findings that still exist.
     head_findings = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
     is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)
     resolved = [each for each in base.causes if is_complete and not head_findings.has(each)]
+    found = [downgrade_if_unblocked(each, head.table, resolved) for each in found]
     traces = _new_counterexamples(head.result.traces, base, options)
     scope = ChangeScope(
         "",

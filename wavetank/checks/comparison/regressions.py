@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
@@ -12,7 +12,14 @@ from wavetank.checks.answer_table import AnswerTable, ServiceRow
 from wavetank.checks.cell_causes import explain_cell
 from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.operations import ROLLOUT_OUTAGE
+from wavetank.checks.rules.operations import (
+    DRAIN_BLOCKED,
+    DRAIN_UNSCHEDULABLE,
+    OVERLAP_OUTAGE,
+    OVERLAP_STUCK,
+    ROLLOUT_OUTAGE,
+    ROLLOUT_STUCK,
+)
 from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION
 from wavetank.core.support.differences import find_differences
 from wavetank.engine.answers import Question
@@ -24,6 +31,12 @@ from wavetank.search.reduction.object_dependencies import dependency_graph_of
 
 _FIELD_PATTERN = re.compile(r"^\.?(?:(?:spec|template|metadata|containers\[\w+])\.)*(\w+).*")
 """Captures the field of a workload, a pod or a container that a path leads into."""
+
+_HIDDEN_BY = {
+    ROLLOUT_STUCK: (OVERLAP_STUCK, OVERLAP_OUTAGE),
+    DRAIN_BLOCKED: (OVERLAP_STUCK, DRAIN_UNSCHEDULABLE),
+}
+"""By the finding of an operation that never ends, those that need it to proceed."""
 
 
 def find_regressions(
@@ -38,13 +51,18 @@ def find_regressions(
             yield _finding_for(row, [_describe_edit(pair, each) for each in sorted(changed)])
 
 
-def downgrade_if_unblocked(finding: ManifestFinding, table: AnswerTable) -> ManifestFinding:
-    """Return the outage of a rollout as a note, if it is the price of ending a stuck one."""
-    cells = (each for row in table.rows if row.service == finding.about for each in row.cells)
-    is_price = any(e.is_unblocked and e.answer.question is Question.ROLLOUT for e in cells)
-    if is_price and finding.is_a(ROLLOUT_OUTAGE):
-        return evolve(finding, weight=Severity.NOTE)
-    return finding
+def downgrade_if_unblocked(
+    finding: ManifestFinding, table: AnswerTable, resolved: Sequence[ManifestFinding]
+) -> ManifestFinding:
+    """Return a new finding as a note, if the base lacked it only as an operation never ended."""
+    if finding.is_a(ROLLOUT_OUTAGE):
+        cells = (each for row in table.rows if row.service == finding.about for each in row.cells)
+        is_price = any(e.is_unblocked and e.answer.question is Question.ROLLOUT for e in cells)
+    else:
+        causes = (each for each in resolved if finding.is_a(*_HIDDEN_BY.get(each.type, ())))
+        own = {finding.about, *finding.mentions}
+        is_price = any(own & {each.about, *each.mentions} for each in causes)
+    return evolve(finding, weight=Severity.NOTE) if is_price else finding
 
 
 def _finding_for(row: ServiceRow, edits: list[str]) -> ManifestFinding:

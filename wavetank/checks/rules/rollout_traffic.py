@@ -54,6 +54,7 @@ from wavetank.model.cluster.delivery import containers_serving
 from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.cluster.failing_requests import NOT_LISTENING, POD_STOPPED
 from wavetank.model.cluster.request_paths import CLUSTER_IP, NO_ENDPOINTS
+from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.container_scripts import ignores_failure, ignores_sigterm
 from wavetank.model.kubelet.declarations import BEHAVIOUR_ANNOTATION_PREFIX
@@ -267,8 +268,7 @@ def _uncovered_health_check_seconds(manifests: Manifests, served: _Served) -> in
     local = list(filter(checks_local_endpoints, served.services))
     if not local:
         return 0
-    surge = workload.kind == "DaemonSet" and workload.template_of.spec.update_strategy.max_surge
-    if surge not in (0, "0%"):
+    if workload.kind == "DaemonSet" and resolve_max_surge(workload.template_of, 1):
         return 0  # every node keeps a ready pod
     delay = longest_health_check_seconds(local, manifests.of_kind("Node"))
     lag = DEFAULT_ENDPOINT_LAG + delay

@@ -33,6 +33,7 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.model.controllers.cron_job.schedule import parse_schedule
 from wavetank.model.controllers.cron_job.time_zones import load_time_zone
+from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
 from wavetank.search.assumptions.durations import RUN
 
 HUNG_JOB_SECONDS = 3600
@@ -99,7 +100,7 @@ def _no_surge(target: Target, strength: int) -> Proposal:
     limits = {"maxUnavailable": 1, "maxSurge": 0}
     if target.workload.kind == "DaemonSet":
         edits = (target.edit("spec.updateStrategy.rollingUpdate", limits),)
-        has_surge = target.spec.update_strategy.max_surge not in (0, "0%")
+        has_surge = resolve_max_surge(target.workload.template_of, 1)
         return Proposal("maxUnavailable: 1 and maxSurge: 0", edits if has_surge else (), verb="set")
     resolved, replicas = target.workload.rollout_limits, target.workload.replicas
     if resolved is None:  # the strategy is Recreate
