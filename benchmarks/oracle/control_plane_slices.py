@@ -14,9 +14,11 @@ from attrs import evolve
 
 from benchmarks.oracle.brute_force import WRITES, BruteForce, Player
 from benchmarks.oracle.control_planes import generate
+from benchmarks.oracle.scripts import HOLDER, LEADER
 from wavetank.engine.setups import Setups
 from wavetank.engine.slices import ETCD_SLICE
 from wavetank.search.assumptions.assumptions import LUCKIEST
+from wavetank.search.reduction.reads import ClaimReads
 from wavetank.stateful.support.overhead import reduced_gc_frequency
 
 _UNSLICED_DISTURBANCES = {"slow_disk", "crash_process", "crash_node", "rollout_restart", "drain"}
@@ -28,7 +30,8 @@ class SlicePlayer(Player):
 
     def new_test(self, machine):
         test = super().new_test(machine)
-        sliced = evolve(test.setups.slices.sliced(ETCD_SLICE, LUCKIEST), watcher=None)
+        reduction = evolve(ETCD_SLICE, reads=ClaimReads(host_readiness=self._plane.calls("ready")))
+        sliced = evolve(test.setups.slices.sliced(reduction, LUCKIEST), watcher=None)
         test.setups = Setups(lambda: sliced)
         return test
 
@@ -56,9 +59,12 @@ def compare(plane, count):
 
 
 def _with_common_target(event):
-    """The slice may lack a zone without hosts, so another number would choose another zone."""
-    is_numbered_zone = event.name == "lose_zone" and isinstance(event.target, int)
-    return replace(event, target=0) if is_numbered_zone else event
+    """The slice may have no holder of the Leases, and lack the zones without hosts."""
+    if event.target == LEADER:
+        return event
+    if event.name == "lose_zone":
+        return replace(event, target=0)
+    return replace(event, target=1) if event.target == HOLDER else event
 
 
 def _observe(player, script):

@@ -77,24 +77,26 @@ def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> 
 
 
 def _search_etcd_slice(
-    client: Client[F], coverage: Coverage, search: Search[F]
+    client: Client[F], coverage: Coverage, search: Search[F], sliced: Reduction = ETCD_SLICE
 ) -> TimelineOutcome[F] | None:
     """Return the outcome from the slice for etcd, or None if the whole cluster must be searched."""
     try:
-        with client.setups.reduced(ETCD_SLICE):
+        with client.setups.reduced(sliced):
             kept = control_plane_of(client.setups.under().start.state)
             outcome = search(client, coverage)
         if outcome.failing_timeline is not None:
             coverage.reduction = (FAILED_ONLY_ON_SLICE,)
-            return _repeat_on_whole(client, ETCD_SLICE, outcome)
+            return _repeat_on_whole(client, sliced, outcome)
     except OutsideSlice as outside:
-        reason = outside.reads.everything
+        if not (reason := outside.reads.everything):
+            return _search_etcd_slice(client, coverage, search, evolve(sliced, reads=outside.reads))
         coverage.reduction = (f"the timelines ran on the whole cluster, because the test {reason}",)
         return None
     outcome, sample = _play_first_singles(client)
     nodes = control_plane_of(client.setups.under().start.state).nodes
+    scheduler = ", the scheduler" if sliced.reads.host_readiness else ""
     coverage.reduction = (
-        f"these timelines ran on a slice with etcd, the API servers, the scheduler and "
+        f"these timelines ran on a slice with etcd, the API servers{scheduler} and "
         f"{len(kept.nodes):,} of {format_count(len(nodes), 'kubelet')}, without workloads or "
         "controllers",
         f"the whole cluster had {sample} single disturbances and the random runs "

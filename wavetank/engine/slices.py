@@ -181,7 +181,7 @@ class ReducedSetups(Generic[S]):
     def _build_etcd_slice(self, reduction: Reduction) -> S:
         whole = self.whole.assumptions
         assert whole is not None
-        config = etcd_slice_config(whole.config)
+        config = etcd_slice_config(whole.config, reduction.reads)
         space = whole.of_slice(config, config, (), self.graph.plane.config.warm_up)
         space.ranges = whole.ranges  # the summary also covers the runs of the whole cluster
         setup = self.whole.with_config(space.config_under(LUCKIEST))

@@ -8,7 +8,6 @@ from typing import Any
 
 from wavetank.engine.client import Client, F, Play, TimelineOutcome
 from wavetank.engine.progress import counting_timelines, record_covered
-from wavetank.engine.slices import ETCD_SLICE
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.climb.search import ClimbSearch
 from wavetank.search.lineage.search import LineageSearch
@@ -83,7 +82,8 @@ def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale:
     pairs = min(INSIDE_PAIRS_SHARE * budget.inside_steps, MAX_INSIDE_PAIRS * budget.steps)
     search.set_limit(SearchStage.INSIDE, scale * budget.inside_steps)
     repairs = budget.repair_steps
-    if client.setups.reduction == ETCD_SLICE and repairs < budget.inside_steps:
+    reduction = client.setups.reduction
+    if reduction and reduction.is_for_etcd and repairs < budget.inside_steps:
         repairs *= ETCD_SLICE_COST  # a sample that is as large as on the whole cluster
     search.set_limit(SearchStage.REPAIRS, scale * repairs)
     search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)

@@ -135,14 +135,17 @@ class Hosts:
     @_polls
     def wait_until_ready(self, host: str, *, within: int = 600) -> HostAnswer:
         """Let time pass until a host is ready. The answer is false after ``within`` seconds."""
+        self._note_readiness()
         return self._wait(host, within, "is ready", lambda status: status.is_ready)
 
     def status(self, host: str) -> HostStatus:
         """Return whether a host has power, has booted and is ready, and which member it runs."""
+        self._note_readiness()
         return host_status(self._plane, self._known(host))
 
     def is_ready(self, host: str) -> bool:
         """Return whether a host's etcd member, API server and controllers all work now."""
+        self._note_readiness()
         is_ready = host_status(self._plane, self._known(host)).is_ready
         if not is_ready:
             state = self._execution.run.state
@@ -152,6 +155,10 @@ class Hosts:
     def names(self, role: str = "control-plane") -> tuple[str, ...]:
         """Return the hosts that are not removed, oldest first; with ``"etcd"``, external etcd's."""
         return tuple(each.name for each in self._present(role))
+
+    def _note_readiness(self) -> None:
+        if (watcher := self._execution.setup.watcher) is not None:
+            watcher.note_host_readiness()
 
     def _present(self, role: str) -> list[HostStatus]:
         is_etcd_host = self._is_etcd_role(role)

@@ -80,6 +80,9 @@ def on_slice(test):
         lambda machine: machine.api_client(),
         lambda machine: machine.state.get("Node", "n2"),
         lambda machine: machine.state.etcd,
+        lambda machine: machine.state.host("cp1"),
+        lambda machine: machine.hosts.status("cp1"),
+        lambda machine: machine.hosts.wait_until_ready("cp1"),
         lambda machine: machine.inject("slow_disk", 1),
         lambda machine: machine.hosts.add("n3"),
         lambda machine: machine.etcdctl.compact(),
@@ -104,9 +107,9 @@ def test_a_pass_says_what_was_left_out():
     class Defragment(OneHost):
         @procedure
         def defragment(self):
-            assert self.etcdctl.defrag()
+            assert self.hosts.is_ready("cp1") and self.etcdctl.defrag()
 
-    assert "1 of 3 kubelets, without workloads or controllers" in run_test(Defragment)
+    assert "the scheduler and 1 of 3 kubelets, without workloads" in run_test(Defragment)
     assert "slice" not in run_test(type("Whole", (Defragment,), {"reduce": False}))
 
 

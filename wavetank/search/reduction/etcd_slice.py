@@ -1,9 +1,9 @@
-"""The slice for claims about etcd: the control plane's hosts, with two of their clients.
+"""The slice for claims about etcd: the control plane's hosts, with few of their clients.
 
 Workloads, controllers and kubelets affect etcd only by writing to it. Without a quota or a slow
 disk, it matters that they write, so that a stopped member falls behind, but not how much. One
-kubelet keeps writing. The scheduler stands for all components with a Lease: they exit in an outage,
-and their host is not ready until they have restarted.
+kubelet keeps writing. Components with a Lease exit in an outage, and their host is not ready until
+they have restarted. If a test reads that, the scheduler stands for them all.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.core.variants.restrictions import with_cluster_config
 from wavetank.model.interface import Row
 from wavetank.model.scheduler.scheduler import SCHEDULER_PROCESS_NAMES
-from wavetank.search.reduction.reads import ReadWatcher, WatchedState
+from wavetank.search.reduction.reads import ClaimReads, ReadWatcher, WatchedState
 
 SLICE_DISTURBANCES = frozenset(
     (
@@ -29,10 +29,10 @@ SLICE_DISTURBANCES = frozenset(
 They are listed by name, so that a new one gets the whole cluster.
 """
 
-_SLICE_QUERIES = frozenset(("clock", "leader", "leaders", "host", "hosts"))
+_SLICE_QUERIES = frozenset(("clock", "leader", "leaders"))
 
 
-def etcd_slice_config(config: Any) -> Any:
+def etcd_slice_config(config: Any, reads: ClaimReads) -> Any:
     """Return the slice of a ``FullConfig`` with hosts. A host that is a Node keeps its kubelet."""
     hosts = {each.name for each in config.kube.control_plane.all_hosts}
     nodes = config.kube.nodes
@@ -41,6 +41,7 @@ def etcd_slice_config(config: Any) -> Any:
         config,
         nodes=tuple(each for each in nodes if each.metadata.name in hosts or each is workers[0]),
         controllers=SCHEDULER_PROCESS_NAMES[:1],
+        disabled_controllers=() if reads.host_readiness else SCHEDULER_PROCESS_NAMES[:1],
         extra_controllers=(),
         schedulers=(),
         objects=(),
@@ -73,10 +74,13 @@ class _WatchedHosts(WatchedState):
     """Stands in for a ``FullState``."""
 
     __slots__ = ()
+    _watcher: EtcdWatcher
 
     def __getattr__(self, name: str) -> Any:
         if name in WatchedState.__slots__:
             raise AttributeError(name)
-        if name not in _SLICE_QUERIES:
+        if name in ("host", "hosts"):
+            self._watcher.note_host_readiness()
+        elif name not in _SLICE_QUERIES:
             self._watcher.note_everything(f"reads state.{name}")
         return getattr(self._state, name)

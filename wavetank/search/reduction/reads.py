@@ -69,6 +69,7 @@ class ClaimReads:
     - ``lost_nodes``: the most nodes that they have taken out of service in one run.
     - ``replicas``: for each workload that they scale, a bound on the number that they ask for.
     - ``drain_seconds``: the shortest time in which it claims that drains finish, if it does.
+    - ``host_readiness``: it asks whether a host is ready, which depends on the host's controllers.
     """
 
     units: frozenset[str] = frozenset()
@@ -78,6 +79,7 @@ class ClaimReads:
     lost_nodes: int = 0
     replicas: FrozenMap[str, int] = FrozenMap()
     drain_seconds: int | None = None
+    host_readiness: bool = False
 
 
 class OutsideSlice(BaseException):
@@ -119,6 +121,10 @@ class ReadWatcher:
 
     def note_etcd_clients(self, reason: str) -> None:
         """Record a dependence on controllers or kubelets. A slice of workloads has them."""
+
+    def note_host_readiness(self) -> None:
+        """Record that the readiness of a host is read."""
+        self._widen(evolve(self.reads, host_readiness=True))
 
     def note_new_host(self, name: str) -> None:
         """Record the name of a new host, which a node outside the slice may have already."""
