@@ -253,8 +253,6 @@ def test_converge_gets_faults_without_fair_time(shrinking):
                 with self.unchecked():
                     self.kubectl.scale("web", 1)
                 self.converge()
-                self.kubectl.scale("web", 3)
-                self.run_for(0)
 
     assert "waits, at the start of converge()" in section(counterexample(Shop))
 

@@ -56,8 +56,8 @@ class TargetRoles:
                 yield _owner(pod), _is_serving(pod)
                 yield self._position(pod.spec.node_name)
             elif machine := self._machine_of(value, is_member=name in _MEMBER_FIELDS):
-                yield name, self._position(machine), machine in self._leaders
-                yield name, machine in self._holders
+                leadership = machine in self._leaders, machine in self._holders
+                yield name, self._position(machine), leadership
                 yield from map(_owner, self._pods.get(machine, ()))
             else:
                 yield name, value
