@@ -252,6 +252,8 @@ def test_converge_gets_faults_without_fair_time(shrinking):
             if self.serving() == 3:
                 with self.unchecked():
                     self.kubectl.scale("web", 1)
+                if self.serving() < 3:  # so that only a fault in converge does harm
+                    self.kubectl.scale("web", 3)
                 self.converge()
 
     assert "waits, at the start of converge()" in section(counterexample(Shop))
