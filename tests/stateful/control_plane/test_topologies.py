@@ -43,6 +43,15 @@ def test_a_quota_that_the_start_exceeds_is_reported_at_once(full, quota):
     assert 0 < rounds.call_count <= 3
 
 
+@pytest.mark.slow
+def test_a_tiny_quota_is_reported_before_a_search_from_a_cold_start():
+    class Cold(FullMachine):
+        control_plane = ControlPlaneConfig(hosts=3, quota="1Ki")
+
+    with pytest.raises(BadInput, match="cannot start: etcd has reached its quota of 1,024 bytes"):
+        Cold()
+
+
 def test_stacked_etcd_needs_the_whole_stack(tank_simulation):
     with pytest.raises(BadInput, match="use FullMachine"):
         tank_simulation("web.yaml", control_plane=ControlPlaneConfig(hosts=3))

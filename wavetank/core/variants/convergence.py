@@ -164,6 +164,14 @@ def _may_scale_for_load(plane: Any) -> bool:
     return False
 
 
+def describe_full_database(plane: ControlPlane) -> str:
+    """Return the error for a cluster whose start alone has raised etcd's NOSPACE alarm."""
+    return (
+        f"etcd has reached its quota of {topology_of(plane).quota:,} bytes; "
+        "raise ControlPlaneConfig(quota=...), and fill the database in the test"
+    )
+
+
 def rounds_to_converge(model: Model[Any], config: Any, warm_ups: WarmUps | None = None) -> int:
     """Return the number of fair rounds after which the initial state has converged.
 
@@ -176,9 +184,9 @@ def rounds_to_converge(model: Model[Any], config: Any, warm_ups: WarmUps | None 
         pending = pending_work(state)
         plane = getattr(state, "plane", state)
         if pending and isinstance(plane, ControlPlane) and plane.store.alarms:
-            why = f"etcd has reached its quota of {topology_of(plane).quota:,} bytes"
-            advice = "raise ControlPlaneConfig(quota=...), and fill the database in the test"
-            raise NotConverged(f"cannot start converged: {why}; {advice}", config, rounds)
+            raise NotConverged(
+                f"cannot start converged: {describe_full_database(plane)}", config, rounds
+            )
         is_early = rounds < MAX_AUTOSCALER_ROUNDS and _may_scale_for_load(plane)
         if recent and not recent[-1] and not pending and not is_early:
             return rounds

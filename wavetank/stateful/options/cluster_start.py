@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import islice
 from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
-from wavetank.core.variants.convergence import NotConverged, pending_objects
+from wavetank.core.variants.convergence import NotConverged, describe_full_database, pending_objects
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.bootstrap import in_cluster_webhook_names
 from wavetank.model.interface import Model
@@ -19,6 +21,9 @@ from wavetank.report.explanation.workloads import explain_workload, is_pod_ready
 
 MAX_WORKLOADS, MAX_CAUSES = 5, 3
 """The most workloads that an error explains, and the most causes for each."""
+
+START_ROUNDS = 3
+"""The fair rounds in which a cold start makes most of its writes."""
 
 
 def describe_bootstrap(config: Any) -> tuple[str, ...]:
@@ -34,6 +39,15 @@ def describe_bootstrap(config: Any) -> tuple[str, ...]:
     if cluster.simulates_cascades:
         steps.append("pods became ready without their load and the Services that their probes need")
     return (f"a cold start of this cluster deadlocks, so {' and '.join(steps)}",)
+
+
+def check_etcd_quota(model: Model[Any], config: Any) -> None:
+    """Raise ``BadInput`` if the first rounds of a cold start fill etcd's database."""
+    cluster = cluster_config(config)
+    if cluster and cluster.control_plane and cluster.control_plane.quota:
+        for state in islice(WarmUps(model).states(config), START_ROUNDS + 1):
+            if state.plane.store.alarms:
+                raise BadInput(f"the cluster cannot start: {describe_full_database(state.plane)}")
 
 
 def explain_not_converged(model: Model[Any], error: NotConverged) -> BadInput:

@@ -64,7 +64,11 @@ from wavetank.stateful.options.built_in_invariants import (
 )
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.cluster_source import generates_clusters, with_manifests
-from wavetank.stateful.options.cluster_start import describe_bootstrap, explain_not_converged
+from wavetank.stateful.options.cluster_start import (
+    check_etcd_quota,
+    describe_bootstrap,
+    explain_not_converged,
+)
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.dump_guard import DumpGuard
 from wavetank.stateful.options.filters import check_process_filter
@@ -185,6 +189,9 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         config = space.config_under(LUCKIEST) if space else restrictions.apply(model, config)
     except NotConverged as error:
         raise explain_not_converged(model, error) from None
+    may_free_space = own.rules or is_plain_test(machine)
+    if not (restrictions.start_converged or may_free_space):
+        check_etcd_quota(model, config)
     notes += (*describe_bootstrap(config), *describe_node_assumptions(config))
     notes += tuple(describe_control_plane(config))
     selected = SelectedInvariants(machine, model, defect.id if defect else "")
