@@ -9,6 +9,7 @@ from warnings import warn_explicit
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.query_hooks import Query, present_queries_with
+from wavetank.invariants.shown_equality import equated_with
 from wavetank.model.api.event import Event
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.meta import key_of
@@ -20,6 +21,7 @@ from wavetank.model.apiserver.shown_objects import as_shown
 from wavetank.model.assembled.served_cluster import bootstrap_objects
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.system_objects import without_system_objects
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey
 
 _BOOTSTRAP_KINDS = ("PriorityClass", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")
@@ -85,11 +87,14 @@ def as_result_of(query: Query, objects: tuple[Any, ...]) -> Any:
 @lru_cache(maxsize=256)
 def _all_shown(stored: IdentityKey[tuple[Any, ...]], addresses: tuple[str, ...]) -> tuple[Any, ...]:
     """The same tuple gives the same one, because ``reads=`` and ``when=`` compare identities."""
-    return tuple(map(as_shown, stored.it, addresses))
+    return tuple(map(equated_with, stored.it, map(as_shown, stored.it, addresses)))
 
 
 def _hides_system_objects(query: Query) -> bool:
-    return query.name == "objects" and not any(map(query.options.get, ("system", "labels")))
+    if query.name != "objects" or query.options.get("system"):
+        return False
+    labels = query.options.get("labels")
+    return not labels or matches(to_label_selector(labels), FrozenMap())
 
 
 def arguments_of(query: Query) -> dict[str, Any]:

@@ -243,7 +243,8 @@ class PodStatus(ApiStruct):
     @property
     def ready(self) -> bool:
         """Whether the status of the Ready condition is True."""
-        return bool(condition(self.conditions, READY))
+        found = condition(self.conditions, READY)
+        return found is not None and bool(found.status)
 
     @property
     def ready_since(self) -> int | None:

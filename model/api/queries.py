@@ -136,7 +136,7 @@ class Queries:
         - ``owner``: only those with an owner reference to this object. A Deployment owns
           ReplicaSets; use :meth:`pods_of` for its pods.
         - ``system``: in a test, also those that any cluster has, such as the Service
-          ``kubernetes``. ``labels`` and :meth:`get` always find them.
+          ``kubernetes``. Their own ``labels`` and :meth:`get` always find them.
         """
         found = self._list(kind)
         if namespace:

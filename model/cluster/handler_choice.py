@@ -54,7 +54,7 @@ from wavetank.model.semantic_types import ProcessName
 
 _ACCOUNT_PLUGINS = (config.SERVICE_ACCOUNT_PLUGIN, config.SERVICE_ACCOUNT_TOKEN_PLUGIN)
 
-_PROTECTION_CONTROLLERS = {
+PROTECTION_CONTROLLERS = {
     PersistentVolume.kind: PV_PROTECTION_CONTROLLER.name,
     PersistentVolumeClaim.kind: PVC_PROTECTION_CONTROLLER.name,
 }
@@ -135,7 +135,7 @@ def _skipped_plugins(plane: ControlPlane, process: ProcessName, request: Request
         yield from _ACCOUNT_PLUGINS
     if plane.admission is None and ROOT_CA_PUBLISHER.name not in plane.processes:
         yield config.SERVICE_ACCOUNT_TOKEN_PLUGIN  # the volume has that controller's ConfigMap
-    if _PROTECTION_CONTROLLERS.get(kind) not in plane.processes:
+    if PROTECTION_CONTROLLERS.get(kind) not in plane.processes:
         yield config.STORAGE_PROTECTION_PLUGIN  # nothing would remove its finalizer
     stored = plane.stored_object(kind, key)
     if isinstance(stored, Pod) and missing_tolerations(stored):

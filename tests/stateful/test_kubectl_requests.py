@@ -5,7 +5,7 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import run_test
 from tests.stateful.traffic_apps import app, manifest, write
-from wavetank import BadInput, condition, encode_object
+from wavetank import condition, encode_object
 from wavetank.model.api.batch import JobSpec, PodFailurePolicy
 from wavetank.model.cluster.config import batch_job
 from wavetank.stateful import FullMachine, KubeMachine, WeakPassWarning, procedure
@@ -272,11 +272,6 @@ def test_a_deleted_definition_waits_for_the_finalizers_of_its_objects(start):
     assert cluster.state.objects(kind)
     cluster.kubectl.patch("widget/a", {"metadata": {"finalizers": None}})
     assert not cluster.state.objects(kind)
-
-
-def test_a_table_needs_a_namespace_and_not_a_workload(start):
-    with pytest.raises(BadInput, match=r"no namespace 'web'.*pods_of"):
-        start().kubectl.get_pods("web")
 
 
 @pytest.mark.filterwarnings("error")

@@ -3,10 +3,8 @@
 import pytest
 
 from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
-from wavetank import condition
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import WeakPassWarning
-from wavetank.stateful.options.mistakes import check_function
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
 
@@ -68,17 +66,6 @@ def test_expanding_a_claim(factory, tmp_path):
     larger = {"resources": {"requests": {"storage": "2Gi"}}}
     assert cluster.kubectl.patch("pvc/web", {"spec": larger})
     assert_warns(factory, "spec.resources of a PersistentVolumeClaim is not simulated")
-
-
-def test_a_guard_that_skips_a_false_condition_is_a_mistake():
-    def check(conditions):
-        found = condition(conditions, "Available")
-        assert not (found and found.status == "False")
-        assert found is None or found.status != "False"
-        return found and found.status == "True"
-
-    (cause,) = check_function(check)
-    assert "a false condition is falsy" in cause
 
 
 def test_a_failure_says_that_a_secret_has_placeholders(factory, tmp_path):

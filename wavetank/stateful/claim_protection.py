@@ -1,4 +1,4 @@
-"""Starts the PVC protection controller when a test deletes a claim that is in use.
+"""Runs the protection controller when a test deletes a claim or a volume.
 
 A real cluster always runs it. A simulated one does without it until it makes a difference, because
 each controller adds steps to every run.
@@ -11,6 +11,7 @@ from typing import Any
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.cluster.handler_choice import PROTECTION_CONTROLLERS
 from wavetank.model.controllers.volume_protection import PVC_PROTECTION_CONTROLLER
 from wavetank.stateful.execution.budgets import with_extra_controller
 from wavetank.stateful.execution.execution import Execution
@@ -27,3 +28,12 @@ def protect_claim_in_use(execution: Execution[Any], key: str) -> None:
         run = execution.run
         execution.run = execution.with_raised_limit(name, lambda: with_extra_controller(run, name))
     execution.advance_if_enabled(execution.schedule.turn_of(name))
+
+
+def release_if_unused(execution: Execution[Any], kind: str) -> None:
+    """Let the controller remove its finalizer, which a real ``kubectl delete`` waits for."""
+    name = PROTECTION_CONTROLLERS.get(kind)
+    if name is not None and name in execution.plane.processes:
+        turn = execution.schedule.turn_of(name)
+        if execution.run.model.why_not(execution.run.state, turn) is None:
+            execution.advance_within_call(turn)

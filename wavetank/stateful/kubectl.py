@@ -51,7 +51,7 @@ from wavetank.model.evolve import evolve
 from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
-from wavetank.stateful.claim_protection import protect_claim_in_use
+from wavetank.stateful.claim_protection import protect_claim_in_use, release_if_unused
 from wavetank.stateful.execution.faults import note_disturbed_node
 from wavetank.stateful.kubectl_actions import (
     apply_manifest,
@@ -65,7 +65,7 @@ from wavetank.stateful.kubectl_apply import (
     load_applied_manifests,
 )
 from wavetank.stateful.kubectl_assumptions import warn_of_assumptions
-from wavetank.stateful.kubectl_gaps import check_namespace, describe_dropped_fields, note_unmodelled
+from wavetank.stateful.kubectl_gaps import describe_dropped_fields, note_unmodelled, table_namespace
 from wavetank.stateful.kubectl_names import (
     note_names,
     resolve_node,
@@ -80,6 +80,7 @@ from wavetank.stateful.kubectl_rollouts import (
     undo_patch,
     wait_for_rollout,
 )
+from wavetank.stateful.kubectl_tolerations import with_shown_tolerations
 from wavetank.stateful.node_operations import (
     NodeOperationResult,
     allocatable_changes,
@@ -352,6 +353,7 @@ class Kubectl:
             edit = ObjectPatch(kind, key, patch, type, subresource or "")
         for problem in describe_dropped_fields(edit):
             warn_if_test_passes(self._execution.machine, f"patch of {kind} {key}: {problem}")
+        edit = with_shown_tolerations(self._plane, edit)
         if kind == "Secret":  # the patch becomes a step of the trace
             edit = ObjectPatch(
                 kind,
@@ -394,7 +396,10 @@ class Kubectl:
                 self._execution, ObjectDeletion(kind, key, cascade.title(), 0 if force else None)
             )
         action = DeletePod(key, force) if kind == "Pod" else DeleteObject(f"{kind} {key}")
-        return perform(self._execution, action, kind, key)
+        is_deleted = perform(self._execution, action, kind, key)
+        if is_deleted:
+            release_if_unused(self._execution, kind)
+        return is_deleted
 
     def evict(self, pod: str | KubeObject, namespace: str | None = None) -> bool:
         """Try once to evict a pod. If its PodDisruptionBudget refuses, the error's code is 429."""
@@ -533,13 +538,13 @@ class Kubectl:
     def get_pods(self, namespace: str | None = None) -> str:
         """Return the table of ``kubectl get pods -o wide``, by default for all namespaces."""
         self._execution.needs_whole_cluster("calls kubectl.get_pods")
-        check_namespace(self._execution, "get_pods", namespace)
+        namespace = table_namespace(self._execution, "get_pods", namespace)
         return format_pods(self._plane, namespace)
 
     def get_events(self, namespace: str | None = None) -> str:
         """Return the table of ``kubectl get events``, oldest first. This replays the run so far."""
         self._execution.needs_whole_cluster("calls kubectl.get_events")
-        check_namespace(self._execution, "get_events", namespace)
+        namespace = table_namespace(self._execution, "get_events", namespace)
         return format_events(events_of_run(self._execution.run), self._plane.clock, namespace)
 
     @contextmanager

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
 from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.model.api.causes import UNKNOWN_FIELD
 from wavetank.model.api.json_mapping import thaw
@@ -22,22 +21,26 @@ from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.support.pass_warnings import note_gap
 
 
-def check_namespace(execution: Execution[Any], call: str, namespace: str | None) -> None:
-    """Warn of an unknown namespace, unless the test creates it later.
+def table_namespace(execution: Execution[Any], call: str, namespace: str | None) -> str | None:
+    """Return the namespace to list. Warn of an unknown one, unless the test creates it later.
 
-    A workload's name is an error in a test that creates nothing.
+    In a test that creates nothing, a workload's name stands for that workload's namespace.
     """
     plane = execution.plane
     objects = (*plane.config.objects, *plane.config.edits, *plane.stored_objects("Pod"))
     known = set(map(_namespace_of, objects))
+    listed = namespace
     problem = ""
     if namespace not in (None, "", *SYSTEM_NAMESPACES, *known):
-        problem = f"{call}: there is no namespace {namespace!r:.60}, so its table is empty"
-        if any(each.metadata.name == namespace for each in objects):
+        named = [each for each in objects if each.metadata.name == namespace]
+        if named and not names_in_code(type(execution.machine)) & {"apply", "api_client"}:
+            listed = named[0].metadata.namespace or namespace
+        table = "empty" if listed == namespace else f"that of {listed}"
+        problem = f"{call}: there is no namespace {namespace!r:.60}, so its table is {table}"
+        if named:
             problem += f"; for a workload's pods, use state.pods_of({namespace!r})"
-            if not names_in_code(type(execution.machine)) & {"apply", "api_client"}:
-                raise BadInput(problem)
     note_gap(execution.gaps, f"namespace {namespace}", problem)
+    return listed
 
 
 def note_unmodelled(

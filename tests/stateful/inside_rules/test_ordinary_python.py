@@ -24,6 +24,8 @@ def machine_with(base, monkeypatch):
     """Return a function that makes a machine whose procedure calls ``steps(machine)``."""
     monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 20)
     monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_READS", 200)
+    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_BOUNDED_READS", 2000)
+    monkeypatch.setattr("wavetank.stateful.execution.rule_run.PLAIN_TEST_SLEEP_SECONDS", 1)
 
     def make(steps, **options):
         class Shop(base):
@@ -145,6 +147,16 @@ def test_a_loop_in_real_time_ends(machine_with, tank_simulation, steps):
         tank_simulation(machine=machine_with(steps)).script()
 
 
+def test_a_bounded_loop_may_read_the_state_more_often(machine_with, tank_simulation):
+    def steps(self, reads):
+        return len([self.state for _ in range(reads)])
+
+    cluster = tank_simulation(machine=machine_with(steps))
+    assert cluster.script(reads=1000) == 1000
+    with pytest.raises(AssertionError, match="never finishes"):
+        cluster.script(reads=3000)
+
+
 def bare_retry(call):
     while True:
         try:
@@ -227,6 +239,7 @@ def test_a_plain_test_gets_the_result_and_may_expect_an_exit(machine_with, tank_
     assert cluster.script() is True
     with pytest.raises(SystemExit) as caught:
         cluster.script()
+    assert caught.type is SystemExit
     assert caught.value.code == 2
 
 
@@ -246,7 +259,9 @@ def test_a_plain_test_gets_a_successful_exit_only_where_it_expects_one(
     assert status == 0
 
 
-def test_a_short_real_sleep_takes_its_time(machine_with, tank_simulation):
+def test_a_short_real_sleep_takes_its_time(machine_with, tank_simulation, monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.execution.rule_run.FULL_SLEEP_SECONDS", 0)
+
     def steps(_):
         began = time.monotonic()
         time.sleep(0.05)

@@ -26,17 +26,17 @@ class SourceTree:
 
     def __init__(self, source: str) -> None:
         try:
-            self._nodes: list[Any] = list(ast.walk(ast.parse(source)))
+            self.nodes: list[Any] = list(ast.walk(ast.parse(source)))
         except (SyntaxError, ValueError, RecursionError):
-            self._nodes = []
-        self._parents = {e: node for node in self._nodes for e in ast.iter_child_nodes(node)}
+            self.nodes = []
+        self._parents = {e: node for node in self.nodes for e in ast.iter_child_nodes(node)}
         self.statements: dict[int, Any] = {
             line: node
-            for node in self._nodes
+            for node in self.nodes
             if isinstance(node, ast.stmt)
             for line in range(node.lineno, end_of(node)[0] + 1)
         }
-        found = (each for node in self._nodes for each in _assignments_by(node))
+        found = (each for node in self.nodes for each in _assignments_by(node))
         self.assignments = sorted(found, key=lambda each: end_of(each.value))
 
     def ancestors(self, node: Any) -> Iterator[Any]:
@@ -50,7 +50,7 @@ class SourceTree:
 
     def definition_of(self, code: CodeType) -> Any:
         """Return the function or lambda that has this code, or None."""
-        for node in (each for each in self._nodes if isinstance(each, _FUNCTIONS)):
+        for node in (each for each in self.nodes if isinstance(each, _FUNCTIONS)):
             first = next(iter(getattr(node, "decorator_list", ())), node)
             if first.lineno == code.co_firstlineno:
                 return node
@@ -58,7 +58,7 @@ class SourceTree:
 
     def nodes_in(self, function: Any, kinds: Any) -> list[Any]:
         """Return a function's nodes of these classes, without those of nested functions."""
-        nodes = (each for each in self._nodes if isinstance(each, kinds))
+        nodes = (each for each in self.nodes if isinstance(each, kinds))
         return [each for each in nodes if self.function_around(each) is function]
 
     def conditions_of(self, node: Any) -> list[ast.expr]:

@@ -6,8 +6,13 @@ a roll. Only the repetitions since then count.
 
 from __future__ import annotations
 
+import ast
 from collections import Counter
+from itertools import takewhile
+from traceback import walk_stack
+from types import FrameType
 
+from wavetank.core.traces.source_tree import source_tree_of
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.support.call_sites import CallSite
 
@@ -21,7 +26,10 @@ MAX_DISTINCT_CALLS = 500
 """Most calls that count as progress. A loop that deletes pods has a new target each time."""
 
 MAX_READS = 20_000
-"""Most reads of ``self.state`` or of the real clock between two calls."""
+"""Most reads of ``self.state`` or of the real clock between two calls, in a ``while`` loop."""
+
+MAX_BOUNDED_READS = 500_000
+"""That limit in any other loop, which usually computes something and ends."""
 
 MIN_CLOCK_POLLS = 10
 """A line that reads the real clock less often is taken to log it."""
@@ -41,10 +49,13 @@ class LoopDetector:
         self._sleeps_by_second: Counter[int] = Counter()
         self._clock_reads: Counter[CallSite] = Counter()
 
-    def note_read(self) -> str:
+    def note_read(self, caller: FrameType, runner: FrameType) -> str:
         """Count a read of the state or of the real clock. Return why it is one too many, or ""."""
         self._reads += 1
-        return f"it polls without waiting; {USE_SIMULATED_TIME}" if self._reads > MAX_READS else ""
+        is_polling = self._reads % MAX_READS == 0 and _is_in_while_loop(caller, runner)
+        if is_polling or self._reads > MAX_BOUNDED_READS:
+            return f"it polls without waiting; {USE_SIMULATED_TIME}"
+        return ""
 
     def note_sleep(self, clock: int) -> str:
         """Count a real sleep. Return why it is one too many, or ""."""
@@ -76,3 +87,13 @@ class LoopDetector:
             return "it repeats this call, and no time passes"
         advice = " (if it does finish later, set within)" if self._options.is_procedure else ""
         return f"it has made this call {count:,} times in {seconds:,} s{advice}"
+
+
+def _is_in_while_loop(caller: FrameType, runner: FrameType) -> bool:
+    """Return whether a frame below the rule's ``runner`` is in such a loop."""
+    for frame, line in takewhile(lambda each: each[0] is not runner, walk_stack(caller)):
+        tree = source_tree_of(frame.f_code)
+        statement = tree.statements.get(line)
+        if any(isinstance(each, ast.While) for each in (statement, *tree.ancestors(statement))):
+            return True
+    return False

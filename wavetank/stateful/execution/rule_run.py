@@ -58,6 +58,9 @@ T = TypeVar("T")
 FULL_SLEEP_SECONDS = 1
 """Real sleeps that add up to less take their time, since they may wait for a thread or a file."""
 
+PLAIN_TEST_SLEEP_SECONDS = 10
+"""That limit in a plain test, which runs its procedure only once."""
+
 CUT_SLEEP_SECONDS = 0.001
 """The length of any other sleep, which a search repeats in hundreds of runs."""
 
@@ -174,10 +177,10 @@ class RuleRun:
             if not self._options.is_procedure:
                 raise
             is_plain = is_plain_test(self._execution.machine)
-            if request.code not in (None, 0):
-                raise failure_of_exit(request, is_plain_test=is_plain) from None
             if is_plain and is_exit_expected(self._runner):
                 raise
+            if request.code not in (None, 0):
+                raise failure_of_exit(request, is_plain_test=is_plain) from None
             return None
 
     def _wait_for_restart(self) -> None:
@@ -215,7 +218,8 @@ class RuleRun:
         if problem := self._loops.note_sleep(self._execution.clock):
             self._stop(AssertionError(f"it never finishes: {problem}"))
         self._add_record(f"time.sleep({seconds})", site).result = "no simulated time passes"
-        if self._slept + seconds >= FULL_SLEEP_SECONDS:
+        is_plain = is_plain_test(self._execution.machine)
+        if self._slept + seconds >= (PLAIN_TEST_SLEEP_SECONDS if is_plain else FULL_SLEEP_SECONDS):
             return min(seconds, CUT_SLEEP_SECONDS)
         self._slept += seconds
         return seconds
@@ -234,7 +238,7 @@ class RuleRun:
         __tracebackhide__ = True
         if self._options.is_procedure and self.is_in_own_code:
             self._continue_unwinding(caller)
-            if problem := self._loops.note_read():
+            if problem := self._loops.note_read(caller, self._runner):
                 self._stop(AssertionError(f"it never finishes: {problem}"))
 
     # Its calls.

@@ -12,6 +12,7 @@ from weakref import WeakSet, ref
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.query_hooks import Query, present_queries_with
+from wavetank.invariants.shown_equality import equated_with
 from wavetank.invariants.shown_queries import (
     arguments_of,
     as_result_of,
@@ -96,4 +97,5 @@ def _with_resource_version(plane: ControlPlane, obj: Any) -> Any:
     if (stored := plane.store.get(store_key_of(obj))) is None:
         return obj
     version = str(stored.mod_revision)
-    return evolve(obj, metadata=with_untyped_field(obj.metadata, "resourceVersion", version))
+    metadata = with_untyped_field(obj.metadata, "resourceVersion", version)
+    return equated_with(obj, evolve(obj, metadata=metadata))

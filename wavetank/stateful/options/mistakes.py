@@ -269,11 +269,6 @@ def _check_code(file: str, definition: ast.ClassDef | ast.FunctionDef) -> list[s
         raise BadInput(wrong[0])
     blocks = (each for each in nodes if isinstance(each, ast.With))
     may_raise = {n for each in blocks if is_name_read("raises", each) for n in ast.walk(each)}
-    wrong += (
-        f"a false condition is falsy, so this skips it; test it with `is None` "
-        f"({Path(file).name}:{line})"
-        for line in _guards_that_skip_false_conditions(nodes)
-    )
     return wrong + [
         f"{problem} ({Path(file).name}:{node.lineno})"
         for parent in nodes
@@ -281,32 +276,6 @@ def _check_code(file: str, definition: ast.ClassDef | ast.FunctionDef) -> list[s
         for node in body
         if (problem := _why_ineffective(node, parent, body))
     ]
-
-
-def _guards_that_skip_false_conditions(nodes: list[ast.AST]) -> Iterator[int]:
-    """Yield the lines such as ``found and found.status == "False"``, which is never true."""
-    conditions = {
-        last_name(node.targets[0] if isinstance(node, ast.Assign) else node.target)
-        for node in nodes
-        if isinstance(node, ast.Assign | ast.NamedExpr)
-        and isinstance(node.value, ast.Call)
-        and last_name(node.value.func) == "condition"
-    }
-    for node in nodes:
-        if not isinstance(node, ast.BoolOp | ast.If | ast.IfExp):
-            continue
-        guard: ast.AST = node.values[0] if isinstance(node, ast.BoolOp) else node.test
-        guard = guard.operand if isinstance(guard, ast.UnaryOp) else guard
-        guard = guard.target if isinstance(guard, ast.NamedExpr) else guard
-        texts = {each.value for each in ast.walk(node) if isinstance(each, ast.Constant)}
-        if last_name(guard) in conditions and not texts.isdisjoint(_TEXTS_OF_FALSE_CONDITIONS):
-            yield node.lineno
-
-
-_TEXTS_OF_FALSE_CONDITIONS = (
-    *("False", "Unknown", "ProgressDeadlineExceeded", "MinimumReplicasUnavailable"),
-    *("Unschedulable", "SchedulingGated", "ContainersNotReady", "NodeStatusUnknown"),
-)
 
 
 def _why_ineffective(node: ast.stmt, parent: ast.AST, siblings: list[ast.stmt]) -> str:

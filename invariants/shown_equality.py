@@ -1,0 +1,39 @@
+"""Makes the object that a query shows equal to the stored one, which an observation has."""
+
+from __future__ import annotations
+
+from functools import cache, partial
+from typing import Any
+from weakref import ref
+
+_originals: dict[int, tuple[ref[Any], Any]] = {}
+"""By the identity of each shown object that is still in use, the stored one."""
+
+
+def equated_with(original: Any, shown: Any) -> Any:
+    """Return ``shown``, which from now on also equals ``original``, and has its hash."""
+    if shown is not original:
+        _compare_originals(shown.__class__)
+        forget = partial(_originals.pop, id(shown))
+        _originals[id(shown)] = ref(shown, forget), _original_of(original)
+    return shown
+
+
+def _original_of(obj: Any) -> Any:
+    return _originals[id(obj)][1] if id(obj) in _originals else obj
+
+
+@cache
+def _compare_originals(cls: Any) -> None:
+    """Wrap the methods of a kind. Their results for stored objects stay the same."""
+    has_equal_fields = cls.__eq__
+    hash_fields = cls.__hash__
+
+    def is_equal(self: Any, other: Any) -> Any:
+        result = has_equal_fields(self, other)
+        if result is False and (id(self) in _originals) != (id(other) in _originals):
+            return has_equal_fields(_original_of(self), _original_of(other))
+        return result
+
+    cls.__eq__ = is_equal
+    cls.__hash__ = lambda self: hash_fields(_original_of(self))

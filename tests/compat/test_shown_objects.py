@@ -1,0 +1,122 @@
+"""Programs of 0.7.0 keep their results in a cluster that shows more, and has more controllers."""
+
+import pickle
+
+import pytest
+
+from tests.compat.test_former_internals import former, load_former_pickle
+from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
+from tests.stateful.test_unsimulated_use import assert_warns
+from wavetank import Behaviour, Condition, LabelSelector, evolve, key_of
+from wavetank.plugin.simulations import SimulationFactory
+from wavetank.stateful import FullMachine, KubeMachine
+
+pytestmark = pytest.mark.slow
+
+UNAVAILABLE = Condition("Available", "False", reason="NoPods")
+
+
+@pytest.fixture
+def cluster(tank_simulation, tmp_path):
+    return tank_simulation(write(tmp_path, workload(), SERVICE))
+
+
+@pytest.mark.parametrize("kind", ["Pod", "Node", "Service"])
+def test_a_shown_object_equals_the_stored_one_of_its_own_state(cluster, kind):
+    shown = cluster.state.objects(kind)[0]
+    stored = cluster.state.object(kind, key_of(shown))
+    assert "resourceVersion" in shown.metadata.rest
+    assert shown == stored
+    assert stored == shown
+    assert {shown} == {stored}
+    assert cluster.kubectl.patch(shown, {"metadata": {"labels": {"team": "a"}}})
+    assert shown != cluster.state.object(kind, key_of(shown))
+    assert stored != cluster.state.objects(kind)[0]
+
+
+def test_a_selector_that_requires_no_label_counts_no_system_object(cluster):
+    assert len(cluster.state.objects("Service", labels=LabelSelector())) == 1
+    assert cluster.state.objects("Service", labels={"component": "apiserver"})
+
+
+def test_a_json_patch_appends_to_the_default_tolerations(cluster):
+    (pod,) = cluster.state.pods_of("web")
+    added = {"op": "add", "path": "/spec/tolerations/-", "value": {"key": "gpu"}}
+    assert cluster.kubectl.patch(pod, [added], type="json")
+    cluster.run_for(1)
+    *defaults, last = cluster.state.pods_of("web")[0].spec.tolerations
+    assert tuple(defaults) == pod.spec.tolerations
+    assert last.key == "gpu"
+
+
+@pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
+def test_unused_storage_is_gone_when_its_deletion_returns(tank_simulation, tmp_path, machine):
+    kubectl = tank_simulation(write(tmp_path, SERVICE), machine=machine).kubectl
+    disk = {"accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}}
+    volume = manifest("PersistentVolume", spec=disk | {"hostPath": {"path": "/data"}})
+    for each in (volume, manifest("PersistentVolumeClaim", spec=STORAGE)):
+        assert kubectl.apply(each)
+        assert kubectl.delete(f"{each['kind']}/web")
+        assert kubectl.apply(each)
+
+
+def test_a_table_for_a_workload_warns_and_has_its_pods(request, tmp_path):
+    with SimulationFactory(request.node, is_trial=True) as factory:
+        assert "web-" in factory(write(tmp_path, workload())).kubectl.get_pods("web")
+        assert_warns(factory, "no namespace 'web'.*pods_of")
+
+
+def returns_early(found):
+    if not found:
+        return None
+    return found.status
+
+
+def asserts_first(found):
+    assert found, "there is none"
+    assert found.reason == "NoPods"
+    return "False"
+
+
+def assigns(given):
+    if found := given:
+        return found.status
+    return None
+
+
+@pytest.mark.parametrize(
+    "status_of",
+    [
+        lambda found: found and found.status,
+        lambda found: not found or found.status,
+        lambda found: found.status if found else None,
+        lambda found: next(each.status for each in [None, found] if each),
+        returns_early,
+        asserts_first,
+        assigns,
+    ],
+)
+def test_a_guard_still_tests_the_presence_of_a_condition(status_of):
+    with pytest.warns(FutureWarning, match="is not None"):
+        assert status_of(UNAVAILABLE) == "False"
+
+
+def test_a_false_condition_is_false_where_its_reason_only_explains_that():
+    found = UNAVAILABLE
+    assert (found or found.reason) == "NoPods"
+    assert ("" if found else found.reason) == "NoPods"
+    with pytest.raises(AssertionError, match="NoPods"):
+        assert found, found.reason
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_pickled_configurations_load():
+    one = pickle.loads(b"\x80\x02cwavetank.model.unset_count\nUnsetCount\nK\x01\x85\x81.")
+    update = former("model.cluster.config:UnsetApplyWith")("update")
+    config = load_former_pickle(
+        "model.cluster.config:KubeConfig", api_servers=one, apply_with=update
+    )
+    assert (config.api_servers, config.extra_informers) == (1, ())
+    zero = former("model.machines.behaviour:_Unset")()
+    behaviour = load_former_pickle("model.machines.behaviour:Behaviour", opens_after=zero)
+    assert evolve(behaviour, answers_in=1) == Behaviour(answers_in=1)

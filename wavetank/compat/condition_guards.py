@@ -1,0 +1,79 @@
+"""Keeps guards such as ``found and found.status == "False"`` working.
+
+Up to 0.7.0 every ``Condition`` was true, so programs tested its presence in this way. A false
+condition is now false, except as the guard of code that reads its status or its reason.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+import warnings
+from collections.abc import Iterator
+from functools import lru_cache
+from types import CodeType
+from typing import Any
+
+from wavetank.core.traces.source_tree import SourceTree, source_tree_of
+
+
+def is_true_or_guard(self: Any) -> bool:
+    """Return the truth value of a condition in the calling code."""
+    caller = sys._getframe(1)
+    if self.status or caller.f_globals.get("__name__", "").startswith("wavetank."):
+        return bool(self.status)
+    for name in _guards_at(caller.f_code, caller.f_code.co_filename, caller.f_lineno):
+        if caller.f_locals.get(name) is self:
+            warnings.warn(
+                f"`{name}` is taken as a test of presence, although its status is {self.status}; "
+                f"write `{name} is not None`, or `{name}.status` to test that it is true",
+                FutureWarning,
+                stacklevel=2,
+            )
+            return True
+    return False
+
+
+@lru_cache(maxsize=256)
+def _guards_at(code: CodeType, _file: str, line: int) -> set[str]:
+    """Return a statement's guard variables. Code of different files can be equal as a key."""
+    tree = source_tree_of(code)
+    statement = tree.statements.get(line)
+    is_decorator = isinstance(statement, ast.ClassDef | ast.FunctionDef | None)
+    guards = set()
+    for node in (each for each in tree.nodes if isinstance(each, ast.Name)):
+        is_in_statement = not is_decorator and tree.statements.get(node.lineno) is statement
+        if is_in_statement or node.lineno == line:
+            guarded = (each for part in _guarded_by(node, tree) for each in ast.walk(part))
+            read = {ast.unparse(each) for each in guarded if isinstance(each, ast.Attribute)}
+            if read & {f"{node.id}.status", f"{node.id}.reason"}:
+                guards.add(node.id)
+    return guards
+
+
+def _guarded_by(node: ast.AST, tree: SourceTree, *, outcome: bool = True) -> Iterator[ast.AST]:
+    """Yield the code that runs only if an expression has this outcome."""
+    parent, outer, *_ = tree.ancestors(node)
+    match parent:
+        case ast.NamedExpr() | ast.Call(ast.Name("bool")):
+            yield from _guarded_by(parent, tree, outcome=outcome)
+        case ast.UnaryOp(ast.Not()):
+            yield from _guarded_by(parent, tree, outcome=not outcome)
+        case ast.BoolOp(operator) if isinstance(operator, ast.And) == outcome:
+            yield from _siblings_after(node, parent)
+            yield from _guarded_by(parent, tree, outcome=outcome)
+        case ast.IfExp(test, if_true, if_false) if test is node:
+            yield if_true if outcome else if_false
+        case ast.If(_, body, orelse):
+            yield from body if outcome else orelse
+            if not outcome and isinstance(body[-1], ast.Return | ast.Continue | ast.Raise):
+                yield from _siblings_after(parent, outer)
+        case ast.Assert(test) if outcome and test is node:
+            yield from _siblings_after(parent, outer)
+        case ast.comprehension(ifs=tests) if outcome and node in tests:
+            yield outer
+
+
+def _siblings_after(node: ast.AST, parent: ast.AST) -> list[ast.AST]:
+    siblings = list(ast.iter_child_nodes(parent))
+    return siblings[siblings.index(node) + 1 :]
