@@ -11,7 +11,7 @@ from wavetank import Behaviour, Condition, LabelSelector, evolve, key_of
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import FullMachine, KubeMachine
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::DeprecationWarning")]
 
 UNAVAILABLE = Condition("Available", "False", reason="NoPods")
 
@@ -109,7 +109,6 @@ def test_a_false_condition_is_false_where_its_reason_only_explains_that():
         assert found, found.reason
 
 
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_pickled_configurations_load():
     one = pickle.loads(b"\x80\x02cwavetank.model.unset_count\nUnsetCount\nK\x01\x85\x81.")
     update = former("model.cluster.config:UnsetApplyWith")("update")
