@@ -37,3 +37,4 @@ def _compare_originals(cls: Any) -> None:
 
     cls.__eq__ = is_equal
     cls.__hash__ = lambda self: hash_fields(_original_of(self))
+    cls.__copy__ = cls.__deepcopy__ = lambda self, *_: self  # a copy would have another hash

@@ -1,6 +1,7 @@
 """Programs of 0.7.0 keep their results in a cluster that shows more, and has more controllers."""
 
 import pickle
+from copy import deepcopy
 
 import pytest
 
@@ -11,7 +12,7 @@ from wavetank import Behaviour, Condition, LabelSelector, evolve, key_of
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import FullMachine, KubeMachine
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::DeprecationWarning")]
+pytestmark = pytest.mark.slow
 
 UNAVAILABLE = Condition("Available", "False", reason="NoPods")
 
@@ -28,7 +29,7 @@ def test_a_shown_object_equals_the_stored_one_of_its_own_state(cluster, kind):
     assert "resourceVersion" in shown.metadata.rest
     assert shown == stored
     assert stored == shown
-    assert {shown} == {stored}
+    assert {shown} == {stored} == {deepcopy(shown)}
     assert cluster.kubectl.patch(shown, {"metadata": {"labels": {"team": "a"}}})
     assert shown != cluster.state.object(kind, key_of(shown))
     assert stored != cluster.state.objects(kind)[0]
