@@ -32,8 +32,8 @@ changes what that program does, declare a \
 [`Behaviour`](../kubernetes-model.md#container-behaviour). |
 | Ignored | It can affect availability in a real cluster, but does not in the model. |
 
-A test or `check` that passes prints `ignored fields:` with each ignored field that does not have \
-its default, and the objects that set it. Objects that a test applies or patches count too.
+A test or `check -v` that passes prints `ignored fields:` with each ignored field that does not \
+have its default, and the objects that set it. Objects that a test applies or patches count too.
 
 `field=pattern` means only those values or keys, and `field!=value` any other value. Other \
 annotations are taken to have no effect.

@@ -32,7 +32,7 @@ jobs:
       # --skip-remote with --download.
       - name: Check the change
         run: >
-          wavetank check "$MANIFESTS" --exclude vendor --base "origin/$GITHUB_BASE_REF"
+          wavetank check "$MANIFESTS" --quick --exclude vendor --base "origin/$GITHUB_BASE_REF"
           --strict --skip-remote --summary "$GITHUB_STEP_SUMMARY" --save "$RUNNER_TEMP/traces"
           --format sarif > wavetank.sarif
 

@@ -122,10 +122,10 @@ def test_each_environment_is_printed_once_before_the_next_begins(tmp_path, monke
     monkeypatch.setattr("wavetank.checks.environments.check_manifests", check_after_reading_output)
     write_files(overlays(dev=1, prod=2, staging=2))
     assert main(["check", ".", *QUICK, "--summary=summary.md"]) == 0
-    _, prod, staging = printed
+    *_, prod, staging = printed
     rest = capsys.readouterr().out
     assert prod.startswith("in overlays/prod:\n") and "if on one node" in prod
-    assert staging.startswith("in overlays/staging: as in overlays/prod: web; assumed: as in ")
+    assert staging == "in overlays/staging: as in overlays/prod: web\n"
     assert rest.startswith("in overlays/dev:\n") and "if on one node" not in rest
     assert rest.count("\nweb ") == 1
     assert "| web in overlays/prod, overlays/staging |" in (tmp_path / "summary.md").read_text()

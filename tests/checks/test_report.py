@@ -40,7 +40,7 @@ def test_notes_name_their_workloads_and_agree_with_the_summary(check):
     init = {"initContainers": [container("init", image="example/main:1")]}
     database = workload_with_service("db", kind="StatefulSet", pod=init)
     out = check([*workload_with_service("api"), *database, budget("db", maxUnavailable=1)]).out
-    findings = out.partition("\noperation timelines: ")[0]
+    findings = out.partition("\n\nService ")[0]
     notes = [" ".join(each.split()) for each in findings.split("note: ")[1:]]
     assert f"no errors in 2 workloads, {len(notes)} notes;" in out
     assert all(" would " in each and " fix: " in each and each.endswith("]") for each in notes)

@@ -73,7 +73,7 @@ def check(capsys):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ERRORS)
 def test_a_certain_failure_is_one_error(check, name):
-    code, found = check(name, "--no-questions")  # the table adds no errors
+    code, found = check(name, "--quick", "--no-questions")  # no error may need the table or faults
     assert (code, found["wrong"]) == (1, [ERRORS[name]])
 
 

@@ -13,7 +13,7 @@ def test_a_large_environment_gets_most_of_the_time(tmp_path, monkeypatch):
     write_files({"b/all.yaml": shop("replicas: 7")})
     deadlines = []
 
-    def record(manifests, options, focus):
+    def record(manifests, options, **_):
         deadlines.append(options.ends)
         return options.empty_result()
 

@@ -9,7 +9,9 @@ from rich.console import Console
 
 from tests.checks import small_inputs as small
 from wavetank.checks.answer_table import AnswerTable, Cell, ServiceRow
+from wavetank.checks.options import CheckOptions
 from wavetank.cli import main
+from wavetank.cli.check_patch import offer_patch
 from wavetank.cli.check_table import print_answer_table
 from wavetank.engine.answers import Answer, Question
 from wavetank.engine.question_conditions import ON_ONE_NODE, Condition
@@ -106,6 +108,15 @@ def test_the_last_screen_has_the_table_and_the_verdict(terminal, check, tmp_path
     assert "\nService " in f"\n{screen}" and "\nweb " in screen and "\nno errors in " in screen
     assert "+  replicas: 2" not in lines
     assert "+  replicas: 2" in (tmp_path / "traces/fixes.patch").read_text()
+
+
+@pytest.mark.parametrize(("is_saved", "last"), [(True, "apply it"), (False, "--verbose prints it")])
+def test_a_tall_terminal_gets_no_long_diff(terminal, monkeypatch, capsys, is_saved, last):
+    patch = ["patch:", "apply it"], ["+ line"] * 50, is_saved
+    monkeypatch.setattr("wavetank.cli.check_patch._make_patch", lambda *_: patch)
+    terminal(100, 200)
+    offer_patch(CheckOptions(()).empty_result(), None, tries_notes=True, jobs=1)
+    assert capsys.readouterr().out.endswith(f"{last}\n")
 
 
 @pytest.mark.slow

@@ -77,7 +77,7 @@ def test_a_machine_names_them_also_for_applied_objects(path):
 
 def test_check_names_them(path, capsys, monkeypatch):
     monkeypatch.chdir(path.parent)
-    assert main(["check", str(path), "--steps", "10", "--no-questions", "--no-patch"]) == 0
+    assert main(["check", str(path), "--steps", "10", "--no-questions", "--no-patch", "-v"]) == 0
     output = " ".join(capsys.readouterr().out.split())
     assert "ignored fields: imagePullPolicy (web)" in output
     assert "to succeed at once, or after hook_takes: drain (web)" in output

@@ -7,7 +7,7 @@ applied to a copy of the manifests, which is then checked again (``recheck``).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 
 from attrs import define, evolve, field
@@ -60,14 +60,15 @@ def review_findings(
     config: KubeConfig,
     verify: Severity | None = Severity.WARNING,
     is_known: Callable[[ManifestFinding], bool] = lambda finding: False,
+    trials: dict[Hashable, FixTrial] | None = None,
 ) -> list[ManifestFinding]:
     """Return the findings without repetitions and consequences, and with reviewed fixes.
 
     ``verify``: the lowest severity whose fixes are simulated. With None, no fix is tried at all,
-    as for a finding that ``is_known``.
+    as for a finding that ``is_known``. ``trials`` caches the trials for these manifests.
     """
     workloads = _workloads_by_object(manifests)
-    chooser = _FixChooser(manifests, config, verify, is_known)
+    chooser = _FixChooser(manifests, config, verify, is_known, {} if trials is None else trials)
     return [
         chooser.advise(with_cause_as_trigger(each, workload, manifests), workload)
         for each in _drop_redundant_findings(list(findings), workloads, manifests)
@@ -122,7 +123,7 @@ def _workloads_by_object(manifests: Manifests) -> dict[str, Workload]:
 class _FixChooser:
     """Chooses the fixes, within a number of trials for each type of finding.
 
-    - ``verify``, ``is_known``: see ``review_findings``.
+    - ``verify``, ``is_known``, ``trials``: see ``review_findings``.
     - ``counts``: the findings handled so far, by type id and severity.
     """
 
@@ -130,6 +131,7 @@ class _FixChooser:
     config: KubeConfig
     verify: Severity | None
     is_known: Callable[[ManifestFinding], bool]
+    trials: dict[Hashable, FixTrial]
     counts: Counter[tuple[str, Severity]] = field(factory=Counter)
 
     @cached_property
@@ -196,7 +198,12 @@ class _FixChooser:
 
         def attempt(fix: Fix) -> FixTrial:
             if simulate or (self.verify and is_limited and count <= MAX_TRIALS):
-                return try_fix(finding, fix.edits, manifests, self.config, simulate=simulate)
+                key = finding.evidence, finding.story, finding.weight, repr(fix.edits), simulate
+                if key not in self.trials:
+                    self.trials[key] = try_fix(
+                        finding, fix.edits, manifests, self.config, simulate=simulate
+                    )
+                return self.trials[key]
             return FixTrial(FixEffect.UNKNOWN)
 
         return with_best_fix(finding, fixes, attempt)

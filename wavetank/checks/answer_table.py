@@ -279,6 +279,21 @@ class AnswerTable(NamedTuple):
         yield from _METHOD if self.assumed else ()
         yield from self._in_each_environment(AnswerTable.describe_assumptions)
 
+    def describe_unprinted_gaps(self) -> Iterator[str]:
+        """Yield the gaps of all environments, unless they were printed with their tables."""
+        if not self.is_printed:
+            yield from self._in_each_environment(AnswerTable.describe_gaps)
+
+    def describe_main_assumptions(self) -> str:
+        """Return the assumptions that matter most, or "" if nothing was played."""
+        rows = (row for _, table in self._tables() for row in table.rows)
+        startups = Counter(row.assumed[0] for row in rows if row.assumed)
+        if not startups:
+            return ""
+        ((usual, _),) = startups.most_common(1)
+        exceptions = " with exceptions" if len(startups) > 1 else ""
+        return f"one disturbance at a time, {usual}{exceptions}"
+
     def _in_each_environment(
         self, describe: Callable[[AnswerTable], Iterable[str]]
     ) -> Iterator[str]:

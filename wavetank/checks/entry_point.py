@@ -37,6 +37,8 @@ def check(
     timelines: bool = True,
     questions: bool = True,
     on_table: Callable[[str, AnswerTable], None] = lambda name, table: None,
+    quick: bool = False,
+    on_rules: Callable[[CheckResult], None] | None = None,
 ) -> CheckResult:
     """Read the manifests, check them, simulate routine operations, and hunt.
 
@@ -52,6 +54,9 @@ def check(
     - ``timelines``: whether to play pairs of operations, and CronJobs over time.
     - ``questions``: whether to answer the default questions for each Service.
     - ``on_table``: gets the name and the table of each of several environments, as it is finished.
+    - ``quick``: leave out the hunt, and the questions for Services with one pod and no budget that
+      no change affects.
+    - ``on_rules``: gets what the rules find in all environments, before any long simulation.
 
     An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
@@ -67,7 +72,11 @@ def check(
         timelines=timelines,
         questions=questions,
         on_table=on_table,
+        quick=quick,
+        on_rules=on_rules,
     )
+    if quick and conditions != DEFAULT_HUNT_OPTIONS:
+        raise BadInput("--quick injects no faults; remove it, or the options of fault injection")
     renderer = renderer or Renderer()
     with sharing_secrets(SecretValues()):
         if base is not None:

@@ -6,6 +6,7 @@ import os
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 
 from attrs import evolve
@@ -19,7 +20,7 @@ from wavetank.checks.options import CheckOptions
 from wavetank.checks.result import CheckResult
 from wavetank.checks.routine_operations import OperationsResult
 from wavetank.checks.rules.deployers import check_deployers
-from wavetank.checks.runner import check_manifests, why_not_simulated
+from wavetank.checks.runner import RuleCache, check_manifests, why_not_simulated
 from wavetank.checks.upgrade.plan import plan_upgrade, with_cluster_context
 from wavetank.checks.upgrade.releases import plan_upgrades_by_release
 from wavetank.core.extensions import loaded_extensions
@@ -79,13 +80,22 @@ def check_environments(
     if read_limit.passed:
         why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
         return options.empty_result(why)
+    environments = [each for _, each in prepared]
+    caches = [RuleCache() for _ in prepared]
     if upgrade is None or any(each.obstacle is UnreadReason.INVALID for each in manifests.unread):
         # An invalid object would seem deleted.
-        checked = _check_each_environment(prepared, options, renderer)
-        return _with_deployers_checked(checked, repository.environments, options.paths)
+        is_focused = len(prepared) > 1 and not options.is_custom
+        digests = [_group_digests(each) if is_focused else {} for each in environments]
+
+        def check_each(options: CheckOptions) -> CheckResult:
+            checked = _check_each_environment(prepared, digests, caches, options, renderer)
+            return _with_deployers_checked(checked, repository.environments, options.paths)
+
+        return options.with_rules_first(check_each, environments)
     releases = list(plan_upgrades_by_release(upgrade.old, manifests, apply_with))
     compared = evolve(with_cluster_context(upgrade), extent=InputCompleteness.CHANGE)
-    checked = check_manifests(compared, options, upgrades=releases)
+    check = partial(check_manifests, compared, upgrades=releases, cache=caches[0])
+    checked = options.with_rules_first(check, environments)
     checked = _with_deployers_checked(checked, repository.environments, options.paths)
     return _undecided_if_empty(evolve(checked, upgrade=upgrade.summary, environments=(name,)))
 
@@ -111,12 +121,14 @@ def _require_links_inside(old_paths: Sequence[str], new_paths: Sequence[str]) ->
 
 
 def _check_each_environment(
-    prepared: Sequence[tuple[str, Manifests]], options: CheckOptions, renderer: Renderer
+    prepared: Sequence[tuple[str, Manifests]],
+    digests: Sequence[Mapping[str, str]],
+    caches: Sequence[RuleCache],
+    options: CheckOptions,
+    renderer: Renderer,
 ) -> CheckResult:
     results: list[tuple[str, CheckResult]] = []
     simulated: set[str] = set()
-    is_focused = len(prepared) > 1 and not options.is_custom
-    digests = [_group_digests(each) if is_focused else {} for _, each in prepared]
     focuses = [_unsimulated_objects(each, simulated) for each in digests]
     workloads = [
         sum(focus is None or each.kind_and_key in focus for each in all_pod_sources(manifests))
@@ -137,7 +149,7 @@ def _check_each_environment(
             result = evolve(result, manifests=empty, not_hunted=why, result=stopped)
         elif manifests.objects or manifests.resources:
             try:
-                result = check_manifests(manifests, env_options, focus=focus)
+                result = check_manifests(manifests, env_options, focus=focus, cache=caches[index])
             except LocatedError as error:
                 if len(prepared) == 1:
                     raise
@@ -261,6 +273,8 @@ def merge_results(
         environments=tuple(name for name, each in results if each.manifests.objects),
         workloads=sum(each.workloads for each in parts),
         parts=unaccepted,
+        is_quick=any(each.is_quick for each in parts),
+        unasked=tuple(dict.fromkeys(name for each in parts for name in each.unasked)),
         timelines=TimelineScope.merged(timelines) if timelines else None,
         table=AnswerTable.merged([each.table.in_environment(name) for name, each in results]),
     )

@@ -166,6 +166,8 @@ def _coverage_rows(checked: CheckResult) -> Iterator[tuple[str, str]]:
         yield "operation timelines", checked.timelines.describe()
     if (hunt := checked.result).episodes:
         yield "fault injection", f"{format_count(hunt.steps, 'step')}, seed {hunt.seed}"
+    if checked.is_quick:
+        yield "fault injection", "none, because of --quick"
     yield from (("not checked", each) for each in checked.gaps)
     yield from describe_unmodelled_input(checked)
     yield from describe_acceptances(checked)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from math import inf
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.checks.answer_table import AnswerTable
 from wavetank.checks.hunt_options import (
@@ -21,12 +21,16 @@ from wavetank.checks.result import CheckResult
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.models import MANIFESTS_MODEL
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.hunts.budget import Budget as HuntBudget
 from wavetank.search.hunts.hunt import HuntProgress, HuntResult
 
 TIMELINE_STEPS_PER_SECOND = 4_000
 """What each second of a time limit adds to the budget of timelines."""
+
+MAX_PODS_IN_SHORT_CHECK = 5
+"""So few pods are simulated in seconds, and their findings can wait for the report."""
 
 
 @frozen
@@ -36,7 +40,8 @@ class CheckOptions:
     ``conditions`` holds the options of the hunt. The time limit counts from ``began``, which is the
     monotonic time of creation by default. ``timelines``: whether pairs of operations are played.
     ``questions``: whether the default questions are answered for each Service. ``on_table`` gets
-    the name and the table of each environment among several, as it is finished.
+    the name and the table of each environment among several, as it is finished. ``quick`` and
+    ``on_rules`` are as in :func:`check`. ``rules_only`` ends a check before the cluster starts.
     """
 
     paths: tuple[str, ...]
@@ -51,6 +56,9 @@ class CheckOptions:
     timelines: bool = field(default=True, kw_only=True)
     questions: bool = field(default=True, kw_only=True)
     on_table: Callable[[str, AnswerTable], None] = field(default=lambda *_: None, kw_only=True)
+    quick: bool = field(default=False, kw_only=True)
+    on_rules: Callable[[CheckResult], None] | None = field(default=None, kw_only=True)
+    rules_only: bool = field(default=False, kw_only=True)
 
     @property
     def is_custom(self) -> bool:
@@ -76,6 +84,23 @@ class CheckOptions:
     def ends(self) -> float:
         """The deadline on the monotonic clock."""
         return self.began + (inf if self.limit.seconds is None else self.limit.seconds)
+
+    def with_rules_first(
+        self, check: Callable[[CheckOptions], CheckResult], environments: Sequence[Manifests]
+    ) -> CheckResult:
+        """Run a check. If it may take long, first give ``on_rules`` the result of its rules."""
+        if self.on_rules and self._may_take_long(environments):
+            checked = check(evolve(self, rules_only=True, on_table=lambda *_: None))
+            if checked.result.interrupted:
+                return checked
+            self.on_rules(checked)
+        return check(self)
+
+    def _may_take_long(self, environments: Sequence[Manifests]) -> bool:
+        pods = sum(max(e.replicas, 1) for each in environments for e in all_pod_sources(each))
+        has_long_hunt = (self.limit.steps or inf) >= THOROUGH_HUNT_STEPS
+        is_large = pods > MAX_PODS_IN_SHORT_CHECK or len(environments) > 1
+        return pods > 0 and (is_large or has_long_hunt)
 
     def empty_result(self, why: str = "") -> CheckResult:
         """Return the result of checking nothing. With a reason, it is undecided."""

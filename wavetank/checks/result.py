@@ -39,6 +39,8 @@ class CheckResult:
     - ``table``: the answers to the default questions.
     - ``next_command``: if input was not read, a command line that can give a verdict, or "".
     - ``parts``: the result of each environment by its name, before acceptances.
+    - ``is_quick``, ``unasked``: whether the check was quick, and the Services that have no row in
+      the table because of that.
     """
 
     paths: tuple[str, ...]
@@ -60,6 +62,8 @@ class CheckResult:
     table: AnswerTable = field(default=AnswerTable(), kw_only=True, repr=False, eq=False)
     next_command: str = field(default="", kw_only=True)
     parts: dict[str, CheckResult] = field(factory=dict, kw_only=True, repr=False, eq=False)
+    is_quick: bool = field(default=False, kw_only=True)
+    unasked: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def problems(self) -> int:

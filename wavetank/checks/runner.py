@@ -11,7 +11,7 @@ Unless the budget has a time limit, no result depends on the clock.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from itertools import islice
 from math import inf
 
@@ -31,6 +31,7 @@ from wavetank.checks.hunt_options import (
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.options import CheckOptions
+from wavetank.checks.recheck import FixTrial
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.result import CheckResult as CheckResult
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
@@ -45,6 +46,7 @@ from wavetank.checks.rules.operations import (
 )
 from wavetank.checks.severities import downgrade_if_routine
 from wavetank.checks.upgrade.plan import Upgrade
+from wavetank.checks.upgrade.releases import is_object_unchanged
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.step_failures import hang_watchdog
@@ -152,6 +154,15 @@ def _downgrade_for_generated_nodes(finding: ManifestFinding) -> ManifestFinding:
     )
 
 
+@define
+class RuleCache:
+    """The ``findings`` of the rules for one set of manifests, and the ``trials`` of their fixes."""
+
+    findings: tuple[ManifestFinding, ...] | None = None
+    is_cut_short: bool = False
+    trials: dict[Hashable, FixTrial] = field(factory=dict)
+
+
 def check_manifests(
     manifests: Manifests,
     options: CheckOptions,
@@ -163,6 +174,7 @@ def check_manifests(
     operations: Collection[OperationKind] = tuple(OperationKind),
     touched: Collection[str] = (),
     services: Collection[str] | None = None,
+    cache: RuleCache | None = None,
 ) -> CheckResult:
     """Check manifests that have their stand-ins and are in canonical order. Raises ``BadInput``.
 
@@ -172,6 +184,8 @@ def check_manifests(
     - ``inject_faults``, ``operations``: whether to hunt, and the routine operations to simulate.
     - ``touched``: the workloads whose timelines are played first.
     - ``services``: kind and key of the only Services that the default questions are asked about.
+      A quick check leaves out none of them.
+    - ``cache``: shared with an earlier or later check of the same manifests and focus.
     """
     manifests = part = without_finished_and_hooks(manifests)
     if focus is not None:
@@ -183,11 +197,20 @@ def check_manifests(
     restrictions = options.conditions.restrictions
     # Reject unknown names before any time is spent.
     evolve(restrictions, start_converged=False).apply(model_named(MANIFESTS_MODEL), config)
-    run = _CheckRun(manifests, part, config, options, is_known, options.empty_result().result)
+    run = _CheckRun(
+        manifests,
+        part,
+        config,
+        options,
+        is_known,
+        options.empty_result().result,
+        cache or RuleCache(),
+    )
     has_work = focus is None or options.is_custom or any(map(representative_pod, part.objects))
+    has_work &= not options.rules_only
+    upgrades = tuple(upgrades)
     try:
-        run.check_statically()
-        run.run_experiments()
+        run.apply_rules()
         if has_work and not run.not_hunted:
             run.simulate_operations(1 if loaded_extensions() else options.jobs, operations)
         for each in upgrades:
@@ -195,7 +218,7 @@ def check_manifests(
         if has_work and not run.not_hunted and run.days.is_at_rest:
             run.play_timelines(touched, is_routine=not operations)
             if OperationKind.ROLLOUT in operations:
-                run.answer_questions(services)
+                run.answer_questions(services, {*touched, *_changed_by(upgrades)})
         run.try_fixes(Severity.NOTE if options.verify_notes else Severity.WARNING)
         if has_work and inject_faults and not run.not_hunted:
             run.hunt(options.is_custom)
@@ -228,7 +251,14 @@ def check_manifests(
         workloads=len(all_pod_sources(manifests)),
         timelines=run.timelines,
         table=AnswerTable.of(run.answers, ranked, part),
+        is_quick=options.quick,
+        unasked=tuple(run.unasked),
     )
+
+
+def _changed_by(upgrades: Iterable[Upgrade]) -> Iterator[str]:
+    changes = (change for each in upgrades for change in each.changes)
+    return (each.entry.name for each in changes if not is_object_unchanged(each.old, each.new))
 
 
 def _part_around(manifests: Manifests, focus: Collection[str]) -> Manifests:
@@ -244,13 +274,13 @@ class _CheckRun:
     """The phases of one check, and their results so far.
 
     - ``part``: the part of ``manifests`` that is simulated.
-    - ``is_known``: see ``check_manifests``.
+    - ``is_known``, ``cache``: see ``check_manifests``.
     - ``result``: the result of the hunt.
     - ``causes``, ``reviewed``: the findings before and after ``review_findings``.
     - ``days``: the result of the routine operations.
     - ``not_hunted``: why nothing is simulated, or "".
     - ``is_cut_short``: whether the time limit ended a phase early.
-    - ``timelines``: see ``CheckResult``.
+    - ``timelines``, ``unasked``: see ``CheckResult``.
     - ``answers``: those of the engine to the default questions.
     """
 
@@ -260,6 +290,7 @@ class _CheckRun:
     options: CheckOptions
     is_known: Callable[[ManifestFinding], bool]
     result: HuntResult
+    cache: RuleCache
     causes: list[ManifestFinding] = field(factory=list)
     reviewed: list[ManifestFinding] = field(factory=list)
     days: OperationsResult = OperationsResult()
@@ -267,6 +298,7 @@ class _CheckRun:
     is_cut_short: bool = False
     timelines: TimelineScope | None = None
     answers: Answers = Answers()
+    unasked: Sequence[str] = ()
 
     def _show(self, activity: str) -> None:
         self.options.on_progress(
@@ -285,12 +317,20 @@ class _CheckRun:
                 self.causes.append(grade_finding(finding, self.manifests))
         self.is_cut_short |= deadline.passed
 
-    def check_statically(self) -> None:
+    def apply_rules(self) -> None:
+        """Run the static checks and their experiments, unless the cache has their findings."""
         explain = why_not_simulated if self.part is self.manifests else describe_excess_pods
         self.not_hunted = explain(self.part)
+        if self.cache.findings is not None:
+            self.causes = list(self.cache.findings)
+            self.is_cut_short = self.cache.is_cut_short
+            return
         seconds = self._share_of_time(1)
         findings = run_static_checks(self.manifests, self.config, self.options.ends, self.part)
         self._collect(findings, seconds and seconds + BUDGET_GRACE_SECONDS)
+        self.run_experiments()
+        self.cache.findings = tuple(self.causes)
+        self.cache.is_cut_short = self.is_cut_short
 
     def run_experiments(self) -> None:
         """Confirm the suspected findings, and reproduce the first findings of each type."""
@@ -359,10 +399,12 @@ class _CheckRun:
         """Add the findings of the upgrade, in place of the warnings that it decides."""
         from wavetank.checks.upgrade.simulation import check_upgrade, without_superseded_findings
 
-        self._show(f"upgrading {upgrade.release or 'the release'}")
-        self._collect(
-            check_upgrade(upgrade, tuple(self.causes)), self._share_of_time(OPERATIONS_TIME_SHARE)
-        )
+        if not self.options.rules_only:
+            self._show(f"upgrading {upgrade.release or 'the release'}")
+            self._collect(
+                check_upgrade(upgrade, tuple(self.causes)),
+                self._share_of_time(OPERATIONS_TIME_SHARE),
+            )
         self.causes = without_superseded_findings(upgrade, self.causes)
 
     def play_timelines(self, touched: Collection[str], is_routine: bool) -> None:
@@ -391,16 +433,20 @@ class _CheckRun:
             self.timelines = runner.scope
             self.causes += (grade_finding(each, self.manifests) for each in runner.found.values())
 
-    def answer_questions(self, services: Collection[str] | None) -> None:
+    def answer_questions(self, services: Collection[str] | None, changed: Collection[str]) -> None:
         """Play the default questions. What the limit leaves out is undecided in the table."""
         options = self.options
         jobs = 1 if loaded_extensions() else options.jobs
         survey = ServiceSurvey(
             self.part, None, services, [*Question] if options.questions else [Question.ROLLOUT]
         )
+        last = survey.single_pods(changed)
+        if options.quick and services is None:
+            survey.leave_out(last)
+            self.unasked = last
         try:
             with time_limit(self._share_of_time(TRAFFIC_TIME_SHARE)), hang_watchdog():
-                survey.play(QUESTION_STEPS_FACTOR * options.timeline_steps, self._show, jobs)
+                survey.play(QUESTION_STEPS_FACTOR * options.timeline_steps, self._show, jobs, last)
         finally:  # also after an interrupt
             self.answers = survey.answers if options.questions else Answers()
 
@@ -419,11 +465,16 @@ class _CheckRun:
         """Review the findings, and simulate the fixes of those with at least this severity."""
         with time_limit(self._share_of_time(EXPERIMENT_TIME_SHARE)), hang_watchdog():
             self.reviewed = review_findings(
-                self.causes, self.manifests, self.config, lowest, self.is_known
+                self.causes, self.manifests, self.config, lowest, self.is_known, self.cache.trials
             )
 
     def hunt(self, is_custom: bool) -> None:
         """Inject faults. ``is_custom``: whether the user has set up the hunt."""
+        if self.options.quick:
+            # Only the hunt reports a controller that raises or hangs.
+            if self.days.is_whole and not self.days.is_at_rest:
+                self.not_hunted = "the cluster did not start; to see why, remove --quick"
+            return
         excluded = {each.about for each in self.causes if each.is_a(*EXCLUDED_FROM_HUNT)}
         objects = tuple(o for o in self.config.objects if kind_and_key_of(o) not in excluded)
         self.config, self.not_hunted = restrict_hunt(

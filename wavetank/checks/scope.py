@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.checks.result import CheckResult
@@ -106,10 +106,17 @@ def describe_limits(checked: CheckResult) -> Iterator[str]:
     manifests = checked.manifests
     if excluded := [each for each in manifests.unread if each.obstacle is UnreadReason.EXCLUDED]:
         yield f"left out {format_unread_counts(excluded)}"
+    if checked.is_quick:
+        yield _describe_quick(checked.unasked)
     if with_pods := _custom_resources_with_pods(checked):
         yield f"not the pods of {format_count(len(with_pods), 'custom resource')}"
     if charts := [each.release for each in manifests.places if " with ci/" in each.release]:
         yield f"rendered {abbreviate_names(charts, 2)}"
+
+
+def _describe_quick(unasked: Sequence[str]) -> str:
+    rows = f"the table for {format_count(len(unasked), 'Service')} with one pod, "
+    return f"--quick left out {rows if unasked else ''}fault injection and the patch"
 
 
 def has_no_errors_in_what_was_read(checked: CheckResult) -> bool:
@@ -155,6 +162,7 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
     """Return what was checked as JSON data, with each part of the input that was not read."""
     return {
         **({"change": checked.change.as_json()} if checked.change else {}),
+        **({"quick": {"services_without_row": list(checked.unasked)}} if checked.is_quick else {}),
         "workloads": checked.workloads,
         "operation_timelines": checked.timelines and checked.timelines.as_json(),
         "environments": list(checked.environments),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -141,7 +142,7 @@ def write_test_file(
 
 def _find_row(checked: CheckResult, name: str) -> ServiceRow:
     if len(checked.environments) > 1:
-        example = f"wavetank check {checked.environments[0]} --write-test {name}"
+        example = shlex.join(("wavetank", "check", checked.environments[0], "--write-test", name))
         raise BadInput(f"--write-test: a test has one environment; choose it, as in: {example}")
     rows = checked.table.rows
     found = [row for row in rows if f"/{row.service.partition(' ')[2]}".endswith(f"/{name}")]
@@ -149,6 +150,8 @@ def _find_row(checked: CheckResult, name: str) -> ServiceRow:
         names = [each.name for each in found or rows]
         problem = "is in several namespaces" if found else "is no Service in the table of answers"
         hint = did_you_mean(name, names) or f"; choose from: {', '.join(names) or 'none'}"
+        if checked.unasked and not found:
+            hint += "; for a Service with one pod, remove --quick"
         raise BadInput(f"--write-test: {name!r} {problem}{hint}")
     return found[0]
 

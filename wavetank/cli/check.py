@@ -37,6 +37,7 @@ from wavetank.checks.starter_tests import write_test_file
 from wavetank.checks.upgrade.plan import APPLY_TOOLS
 from wavetank.cli.acceptance import write_accepted
 from wavetank.cli.add_on_options import add_acceptance_options
+from wavetank.cli.check_early_findings import EarlyFindingsPrinter, unapplied_annotations
 from wavetank.cli.check_patch import offer_patch
 from wavetank.cli.check_report import (
     SEPARATELY_SIMULATED_KINDS,
@@ -90,9 +91,9 @@ from wavetank.search.hunts.budget import Budget
 EPILOG = """\
 examples:
   wavetank check examples/port
-  wavetank check . --exclude docs --skip-remote
+  wavetank check . --quick --exclude docs --skip-remote
   helm template . -n prod | wavetank check - -n prod
-  wavetank check . --base origin/main --strict --summary summary.md
+  wavetank check . --quick --base origin/main --strict --summary summary.md
   wavetank check k8s/ --write-test web
   wavetank check new.yaml --from old.yaml
   wavetank check k8s/ --format sarif > wavetank.sarif
@@ -155,6 +156,12 @@ def register_command(commands: Any) -> None:
         parser,
         "Stop after this time, and without --steps inject faults until then: 30, 30s or 2m "
         "(default: none, so that the result is the same on every computer)",
+    )
+    add(
+        "--quick",
+        action="store_true",
+        help="Leave out fault injection, the patch, and the table's rows for Services with one pod "
+        "and no budget or change; still check that each workload starts and rolls out",
     )
     add(
         "--no-timelines",
@@ -240,6 +247,11 @@ def run(options: argparse.Namespace) -> int:
     )
     jobs = options.jobs or min(usable_cores(), MAX_DEFAULT_JOBS)
     tables = EnvironmentPrinter(report_width())
+    is_text = options.format not in OUTPUT_FORMATTERS
+    acceptances = (*settings.accept, *map(Acceptance.parse, options.accept))
+    wants_hunt = conditions != HuntOptions() or loaded_extensions()
+    early = EarlyFindingsPrinter(acceptances, suggests_quick=not (options.quick or wants_hunt))
+    prints_early = is_text and not (is_quiet() or options.write_accepted)
     with reading.in_effect(), logged_status_line("check: reading") as show:
         progress = CheckProgress(show)
         renderer = Renderer(reading, show, progress.enter)
@@ -259,15 +271,13 @@ def run(options: argparse.Namespace) -> int:
             base=options.base,
             timelines=options.timelines,
             questions=options.questions,
-            on_table=(lambda *_: None) if options.format in OUTPUT_FORMATTERS else tables.print,
+            on_table=tables.print if is_text else lambda *_: None,
+            quick=options.quick,
+            on_rules=early.print if prints_early else None,
         )
-    warn_each(dict.fromkeys(each.message for each in checked.invalid))
+    early.warn_of_invalid(checked)
     has_more = checked.manifests.objects or checked.causes or checked.skipped
-    if (
-        checked.invalid
-        and not (has_more or options.summary)
-        and options.format not in OUTPUT_FORMATTERS
-    ):
+    if checked.invalid and not (has_more or options.summary) and is_text:
         return 2
     if checked.change:
         pending = (*not_in_effect, *checked.change.not_in_effect)
@@ -289,10 +299,9 @@ def run(options: argparse.Namespace) -> int:
     kept = save_traces(traces, folder)
     saved = dict(zip(traces, kept.paths, strict=True))
     kept = evolve(kept, paths=tuple(map(saved.get, _all_traces(checked))))
-    is_text = options.format not in OUTPUT_FORMATTERS
-    wants_patch = options.patch and is_text and not checked.result.interrupted
+    wants_patch = options.patch and is_text and not (options.quick or checked.result.interrupted)
     printed = evolve(checked, table=checked.table._replace(is_printed=tables.has_printed))
-    _print_result(printed, kept, fail_on, options)
+    _print_result(printed, kept, fail_on, options, early.findings)
     if wants_patch and not is_quiet() and any(each.planned for each in checked.causes):
         announce_patch(checked)
     warn_if_unsaved(kept)
@@ -331,8 +340,7 @@ def _apply_acceptances(
     """Apply all acceptances. Warn of unknown ids, and print what each ``--accept`` matched."""
     written = (*configured, *annotated_acceptances(checked.manifests))
     warn_each(dict.fromkeys(describe_unknown_ids(written, checked.causes)))
-    if len(checked.environments) > 1 or checked.change:  # each has applied its own annotations
-        written = tuple(configured)
+    written = (*configured, *unapplied_annotations(checked))
     for text in flags:
         after = accept_findings(checked, [Acceptance.parse(text)])
         matched = sum(each not in after.causes for each in checked.causes)
@@ -387,7 +395,7 @@ def _all_traces(checked: CheckResult) -> tuple[Trace, ...]:
 
 def _is_whole(checked: CheckResult) -> bool:
     has_gaps = checked.change or checked.not_hunted or checked.skipped or checked.invalid
-    if has_gaps or any(each.is_template for each in checked.manifests.unread):
+    if has_gaps or checked.is_quick or any(each.is_template for each in checked.manifests.unread):
         return False
     return not any(cause.undecided for cause in checked.causes)
 
@@ -398,7 +406,11 @@ def _linter_verdicts(checked: CheckResult) -> dict[str, str]:
 
 
 def _print_result(
-    checked: CheckResult, kept: SaveResult, fail_on: Severity, options: argparse.Namespace
+    checked: CheckResult,
+    kept: SaveResult,
+    fail_on: Severity,
+    options: argparse.Namespace,
+    printed: Sequence[ManifestFinding],
 ) -> None:
     if options.format == "junit":
         print(format_junit(checked, fail_on))
@@ -410,7 +422,7 @@ def _print_result(
         for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
             print_line(f"{name}: {_VERDICT_LABELS.get(verdict, verdict)}")
         saved = dict(zip(_all_traces(checked), kept.paths, strict=True))
-        print_details(checked, saved)
+        print_details(checked, saved, printed)
 
 
 def _encode_finding(

@@ -16,7 +16,7 @@ from wavetank.checks.patch import (
     trial_steps,
 )
 from wavetank.checks.runner import CheckResult
-from wavetank.cli.check_report import format_ending, report_width
+from wavetank.cli.check_report import format_below_table, format_ending, report_width
 from wavetank.cli.check_table import layout_table, print_answer_table
 from wavetank.cli.terminal import (
     is_verbose,
@@ -38,10 +38,10 @@ from wavetank.report.explanation.causes import display_name
 from wavetank.report.patch_file import PATCH_FILE_NAME, save_patch
 
 MAX_PRINTED_LINES = 600
-"""A longer diff is printed only with ``--verbose``, or if it is not saved.
+"""A longer diff is printed only with ``--verbose``, or if it is not saved."""
 
-In a terminal, the limit is the room that the table leaves on the screen.
-"""
+MAX_TERMINAL_LINES = 30
+"""That limit in a terminal, saved or not. It is less if the table leaves less room."""
 
 PATCH_TIME_SHARE, MIN_PATCH_SECONDS = 0.2, 2.0
 """With ``--timeout``, which fault injection uses up, the patch gets this much further time."""
@@ -76,8 +76,13 @@ def offer_patch(
     if not lines:
         return
     room = _lines_left_on_screen(checked, lines) if sys.stdout.isatty() else None
-    if is_saved and not is_verbose() and len(diff) > (MAX_PRINTED_LINES if room is None else room):
-        diff = []
+    limit = MAX_PRINTED_LINES if room is None else min(room, MAX_TERMINAL_LINES)
+    if diff and len(diff) > limit and not is_verbose():
+        if is_saved:
+            diff = []
+        elif room is not None:
+            lines[-1] = "the diff is not saved; --verbose prints it"  # replaces how to apply it
+            diff = []
     print_lines(("", *lines))
     if diff:
         print_diff("\n".join(diff))
@@ -89,7 +94,7 @@ def offer_patch(
 def _lines_left_on_screen(checked: CheckResult, patch: list[str]) -> int:
     """Return the room that the table and all text after it leave for a diff. It may be negative."""
     width = report_width()
-    texts = (*checked.table.describe_scope(), *patch, *format_ending(checked))
+    texts = (*format_below_table(checked), *patch, *format_ending(checked))
     used = sum(len(wrap_line(each, width, is_prose=True).splitlines()) for each in texts)
     return terminal_height() - SPARE_SCREEN_LINES - len(layout_table(checked.table, width)) - used
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from attrs import define
@@ -121,25 +121,81 @@ def print_report(
         print_summary(checked)
 
 
-def print_details(checked: CheckResult, saved: SavedTraces) -> None:
-    """Print the findings, what was not checked, and the table of answers."""
+def print_details(
+    checked: CheckResult, saved: SavedTraces, printed: Sequence[ManifestFinding] = ()
+) -> None:
+    """Print the findings, what was not checked, and the table of answers.
+
+    The findings that were ``printed`` before the simulations get only their reproductions.
+    """
     index = object_index(checked.manifests)
+    known = set(map(_printed_form, printed))
+    new = [each for each in checked.causes if _printed_form(each) not in known]
+    _print_reproductions(
+        [each for each in checked.causes if _printed_form(each) in known], index, saved
+    )
     for severity in Severity:
         if severity is Severity.NOTE:
             _print_notes(checked, saved)
             continue
-        for group in group_findings([each for each in checked.causes if each.weight is severity]):
-            _print_block(_format_heading(group[0]), _format_findings(group, index, saved))
+        print_findings([each for each in new if each.weight is severity], checked, saved)
         for trace in checked.result.traces:
             if (finding := finding_of_counterexample(trace)).weight is severity:
                 lines = _format_counterexample(finding, trace, index, saved)
                 _print_block(_format_heading(finding), lines, is_wrapped=True)
     width = report_width()
-    print_lines(wrap_line(each, width) for each in format_coverage(checked))
+    coverage = (*_format_withdrawn(printed, checked), *format_coverage(checked, is_verbose()))
+    print_lines(wrap_line(each, width) for each in coverage)
     if checked.table.rows:
         print_line()
         print_answer_table(checked.table, width)
-    print_lines(wrap_line(each, width) for each in checked.table.describe_scope())
+    print_lines(wrap_line(each, width) for each in format_below_table(checked))
+
+
+def print_findings(
+    findings: Sequence[ManifestFinding], checked: CheckResult, saved: SavedTraces | None
+) -> None:
+    """Print a block for each type of finding. Without ``saved``, leave out the reproductions."""
+    index = object_index(checked.manifests)
+    for group in group_findings(findings):
+        _print_block(_format_heading(group[0]), _format_findings(group, index, saved))
+
+
+def _printed_form(finding: ManifestFinding) -> Hashable:
+    return finding.identity, finding.weight, finding.story, finding.suggestion
+
+
+def _print_reproductions(
+    findings: Sequence[ManifestFinding], index: ObjectIndex, saved: SavedTraces
+) -> None:
+    reproduced = (each for each in findings if each.shown is not None)
+    for first, *_ in group_by(reproduced, lambda each: (each.name, each.suggestion)).values():
+        if lines := list(_format_reproduction(first, saved)):
+            place = index.locate(first)
+            where = format_location(place, with_template=False) if place else first.type.id
+            _print_block(f"for the {first.weight.label} above ({where}):", iter(lines))
+
+
+def _format_withdrawn(printed: Sequence[ManifestFinding], checked: CheckResult) -> Iterator[str]:
+    """Name the printed findings that the verdict does not count."""
+    counted = {each.identity for each in checked.causes}
+    names = [f"{e.type.id} {e.about}".strip() for e in printed if e.identity not in counted]
+    is_incomplete = checked.result.interrupted or checked.not_hunted
+    why = "the check ended early" if is_incomplete else "the simulations supersede it"
+    if names:
+        yield f"printed above but not counted, since {why}: {abbreviate_names(names)}"
+
+
+def format_below_table(checked: CheckResult) -> Iterator[str]:
+    """Yield the gaps of the table, and the assumptions: one line, or all with ``--verbose``."""
+    if is_verbose():
+        yield from checked.table.describe_scope()
+        return
+    yield from checked.table.describe_unprinted_gaps()
+    if assumed := checked.table.describe_main_assumptions():
+        yield f"assumed: {assumed}; --verbose has the rest, and what is ignored"
+    elif checked.workloads and not (checked.problems or checked.result.interrupted):
+        yield "assumed: containers work as declared; --verbose has the rest, and what is ignored"
 
 
 def announce_patch(checked: CheckResult) -> None:
@@ -193,33 +249,48 @@ def _print_block(heading: str, lines: Iterator[str], is_wrapped: bool = False) -
 
 
 def _format_findings(
-    findings: Sequence[ManifestFinding], index: ObjectIndex, saved: SavedTraces
+    findings: Sequence[ManifestFinding], index: ObjectIndex, saved: SavedTraces | None
 ) -> Iterator[str]:
     """Format findings of one type: for each fix, the affected objects and one reproduction."""
     is_detailed = findings[0].weight is Severity.WRONG or is_verbose()
     limit = MAX_LISTED_FINDINGS if is_detailed else MAX_PRINTED_WARNINGS
-    limit = len(findings) if is_verbose() else limit
     for suggestion in dict.fromkeys(each.suggestion for each in findings):
         same_fix = [each for each in findings if each.suggestion == suggestion]
-        for each in same_fix[:limit]:
+        distinct = [first for first, *_ in group_by(same_fix, _defect_of).values()]
+        shown = same_fix if is_verbose() else distinct[:limit]
+        for each in shown:
             if place := index.locate(each):
                 yield format_location(place)
             for line in each.story:
                 if isinstance(line, SimilarObjects) and is_verbose():
                     (line,) = describe_similar_objects(line.names, len(line.names))
                 yield f"  {line}"
-        omitted = dict.fromkeys(each.about or each.story[0] for each in same_fix[limit:])
+        named = {(each.about, _defect_of(each)) for each in shown}
+        others = (each for each in same_fix if (each.about, _defect_of(each)) not in named)
+        omitted = dict.fromkeys(each.about or each.story[0] for each in others)
         yield from describe_similar_objects(list(omitted), MAX_LISTED_FINDINGS)
         yield f"fix: {suggestion}"
         for each in [each for each in same_fix if each.verified][:1]:
             about = f" ({each.about})" if len(same_fix) > 1 else ""
             yield each.verification[0] + about
         first = next((each for each in same_fix if each.shown is not None), same_fix[0])
-        if first.shown is not None:
-            if is_detailed and first.happened:
-                yield "steps to reproduce (no random faults):"
-                yield from (f"  {line}" for line in first.happened)
-            yield from _format_replay(first.shown, saved)
+        if saved is not None:
+            yield from _format_reproduction(first, saved)
+
+
+def _defect_of(finding: ManifestFinding) -> Hashable:
+    """Return a key that is equal for findings about the same absent object, with equal details."""
+    is_named = finding.missing and not finding.missing.endswith("/")
+    return (finding.missing, finding.story[1:]) if is_named else id(finding)
+
+
+def _format_reproduction(finding: ManifestFinding, saved: SavedTraces) -> Iterator[str]:
+    if finding.shown is None:
+        return
+    if finding.happened and (finding.weight is Severity.WRONG or is_verbose()):
+        yield "steps to reproduce (no random faults):"
+        yield from (f"  {line}" for line in finding.happened)
+    yield from _format_replay(finding.shown, saved)
 
 
 def _format_counterexample(
@@ -252,9 +323,9 @@ def _suggest_namespace(checked: CheckResult) -> Iterator[str]:
         )
 
 
-def format_coverage(checked: CheckResult) -> list[str]:
+def format_coverage(checked: CheckResult, with_assumptions: bool = True) -> list[str]:
     """Return the lines that say what was and was not checked."""
-    return [*_format_unread(checked), *_format_scope(checked)]
+    return [*_format_unread(checked), *_format_scope(checked, with_assumptions)]
 
 
 def _format_unread(checked: CheckResult) -> Iterator[str]:
@@ -275,7 +346,7 @@ def _format_unread(checked: CheckResult) -> Iterator[str]:
             yield f"  fix: {fix}"
 
 
-def _format_scope(checked: CheckResult) -> Iterator[str]:
+def _format_scope(checked: CheckResult, with_assumptions: bool) -> Iterator[str]:
     """Yield what was not checked and, with ``--verbose``, what was assumed and simulated."""
     manifests, days = checked.manifests, checked.days
     if len(names := checked.environments) > 1 and (is_verbose() or not checked.change):
@@ -298,9 +369,10 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     if not checked.result.traces:
         yield from format_hunt_coverage(checked.result)
     yield from map(": ".join, checked.change.lines() if checked.change else ())
-    yield from map(": ".join, describe_unmodelled_input(checked))
+    if with_assumptions:
+        yield from map(": ".join, describe_unmodelled_input(checked))
     yield from map(": ".join, describe_acceptances(checked))
-    if checked.timelines:
+    if checked.timelines and (with_assumptions or checked.timelines.omitted):
         yield f"operation timelines: {checked.timelines.describe()}"
     yield from filter(None, (checked.upgrade, *checked.gaps))
     if (checked.problems or checked.warnings) and len(checked.environments) < 2:
@@ -322,6 +394,8 @@ def _format_simulations(checked: CheckResult) -> Iterator[str]:
     invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
     faults = ", ".join(f"{name}={n}" for name, n in fault_limits(config).items()) or "none"
     yield f"simulated without random faults, one at a time: {checked.days}"
+    if checked.is_quick:
+        return
     yield (
         f"fault injection: {format_count(result.episodes, 'run')}, "
         f"{format_count(len(config.objects), 'object')}, "

@@ -70,7 +70,7 @@ class EnvironmentPrinter:
         self._first_with = dict.fromkeys(rows, environment) | self._first_with
         lines = [f"as in {first}: {abbreviate_names(names)}" for first, names in same.items()]
         lines += table.describe_gaps()
-        assumptions = tuple(table.describe_assumptions())
+        assumptions = tuple(table.describe_assumptions()) if is_verbose() else ()
         first = self._first_with.setdefault(assumptions, environment)
         if first == environment:
             lines += assumptions

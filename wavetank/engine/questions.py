@@ -36,6 +36,7 @@ from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.machine_cluster import with_in_cluster_webhooks
+from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.service_roles import service_role, unused_ports
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -137,12 +138,34 @@ class ServiceSurvey:
         storage = tuple(describe_assumed_storage(self._config))
         return Answers(cells, tuple(assumed), self._steps, storage)
 
+    def single_pods(self, changed: Collection[str] = ()) -> list[str]:
+        """Return the Services with one pod, and without a budget, an autoscaler or a change."""
+        selections = selections_of(self._manifests)
+        budgets = map(kind_and_key_of, self._manifests.of_kind("PodDisruptionBudget"))
+        notable = {*changed, *(each.kind_and_key for name in budgets for each in selections[name])}
+        return [
+            name
+            for name, (workload, *others) in self._backends.items()
+            if workload.replicas == 1 and workload.kind != "DaemonSet"
+            if not (others or workload.scaled_by or notable & {name, workload.kind_and_key})
+        ]
+
+    def leave_out(self, services: Collection[str]) -> None:
+        """Give these Services no answers."""
+        for name in services:
+            del self._backends[name], self._played_for[name]
+
     def play(
-        self, steps: float, on_progress: Callable[[str], None] = lambda text: None, jobs: int = 1
+        self,
+        steps: float,
+        on_progress: Callable[[str], None] = lambda text: None,
+        jobs: int = 1,
+        last: Collection[str] = (),
     ) -> None:
         """Ask the questions in ``jobs`` processes, for the most exposed Services first.
 
         Each distinct workload has a limit of ``steps`` small steps, and its rollout comes first.
+        The Services in ``last`` wait for all others.
         """
         if not self._backends:
             return
@@ -155,7 +178,7 @@ class ServiceSurvey:
         by_backends = group_by(
             first.values(), lambda name: tuple(each.kind_and_key for each in self._backends[name])
         )
-        groups = list(by_backends.values())
+        groups = sorted(by_backends.values(), key=lambda names: names[0] in last)
         with forked_map(partial(self._answer, steps), groups, jobs) as outcomes:
             for number in range(len(groups)):
                 on_progress(f"disturbing workload {number + 1:,} of {len(groups):,}")

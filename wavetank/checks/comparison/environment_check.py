@@ -22,7 +22,7 @@ from wavetank.checks.options import CheckOptions
 from wavetank.checks.result import CheckResult
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.rules.operations import SIMULATION_TIMEOUT, TIMELINE_FINDING_TYPES
-from wavetank.checks.runner import check_manifests
+from wavetank.checks.runner import RuleCache, check_manifests
 from wavetank.checks.upgrade.plan import Upgrade, manifest_entries, plan_release_upgrade
 from wavetank.checks.upgrade.releases import is_object_unchanged, plan_upgrades_by_release
 from wavetank.core.extensions import invariants_for
@@ -70,11 +70,15 @@ def check_environment_change(
     touched: Collection[str],
     options: CheckOptions,
     tool: str,
+    caches: Sequence[RuleCache | None] = (None, None),
 ) -> tuple[CheckResult, ChangeScope]:
-    """Return the result with only the new findings. ``touched``: the changed unread input."""
+    """Return the result with only the new findings.
+
+    ``touched``: the changed unread input. ``caches``: one for each of the ``versions``.
+    """
     change = EnvironmentChange.of(pair, versions, options, tool)
-    base = change.check_base()
-    head = change.check_head(Baseline(base, change.new, pair.renamed).has)
+    base = change.check_base(caches[0])
+    head = change.check_head(Baseline(base, change.new, pair.renamed).has, cache=caches[1])
     return compare_results(change, base, head, touched)
 
 
@@ -134,7 +138,7 @@ class EnvironmentChange:
         # The upgrade rolls a new image out, and no other operation depends on the image.
         return () if self.pair.is_routine and not self.options.is_custom else tuple(OperationKind)
 
-    def check_base(self) -> CheckResult:
+    def check_base(self, cache: RuleCache | None = None) -> CheckResult:
         """Check the old version. If that is invalid, no upgrade is simulated from then on."""
         try:
             base = check_manifests(
@@ -146,6 +150,7 @@ class EnvironmentChange:
                 inject_faults=False,
                 operations=self._operations,
                 services=self.services,
+                cache=cache,
             )
         except BadInput:  # the change may well be the repair
             self.upgrades.clear()
@@ -155,7 +160,11 @@ class EnvironmentChange:
         return base
 
     def check_head(
-        self, is_known: Callable[[ManifestFinding], bool], *, inject_faults: bool = True
+        self,
+        is_known: Callable[[ManifestFinding], bool],
+        *,
+        inject_faults: bool = True,
+        cache: RuleCache | None = None,
     ) -> CheckResult:
         """Check the new version, and the upgrade to it."""
         changed = self.pair.changed
@@ -169,6 +178,7 @@ class EnvironmentChange:
             operations=self._operations,
             touched=changed | dependency_graph_of(self.new).dependents(changed),
             services=self.services,
+            cache=cache,
         )
 
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
-from attrs import evolve, fields, frozen
+from attrs import evolve, field, fields, frozen
 
 from wavetank.checks.acceptance import ACCEPT_ANNOTATION, accept_findings
 from wavetank.checks.comparison.dropped_fields import without_dropped_fields
@@ -36,7 +37,9 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.options import CheckOptions
 from wavetank.checks.result import CheckResult
 from wavetank.checks.rules.deployers import check_changed_deployers
+from wavetank.checks.runner import RuleCache
 from wavetank.core.support.deadlines import time_limit
+from wavetank.manifests import Manifests
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository
 from wavetank.manifests.repository.contents import KUSTOMIZATION_FILE_NAMES
@@ -60,17 +63,26 @@ def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str)
     if not versions.old.environments:
         versions.new.require_manifests(options.paths)
     comparison = _Comparison(versions, revision, options, renderer, tool)
-    checked = comparison.run()
-    has_missing_object = any(
-        each.missing and each.weight is not Severity.NOTE for each in checked.causes
+    # For a routine change, only the upgrade is simulated.
+    changed = (each for each in versions.pairs if _is_checked(each) and not each.is_routine)
+    return options.with_rules_first(
+        lambda options: evolve(comparison, options=options).run_with_suppliers(),
+        [comparison.prepare(each).new for each in changed],
     )
-    if (
-        has_missing_object
-        and not checked.result.interrupted
-        and versions.render(versions.new.environments)
-    ):
-        checked = comparison.run()  # an unchanged chart may supply what seems to be missing
-    return checked
+
+
+def _is_checked(pair: EnvironmentPair) -> bool:
+    return bool((pair.changed or pair.orphans) and pair.new.releases)
+
+
+class _PreparedPair(NamedTuple):
+    """A ``pair`` without its ``dropped`` fields, and the manifests of its versions."""
+
+    pair: EnvironmentPair
+    dropped: tuple[UnreadInput, ...]
+    old: Manifests
+    new: Manifests
+    caches: tuple[RuleCache, RuleCache]
 
 
 @frozen
@@ -85,6 +97,32 @@ class _Comparison:
     options: CheckOptions
     renderer: Renderer
     tool: str
+    _prepared: dict[int, _PreparedPair] = field(factory=dict)
+
+    def prepare(self, pair: EnvironmentPair) -> _PreparedPair:
+        """Validate both versions of one of the current pairs, once."""
+        if id(pair) not in self._prepared:
+            kept, dropped = without_dropped_fields(pair)
+            old, new = map(prepare_manifests, (kept.old, kept.new))
+            self._prepared[id(pair)] = _PreparedPair(
+                kept, dropped, old, new, (RuleCache(), RuleCache())
+            )
+        return self._prepared[id(pair)]
+
+    def run_with_suppliers(self) -> CheckResult:
+        """Run, and again with the unchanged charts if one may supply what seems to be missing."""
+        checked = self.run()
+        has_missing_object = any(
+            each.missing and each.weight is not Severity.NOTE for each in checked.causes
+        )
+        if (
+            has_missing_object
+            and not checked.result.interrupted
+            and self.versions.render(self.versions.new.environments)
+        ):
+            self._prepared.clear()
+            return self.run()
+        return checked
 
     def run(self) -> CheckResult:
         """Judge all environments. An interrupt keeps the results so far."""
@@ -182,16 +220,17 @@ class _Comparison:
         self, pair: EnvironmentPair, results: list[tuple[str, CheckResult]]
     ) -> Iterator[ChangeScope]:
         """Check one environment, append its result to ``results``, and yield its scopes."""
-        if not (pair.changed or pair.orphans) or not pair.new.releases:
+        if not _is_checked(pair):
             yield self._unread(pair, Repository((pair.old,)).unread, Repository((pair.new,)).unread)
             return
         self.renderer.on_environment(f"checking the change to {pair.new.name}")
-        pair, dropped = without_dropped_fields(pair)
+        pair, dropped, old, new, caches = self.prepare(pair)
         yield ChangeScope("", untouched=dropped)
-        old, new = prepare_manifests(pair.old), prepare_manifests(pair.new)
         yield (unread := self._unread(pair, old.unread, new.unread))
         touched = {each.title for each in (*unread.unread, *unread.excluded)}
-        result, scope = check_environment_change(pair, (old, new), touched, self.options, self.tool)
+        result, scope = check_environment_change(
+            pair, (old, new), touched, self.options, self.tool, caches
+        )
         if sum(bool(each.changed) for each in self.versions.pairs) > 1:
             self.options.on_table(pair.new.name, result.table)
         if len(self.versions.pairs) > 1:

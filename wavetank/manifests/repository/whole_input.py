@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -36,7 +37,7 @@ def require_whole_input(paths: Sequence[str], *, is_rendered: bool) -> None:
     for path, files in files_by_path.items():
         for file in files:
             if file.name in KUSTOMIZATION_FILE_NAMES and not _only_lists_files(file, given):
-                advice = f"pass the output of `kubectl kustomize {file.parent}`"
+                advice = f"pass the output of `kubectl kustomize {shlex.quote(str(file.parent))}`"
                 if is_rendered and file.parent == path:
                     advice = f"install kustomize or kubectl, or {advice}"
                 elif is_rendered:
