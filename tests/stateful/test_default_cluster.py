@@ -229,7 +229,7 @@ def test_unused_classes_change_no_finding_of_check(objects, tmp_path, capsys):
 def test_an_upgrade_that_adds_storage_passes_and_states_its_assumption(tmp_path, capsys):
     (old := tmp_path / "old.yaml").write_text(as_text([workload(strategy={"type": "Recreate"})]))
     (new := tmp_path / "new.yaml").write_text(as_text([claim(), web_with_claim()]))
-    options = ["--no-save", "--no-timelines", "--jobs", "1"]
+    options = ["--no-save", "--no-timelines", "--jobs", "1", "-v"]
     assert main(["check", str(new), "--from", str(old), *options]) == 0
     printed = " ".join(capsys.readouterr().out.split())
     assert "simulated storage: not in the manifests, and assumed: the default Storage" in printed

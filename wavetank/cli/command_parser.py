@@ -12,7 +12,8 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
 
 COMMON_OPTIONS = {
-    "check": "--base --skip-remote --exclude --namespace --strict --accept --summary --format",
+    "check": "--base --quick --skip-remote --exclude --namespace --strict --accept --summary "
+    "--format",
     "hunt": "--with --start-converged --faults --user-operations --timeout --model --defect",
     "replay": "--with --rebase --verbose",
     "show": "--with --output --get --step",
