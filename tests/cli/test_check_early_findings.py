@@ -70,9 +70,11 @@ def test_the_early_result_changes_no_finding(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write_files(overlays(prod=PAUSED, staging=BLOCKED))
     early = []
-    plain, told = (check_paths(["."], budget="1", on_rules=each) for each in (None, early.append))
+    plain, notified = (
+        check_paths(["."], budget="1", on_rules=each) for each in (None, early.append)
+    )
     assert [each.problems for each in early] == [1]
-    assert plain.causes == told.causes
+    assert plain.causes == notified.causes
 
 
 def test_one_missing_object_is_explained_once(check):
