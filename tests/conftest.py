@@ -27,7 +27,7 @@ from tests.support.selection import (  # noqa: F401
     pytest_terminal_summary,
 )
 from wavetank.cli import GC_THRESHOLD, main
-from wavetank.core.runs.run import clear_initial_state_cache
+from wavetank.core.runs.run import rebuild_initial_states
 from wavetank.core.runs.step_failures import record_progress
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 
@@ -144,7 +144,7 @@ def registries() -> Iterator[None]:
 @pytest.fixture(autouse=True)
 def fresh_initial_states() -> None:
     """A test that patches the model must not share cached initial states with other tests."""
-    clear_initial_state_cache()
+    rebuild_initial_states()
 
 
 @pytest.fixture

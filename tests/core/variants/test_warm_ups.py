@@ -5,7 +5,9 @@ from functools import partial
 import pytest
 from attrs import evolve
 
+from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run, check_start, clear_initial_state_cache, state_digests
+from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.core.variants import warm_ups
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.core.variants.restrictions import Restrictions, cluster_config, with_cluster_config
@@ -115,3 +117,21 @@ def test_digests_and_a_reread_configuration_need_no_further_warm_up(rounds):
     assert len(rounds) == 1
     check_start(KUBE, evolve(config, objects=()))
     assert len(rounds) == 2
+
+
+@pytest.mark.slow
+def test_equal_warm_up_is_checked_once_and_counted_each_time():
+    config = with_cluster_config(with_control_plane(FULL.config()), warm_up=1)
+    invariants = [each for each in invariants_for(FULL) if each.name == "state_machine_safety"]
+
+    def start(config):
+        first = small_steps_checked()
+        run = Run(FULL, config, Checker.of(FULL, invariants))
+        return run.readings.monitors["state_machine_safety"], small_steps_checked() - first
+
+    history, steps = start(config)
+    again, steps_again = start(evolve(config))
+    assert again is history and steps_again == steps
+    assert start(with_cluster_config(config, objects=()))[0] != history
+    clear_initial_state_cache()
+    assert start(config)[0] is not history

@@ -25,10 +25,11 @@ from wavetank.core.runs.step_failures import (
     raise_invariant_error,
     record_progress,
     running_step,
+    small_steps_checked,
 )
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import Finding
-from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.invariant import Invariant, is_user_declared
 from wavetank.model.digest import make_caching_digest
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import IdentityKey, memoize_last_call
@@ -49,6 +50,7 @@ MAX_CACHED_INITIAL_STATES = 32
 MAX_FULLY_DIGESTED_ACTIONS = 300
 SAMPLED_DIGESTS = 20
 
+_passed_warm_ups: deque[tuple[object, Run[Any], int]] = deque(maxlen=8)
 _last_started = deque[tuple[object, object]](maxlen=MAX_CACHED_INITIAL_STATES)
 
 
@@ -65,7 +67,7 @@ def check_initial_state(checker: Checker[W], state: W) -> tuple[CheckerState, tu
     config = getattr(state, "config", None)
     is_warm = getattr(getattr(config, "kube", None), "warm_up", 0)
     if is_warm and not all(map(_starts_after_warm_up, checker.invariants)):
-        return _check_warm_up(checker, config)
+        return _check_warm_up(checker, state)
     try:
         with running_step(_InitialCheck()):
             return checker.start(state)
@@ -74,24 +76,43 @@ def check_initial_state(checker: Checker[W], state: W) -> tuple[CheckerState, tu
 
 
 @memoize_last_call
-def _check_warm_up(checker: Checker[W], config: Any) -> tuple[CheckerState, tuple[Finding, ...]]:
+def _check_warm_up(checker: Checker[W], state: W) -> tuple[CheckerState, tuple[Finding, ...]]:
     """Check the warm-up of a cluster over a replicated etcd, step by step.
 
     The history invariants of Raft and etcd must see everything since the members started.
     """
     late = [inv for inv in checker.invariants if _starts_after_warm_up(inv)]
     early = Checker.of(checker.model, (inv for inv in checker.invariants if inv not in late))
-    cold = evolve(config, kube=evolve(config.kube, warm_up=0))
-    run = Run(checker.model, cold, early if late else checker)
-    for _ in range(config.kube.warm_up):
-        if not run.findings:
-            run.follow(checker.model.recovery(run.state))
+    run = _run_warm_up(early if late else checker, state)
     warm_readings = run.readings
     late_readings, findings = Checker.of(checker.model, late).start(run.state)
     monitors = warm_readings.monitors.update(late_readings.monitors)
     ghosts = late_readings.ghosts.update(warm_readings.ghosts)
     readings = CheckerState(monitors, warm_readings.unreached + late_readings.unreached, ghosts)
     return readings, run.findings or findings
+
+
+def _run_warm_up(checker: Checker[W], state: Any) -> Run[W]:
+    """Return the checked run that leads to an initial state.
+
+    Many tests start alike, so a run that has passed the same built-in invariants on its way to an
+    equal state is reused. Its steps count again, so that no budget depends on earlier tests.
+    """
+    config = state.config
+    key = IdentityKey(checker.model), config, checker.invariants, state
+    for known, run, steps in tuple(_passed_warm_ups):
+        if known == key:
+            for _ in range(steps):
+                record_progress()
+            return run
+    first = small_steps_checked()
+    run = Run(checker.model, evolve(config, kube=evolve(config.kube, warm_up=0)), checker)
+    for _ in range(config.kube.warm_up):
+        if not run.findings:
+            run.follow(checker.model.recovery(run.state))
+    if not (run.findings or any(map(is_user_declared, checker.invariants))):
+        _passed_warm_ups.append((key, run, small_steps_checked() - first))
+    return run
 
 
 def _starts_after_warm_up(invariant: Invariant) -> bool:
@@ -135,6 +156,12 @@ def _cached_initial_check(
 
 def clear_initial_state_cache() -> None:
     """Clear the cache of initial states. Call this after changing the model's code at run time."""
+    rebuild_initial_states()
+    _passed_warm_ups.clear()
+
+
+def rebuild_initial_states() -> None:
+    """Let later runs build their initial states again, but not check an equal warm-up again."""
     _initial_state_slot.cache_clear()
     _last_started.clear()
     _cached_initial_check.cache_clear()
