@@ -1,14 +1,15 @@
 """CPU time of a simulated control plane.
 
     python benchmarks/idle_control_plane.py
-    python -m benchmarks.idle_control_plane --recorded [SCENARIO ...]
+    python -m benchmarks.idle_control_plane --recorded [GROUP ...]
 
 The first times an idle minute of the example cluster: ``full`` on three hosts, relative to
 ``kube``. Each minute is a call of ``run_for(60)``, as in a plain test.
 
 The second simulates the first recording of each scenario of a real control plane, and compares its
 CPU time with the seconds that the real one took. The CPU time includes the cluster's start and the
-probes, but no built-in invariant. The real seconds include no start.
+probes, but no built-in invariant. The real seconds include no start. A group is a file of
+scenarios in ``tests/real_control_plane/recorded``, such as ``basics``; the default is all.
 """
 
 import argparse
@@ -68,13 +69,14 @@ def print_speed(name, cpu, real):
     print(f"{name}: {real:,} real s in {cpu:.1f} CPU-s, {real / cpu:.0f} times as fast", flush=True)
 
 
-def compare_with_recordings(names):
-    from tests.real_control_plane.suite import SCENARIOS, recordings_of
+def compare_with_recordings(groups):
+    from tests.real_control_plane.suite import FILES, recordings_of
 
     times = []
-    for name in names or SCENARIOS:
-        times.append(cpu_and_real_seconds(SCENARIOS[name], recordings_of(name)[0]))
-        print_speed(name, *times[-1])
+    for group in groups or FILES:
+        for name, scenario in FILES[group].items():
+            times.append(cpu_and_real_seconds(scenario, recordings_of(name)[0]))
+            print_speed(name, *times[-1])
     print_speed(f"all {len(times)}", *map(sum, zip(*times, strict=True)))
 
 
@@ -90,7 +92,7 @@ def compare_idle_minutes():
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--recorded", nargs="*", metavar="SCENARIO")
+    parser.add_argument("--recorded", nargs="*", metavar="GROUP")
     if (recorded := parser.parse_args().recorded) is None:
         compare_idle_minutes()
     else:
