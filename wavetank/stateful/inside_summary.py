@@ -28,7 +28,7 @@ def describe_inside_rules(
         covered = evolve(covered, first=evolve(covered.first, is_sample=True))
     if text := covered.describe():
         yield f"inside rules: {text}"
-    if covered.first.left and all(covered.counts.lines.values()):
+    if covered.first.left and all(covered.counts.lines.values()) and not unrepeatable:
         yield f"lines and roles: {_describe_order(covered)}"
     gaps = [gap for name in rules for gap in _gaps(covered, name, rules[name], has_faults)]
     gaps += (f"some places of {name}, which does not repeat itself" for name in unrepeatable)
@@ -55,6 +55,8 @@ def _describe_order(covered: InsideCoverage) -> str:
     roles = "each role of a target in the first, a middle and the last iteration"
     if left := covered.counts.keys_left:
         return f"incomplete; {lines}, but {roles} needs {format_count(left, 'more injection')}"
+    if covered.other_assumptions:
+        roles += ", with the first choice of durations and placements"
     return f"complete; {lines}, on {roles}; other targets and moments were only sampled"
 
 

@@ -84,6 +84,7 @@ def on_slice(test):
         lambda machine: machine.hosts.status("cp1"),
         lambda machine: machine.hosts.wait_until_ready("cp1"),
         lambda machine: machine.inject("slow_disk", 1),
+        lambda machine: machine.inject("lose_zone", "zone-of-workers"),
         lambda machine: machine.hosts.add("n3"),
         lambda machine: machine.etcdctl.compact(),
         lambda machine: machine.etcdctl.snapshot_restore(machine.etcdctl.snapshot_save()),

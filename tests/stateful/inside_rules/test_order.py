@@ -10,11 +10,13 @@ from tests.stateful.apps import counterexample, deployment, node, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
 from wavetank.core.support.status_line import showing_test_progress
-from wavetank.core.traces.places import Place, When
+from wavetank.core.traces.places import Injection, Interruption, Place, When
+from wavetank.engine.inside_summary import InsideCoverage, Progress
 from wavetank.search.timelines.inside_rules import LineEvent
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import RunbookMachine, WeakPassWarning, procedure, writes_succeed
 from wavetank.stateful.execution.injection_order import Candidates, grouped
+from wavetank.stateful.inside_summary import describe_inside_rules
 
 slow = pytest.mark.slow
 NODES = [f"n{number}" for number in range(1, 10)]
@@ -206,3 +208,13 @@ def test_the_sample_is_even_and_has_each_injection_once():
     assert sorted(played) == [(number, event) for number in range(16) for event in events]
     assert [number for number, _ in played[:5]] == [3, 0, 8, 4, 12]
     assert {event for _, event in played[1:7]} == set(events)
+
+
+def test_complete_is_claimed_only_for_the_runs_that_had_every_role():
+    covered = InsideCoverage(Progress(1, 9), other_assumptions=Progress(1, 9))
+    covered.counts.add("roll", Injection(Place("run_for(1)", 1, When.BEFORE), Interruption.KILL))
+    options = {"has_faults": False, "has_request_faults": False, "has_operations": False}
+    lines = describe_inside_rules(covered, {}, **options)
+    assert "with the first choice of durations and placements" in "".join(lines)
+    lines = describe_inside_rules(covered, {}, unrepeatable=["roll"], **options)
+    assert "complete" not in "".join(lines)

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from wavetank.core.variants.restrictions import with_cluster_config
+from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.interface import Row
 from wavetank.model.scheduler.scheduler import SCHEDULER_PROCESS_NAMES
 from wavetank.search.reduction.reads import ClaimReads, ReadWatcher, WatchedState
@@ -67,7 +68,9 @@ class EtcdWatcher(ReadWatcher):
         self.note_everything(reason)
 
     def note_lost_node(self, name: str, run: object) -> None:
-        """Allow the loss of a zone. Any other fault of a node has already ended the run."""
+        """Allow the loss of a host's zone. Any other fault of a node has already ended the run."""
+        if all(host.zone != name for host in topology_of(self._graph.plane).all_hosts):
+            self.note_everything("loses a zone that may have only workers")
 
 
 class _WatchedHosts(WatchedState):
