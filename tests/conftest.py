@@ -47,6 +47,7 @@ collect_ignore = ["cli/regressions/project_with_a_model_package"]
 """A project of somebody else's, whose tests run elsewhere."""
 
 BUILT_IN_TIMEOUTS = (
+    "stateful.runner.INTERRUPTED_REPORT_SECONDS",
     "search.explore.delays.search.MAX_SHRINK_SECONDS",
     "search.hunts.dask_pool.CONNECT_TIMEOUT_SECONDS",
     "selftest.etcd_faults.members.START_TIMEOUT",

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from hypothesis import settings
 
+from wavetank.core.support.deadlines import ExternalTimeout, ending_on_external_timeout, time_limit
 from wavetank.core.support.failure_listener import announce_failure, announce_interrupt
-from wavetank.core.support.interrupts import sigterm_as_interrupt
+from wavetank.core.support.interrupts import reraising_ignored, sigterm_as_interrupt
 from wavetank.engine.progress import reporting_progress, showing_progress
 from wavetank.stateful.phases.assumptions import search_timelines_of_class
 from wavetank.stateful.phases.context import CaseFailure, MachineTest, case_conditions, set_up_test
@@ -34,6 +35,9 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 T = TypeVar("T")
 
+INTERRUPTED_REPORT_SECONDS = 20
+"""The time for a report after an interrupt. That of a long run, not yet shrunk, takes minutes."""
+
 _FURTHER_SECTIONS = {
     "finding its margins": add_failure_margins,
     "listing all failures": add_failing_subjects,
@@ -42,7 +46,11 @@ _FURTHER_SECTIONS = {
 
 def run_machine_test(machine: type[ModelMachine[Any]], wanted: settings) -> None:
     """Test a machine class. Raises its shrunk failure, ``BadInput`` or ``NothingTested``."""
-    with reduced_gc_frequency():
+    with (
+        ending_on_external_timeout(),
+        reraising_ignored(KeyboardInterrupt, ExternalTimeout),
+        reduced_gc_frequency(),
+    ):
         call_in_large_stack_chunk(partial(_run_phases, machine, wanted))
 
 
@@ -126,7 +134,10 @@ def _report_after_interrupt(
     """Report the failures as far as they have been shrunk and explained."""
     announce_interrupt()
     for each in failures:
-        _report(test, wanted, each)
+        with time_limit(INTERRUPTED_REPORT_SECONDS if each.trace is None else None) as limit:
+            _report(test, wanted, each)
+        if limit.passed:
+            each.shrunk.error.add_note("interrupted before its report was ready; run it again")
         missing = "shrunk" if each.shrunk is each.found else "explained completely"
         add_section(each.shrunk.error, "Interrupted", [f"the failure was not {missing}"])
 

@@ -179,6 +179,41 @@ def timer(
         _alarm.remove(pending)
 
 
+class ExternalTimeout(BaseException):
+    """Carries the ``error`` of another library's alarm past the handlers for failed checks."""
+
+    def __init__(self, error: BaseException) -> None:
+        super().__init__()
+        self.error = error
+
+
+@contextmanager
+def ending_on_external_timeout() -> Iterator[None]:
+    """End the block with whatever another library's alarm raises.
+
+    pytest-timeout calls ``pytest.fail``, which would look like a failure of the interrupted code.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    handler = signal.getsignal(signal.SIGALRM) if hasattr(signal, "SIGALRM") else None
+    if not is_main or _alarm.users or not callable(handler):
+        yield
+        return
+
+    def on_alarm(number: int, frame: FrameType | None) -> None:
+        try:
+            handler(number, frame)
+        except BaseException as error:
+            raise ExternalTimeout(error) from None
+
+    signal.signal(signal.SIGALRM, on_alarm)
+    try:
+        yield
+    except ExternalTimeout as timeout:
+        raise timeout.error.with_traceback(timeout.__traceback__) from None
+    finally:
+        signal.signal(signal.SIGALRM, handler)
+
+
 class DeadlineExceeded(KeyboardInterrupt):
     """A deadline has passed. Code that saves its results on Ctrl-C saves them now too."""
 

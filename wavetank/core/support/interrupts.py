@@ -7,6 +7,7 @@ sends SIGHUP. The findings up to that point are still reported and saved.
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
@@ -71,6 +72,34 @@ def uninterrupted() -> Iterator[None]:
         yield
     if interrupts:
         raise KeyboardInterrupt
+
+
+@contextmanager
+def reraising_ignored(*kinds: type[BaseException]) -> Iterator[None]:
+    """Within the block, raise these exceptions again at the next call if Python ignores them.
+
+    It does so in finalizers and in callbacks of the garbage collector. A signal that arrives during
+    a collection is handled in such a callback, since Hypothesis installs one.
+    """
+    outer = sys.unraisablehook
+
+    def on_ignored(ignored: sys.UnraisableHookArgs) -> None:
+        error = ignored.exc_value
+        if not isinstance(error, kinds):
+            outer(ignored)
+            return
+
+        def raise_on_call(_frame: FrameType, event: str, _argument: object) -> None:
+            if event == "call":
+                raise error  # which also switches profiling off
+
+        sys.setprofile(raise_on_call)
+
+    sys.unraisablehook = on_ignored
+    try:
+        yield
+    finally:
+        sys.unraisablehook = outer
 
 
 class RaiseOnce:

@@ -15,6 +15,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
 
 from wavetank.core.runs.run import why_not_enabled
+from wavetank.core.support.deadlines import ExternalTimeout
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.places import (
@@ -153,7 +154,7 @@ class RuleRun:
                 self._check_deadline()
                 return result
         except BaseException as raised:
-            if self._unwind is None or isinstance(raised, KeyboardInterrupt):
+            if self._unwind is None or isinstance(raised, KeyboardInterrupt | ExternalTimeout):
                 raise
         unwind = self._unwind
         self._unwind = None

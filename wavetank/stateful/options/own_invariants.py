@@ -98,8 +98,11 @@ def deadline_key(name: str, subject: str = "") -> str:
 
 
 def is_failed_assertion(error: BaseException) -> bool:
-    """Return whether an exception comes from ``assert`` or ``pytest.fail``."""
-    return isinstance(error, AssertionError) or type(error).__name__ == "Failed"
+    """Return whether an exception comes from ``assert`` or ``pytest.fail``, and is no timeout."""
+    if type(error).__name__ != "Failed":
+        return isinstance(error, AssertionError)
+    modules = (frame.f_globals.get("__name__") for frame, _ in walk_tb(error.__traceback__))
+    return "pytest_timeout" not in modules
 
 
 def original_error(error: BaseException) -> BaseException:

@@ -11,6 +11,7 @@ from hypothesis import Phase, settings
 from hypothesis.errors import Unsatisfiable
 from hypothesis.stateful import run_state_machine_as_test
 
+from wavetank.core.support.deadlines import ExternalTimeout
 from wavetank.engine.cpu_limit import OutOfTime
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.scripts import is_test_failure
@@ -79,7 +80,9 @@ def _run_hypothesis(
         if not isinstance(error, Exception | BaseExceptionGroup) and not is_test_failure(error):
             raise
         # Hypothesis mistakes a case that was stopped early for a flaky strategy.
-        if isinstance(error.__context__, OutOfTime | KeyboardInterrupt | OutsideSlice):
+        if isinstance(
+            error.__context__, OutOfTime | KeyboardInterrupt | ExternalTimeout | OutsideSlice
+        ):
             raise error.__context__ from None
         return error
     return None
