@@ -1,6 +1,6 @@
 """Claims about etcd are searched on a slice, unless the test could observe what it leaves out."""
 
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import pytest
 from hypothesis import settings
@@ -127,3 +127,14 @@ def test_a_failure_that_needs_a_missing_node_is_found():
             assert "n3" not in self.state.plane.nodes, "n3 exists"
 
     assert "n3 exists" in "\n".join(counterexample(Reads).evidence)
+
+
+def test_a_handler_for_every_exception_does_not_keep_a_run_on_the_slice():
+    class Catches(OneHost):
+        @procedure
+        def write(self):
+            self.run_for(1)
+            with suppress(BaseException):
+                self.api_client().create("marker")
+
+    assert "on the whole cluster, because the test calls api_client" in run_test(Catches)

@@ -7,6 +7,7 @@ The code sees the state through a proxy. A query names its objects. Any other ac
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, Protocol
 
 from attrs import evolve, frozen
@@ -108,6 +109,22 @@ class ReadWatcher:
         self._view: WatchedState | None = None
         self._run: object = None
         self._lost_nodes: set[str] = set()
+        self._refused: ClaimReads | None = None
+
+    @contextmanager
+    def despite_handlers(self) -> Iterator[None]:
+        """Raise the block's :class:`OutsideSlice` at its end, even if ``except:`` has caught it."""
+        self._refused = None
+        try:
+            yield
+        except Exception:
+            self._raise_refused()
+            raise
+        self._raise_refused()
+
+    def _raise_refused(self) -> None:
+        if self._refused is not None:
+            raise OutsideSlice(self._refused)
 
     def view(self, state: Any) -> Any:
         """Return the state as the user's code gets it."""
@@ -222,6 +239,7 @@ class ReadWatcher:
         if self._present is None:
             self.reads = reads
         elif reads != self.reads:
+            self._refused = reads
             raise OutsideSlice(reads)
 
 

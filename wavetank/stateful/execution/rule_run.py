@@ -124,8 +124,10 @@ class RuleRun:
         if is_procedure:
             execution.procedures.append((self._name, self.log))
         real_time = watching_real_time(self._rule, self) if is_procedure else nullcontext()
+        watcher = execution.setup.watcher
+        slice_limits = nullcontext() if watcher is None else watcher.despite_handlers()
         try:
-            with execution.running_rule(self), real_time:
+            with execution.running_rule(self), real_time, slice_limits:
                 result = self._run_to_end(function, arguments)
         except BaseException as error:
             if self._is_own_error(error):
