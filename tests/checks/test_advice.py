@@ -42,12 +42,12 @@ def run(tmp_path):
         ({"kind": "DaemonSet", "updateStrategy": SURGE}, ["set maxSurge: 0 and maxUnavailable: 1"]),
     ],
 )
-def test_only_a_workload_that_surges_is_told_not_to(spec, expected):
+def test_only_a_workload_that_surges_is_advised_not_to(spec, expected):
     assert no_surge_advice(read(small.workload(**spec)).objects[0]) == expected
 
 
 @pytest.mark.slow
-def test_stateful_sets_are_not_told_to_surge(run):
+def test_stateful_sets_are_not_advised_to_surge(run):
     members = [small.workload(kind="StatefulSet", name=name) for name in "ab"]
     for each in members:
         each["spec"]["template"]["metadata"]["labels"]["tier"] = "hub"
