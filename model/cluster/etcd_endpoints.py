@@ -50,8 +50,8 @@ def replicated_etcd_of(plane: ControlPlane) -> EtcdState:
 
 def etcd_voters(plane: ControlPlane) -> tuple[MemberId, ...]:
     """Return the voting members, according to the member that has applied the most."""
-    founders = replicated_etcd_of(plane).group.config.founders()
-    return plane.store.membership.voters() or founders.voters
+    config = replicated_etcd_of(plane).group.config
+    return plane.store.membership.voters() or config.founders().voters
 
 
 def etcd_members(plane: ControlPlane) -> tuple[MemberId, ...]:
@@ -67,7 +67,8 @@ def endpoints_of(plane: ControlPlane, server: str) -> tuple[MemberId, ...]:
     if not topology.member_hosts:
         return voters
     hosts = [plane.host_of(server)] if topology.is_stacked else member_host_names(plane)
-    return tuple(member for member in voters if plane.host_of(member) in hosts)
+    member_hosts = infrastructure_of(plane).member_hosts
+    return tuple(member for member in voters if member_hosts.get(member, "") in hosts)
 
 
 def silence_of(

@@ -45,9 +45,12 @@ def idle_leases(plane: ControlPlane) -> frozenset[str]:
     """Return the components whose Lease is idle."""
     if not has_hosts(plane):
         return frozenset()
-    ready = {name for name in plane.servers if is_ready(plane, name)}
-    reliable = {name for name in ready if _stores_leases_at_once(plane, name)}
     by_component = group_by(election_candidates(plane), lambda each: each.component)
+    # While a Lease has a leader, the API servers of its standbys decide nothing.
+    deciding = ([e for e in each if e.leads] or each for each in by_component.values())
+    servers = {plane.connections[each.name] for group in deciding for each in group}
+    ready = {name for name in servers if is_ready(plane, name)}
+    reliable = {name for name in ready if _stores_leases_at_once(plane, name)}
     return frozenset(
         component
         for component, candidates in by_component.items()
