@@ -23,7 +23,7 @@ def is_true_or_guard(self: Any) -> bool:
     if self.status or caller.f_globals.get("__name__", "").startswith("wavetank."):
         return bool(self.status)
     for name in _guards_at(caller.f_code, caller.f_code.co_filename, caller.f_lineno):
-        if caller.f_locals.get(name) is self:
+        if name in caller.f_locals and caller.f_locals[name] is self:
             warnings.warn(
                 f"`{name}` is taken as a test of presence, although its status is {self.status}; "
                 f"write `{name} is not None`, or `{name}.status` to test that it is true",

@@ -26,7 +26,7 @@ from wavetank.stateful.options.request_claims import RequestClaim
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.real_components import replay_real_trace
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
-from wavetank.stateful.support.user_source import is_library_class
+from wavetank.stateful.support.user_source import is_library_class, is_set_by_user
 from wavetank.stateful.worker_nodes import Workers
 
 if TYPE_CHECKING:
@@ -232,6 +232,9 @@ class ClusterMachine(ModelMachine[W]):
     @cached_property
     def workers(self) -> Workers:
         """Reboots and shutdowns of worker nodes for your own rules."""
+        cls: Any = type(self)
+        if is_set_by_user("workers", cls):  # the name was free up to 0.7.0
+            raise AttributeError(f"{cls.__name__} has not set its own attribute 'workers' yet")
         self._wavetank.built_in_attributes.add("workers")
         return Workers(self)
 
