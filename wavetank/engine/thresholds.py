@@ -10,7 +10,7 @@ from attrs import evolve
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
-from wavetank.engine.client import Client, F, TimelineOutcome
+from wavetank.engine.client import Client, F, Play, TimelineOutcome
 from wavetank.engine.progress import show_progress
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import new_timeline_search, play_search
@@ -29,6 +29,7 @@ from wavetank.search.assumptions.durations import (
 )
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.search.timelines.playback import play_timeline
+from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.timeline import Timeline
 
 MAX_SUSPECTS = 12
@@ -195,13 +196,24 @@ def _shortened(
 
 
 def _passes(client: Client[Any], timeline: Timeline, duration: str, seconds: int) -> bool:
+    """A wait that ends before its injection leaves out the fault, so that run is no pass."""
+    has_missed_injection = False
+
+    def play(subject: TimelineTarget) -> None:
+        nonlocal has_missed_injection
+        play_timeline(subject, timeline)
+        has_missed_injection = subject.has_missed_injection
+
     assumptions = with_seconds(timeline.assumptions, duration, seconds)
-    return _failure_under(client, timeline, assumptions) is None
+    return _failure_of(client, play, assumptions) is None and not has_missed_injection
 
 
 def _failure_under(client: Client[F], timeline: Timeline, assumptions: Assumptions) -> F | None:
+    return _failure_of(client, partial(play_timeline, timeline=timeline), assumptions)
+
+
+def _failure_of(client: Client[F], play: Play, assumptions: Assumptions) -> F | None:
     try:
-        play = partial(play_timeline, timeline=timeline)
         return client.play(play, StepCache(), assumptions)
     except NotConverged:
         return None

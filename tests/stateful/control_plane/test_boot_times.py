@@ -44,6 +44,21 @@ def test_a_fixed_sleep_is_refuted_by_a_slow_boot():
     assert "usual remedy" not in cause
 
 
+def test_a_boot_that_ends_before_the_fault_is_no_margin():
+    class RemoveFirst(ThreeHosts):
+        faults = {"crash_host": 1}
+
+        @procedure
+        def replace(self):
+            self.etcdctl.member_remove(3)
+            self.hosts.add("cp4")
+            self.hosts.wait_until_booted("cp4")
+
+    report = str(counterexample(RemoveFirst).explanation)
+    assert "waits, at the start of hosts.wait_until_booted" in report
+    assert "boots in under" not in report
+
+
 def test_waiting_for_readiness_passes_with_both_ends():
     summary = run_test(WaitingReboot)
     assert "all 2 corners of the durations (shortest or longest boot)" in summary

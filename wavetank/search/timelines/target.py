@@ -53,6 +53,9 @@ class TimelineTarget:
     is_abandoned = False
     """Whether the last call rejected its arguments, or was a rule without any effect."""
 
+    has_missed_injection = False
+    """Whether a call has ended without one of its injections."""
+
     follows_jobs = True
     """Whether Jobs are disturbed at the ends of their runs, and repeating CronJobs end a run."""
 

@@ -34,6 +34,7 @@ from wavetank.stateful.execution.script_replay import call_without_hypothesis
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     RuleInvocation,
+    RuleLog,
     copy_containers,
 )
 from wavetank.stateful.options.request_claims import services_of_claims
@@ -133,6 +134,8 @@ class MachineTimelineTarget(TimelineTarget):
             self.is_abandoned = True
         finally:
             self._execution.lists_places = False
+        if choice.inside and (log := self._log_of_last_call()):
+            self.has_missed_injection |= len(log.injected) < len(choice.inside)
         others = () if choice.inside else picker.others()
         return [RuleChoice(choice.rule, picks) for picks in others]
 
@@ -140,11 +143,16 @@ class MachineTimelineTarget(TimelineTarget):
         self._execution.lists_places = True
         self._execution.on_last_injection = on_last_injection
 
+    def _log_of_last_call(self) -> RuleLog | None:
+        assert self._last_call is not None
+        _, position = self._last_call
+        # It has no span if an argument had no value. The steps of invariants add further ones.
+        return next((each.log for each in self._execution.spans[position:]), None)
+
     def places_of_last_call(self, *, only_repairs: bool = False) -> CallPlaces | None:
         assert self._last_call is not None
-        choice, position = self._last_call
-        # It has no span if an argument had no value. The steps of invariants add further ones.
-        log = next((each.log for each in self._execution.spans[position:]), None)
+        choice, _ = self._last_call
+        log = self._log_of_last_call()
         if log is None or log.places is None:
             return None
         groups = [] if only_repairs else log.places.groups(choice.rule)
