@@ -1,15 +1,20 @@
 """Advice is valid for the kind of its workload, and leaves out no step."""
 
+from math import inf
+
 import pytest
 
 from tests.checks import small_inputs as small
 from tests.checks.test_fixes import SCALER
 from tests.checks.test_regressions import compared, table_of
 from tests.checks.zone_inputs import application, in_values, with_claim
+from wavetank.checks.answer_table import AnswerTable
+from wavetank.checks.comparison.regressions import downgrade_if_unblocked
 from wavetank.checks.entry_point import check
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.host_paths import check_host_paths
 from wavetank.checks.rules.network_policies import check_network_policies
-from wavetank.checks.rules.operations import no_surge_advice
+from wavetank.checks.rules.operations import DRAIN_BLOCKED, DRAIN_UNSCHEDULABLE, no_surge_advice
 from wavetank.checks.scope import describe_unmodelled_input
 from wavetank.engine.answers import Question
 from wavetank.manifests.read import read_manifests_text
@@ -77,12 +82,29 @@ def test_a_fix_that_needs_a_step_in_the_cluster_names_it_and_is_not_verified(run
 
 
 @pytest.mark.parametrize("question", [Question.ROLLOUT, Question.DRAIN])
-@pytest.mark.parametrize("replicas", [1, 2])
-def test_an_outage_in_place_of_a_stuck_operation_is_worse_if_avoidable(question, replicas):
+@pytest.mark.parametrize(
+    ("old", "new", "seconds", "is_worse"),
+    [(1, 1, 40, False), (2, 2, 40, True), (1, 2, 40, True), (2, 1, 40, True), (1, 1, inf, True)],
+)
+def test_an_outage_in_place_of_a_stuck_operation_is_worse_if_avoidable(
+    question, old, new, seconds, is_worse
+):
     stuck = compared({}, {"unfinished": "stuck"}, question)
-    base = table_of(stuck._replace(manifests=read(*application(replicas=replicas))))
-    head = table_of(compared({}, {"down_seconds": 40}, question))
-    assert head.compared_with(base, {}).rows[0].cells[0].is_regression == (replicas == 2)
+    down = compared({}, {"down_seconds": seconds}, question)
+    base = table_of(stuck._replace(manifests=read(*application(replicas=old))))
+    head = table_of(down._replace(manifests=read(*application(replicas=new))))
+    assert head.compared_with(base, {}).rows[0].cells[0].is_regression == is_worse
+
+
+@pytest.mark.parametrize("pod", [{}, {"nodeSelector": {HOST: "a"}}])
+def test_a_repaired_budget_does_not_excuse_new_constraints(pod):
+    blocked, pending = (
+        ManifestFinding(each, ("",), "", Severity.WARNING, about="Deployment default/web")
+        for each in (DRAIN_BLOCKED, DRAIN_UNSCHEDULABLE)
+    )
+    versions = read(small.workload()), read(small.workload(pod=pod))
+    graded = downgrade_if_unblocked(pending, AnswerTable(), [blocked], versions)
+    assert graded.weight is (Severity.WARNING if pod else Severity.NOTE)
 
 
 @pytest.mark.parametrize("sides", [["Egress"], ["Egress", "Ingress"]])

@@ -63,15 +63,18 @@ class Cell(NamedTuple):
     is_unblocked: bool = False
 
     def is_unblocked_by(self, new: Cell) -> bool:
-        """Return whether its operation now ends, and could not have ended without an outage.
-
-        That is so for a single pod, and for pods that hand over a single-node volume.
-        """
-        answer = self.answer
-        if not answer.unfinished or new.answer.unfinished:
+        """Return whether its operation now ends, with an outage that neither version can avoid."""
+        if not self.answer.unfinished or new.answer.unfinished:
             return False
+        if _flaw(new.answer) is _Flaw.STAYS_DOWN:
+            return False
+        return all(each._needs_outage(new.answer.likelihood) for each in (self, new))
+
+    def _needs_outage(self, likelihood: Likelihood | None) -> bool:
+        """That is so for a single pod, and for pods that hand over a single-node volume."""
+        answer = self.answer
         backends = selections_of(self.manifests).get(answer.service, ())
-        if new.answer.likelihood is Likelihood.CERTAIN:
+        if likelihood is Likelihood.CERTAIN:
             pods = sum(each.replicas for each in backends)
         else:
             pods = sum(fewest_replicas(self.manifests, each) for each in backends)

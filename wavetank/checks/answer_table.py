@@ -197,6 +197,10 @@ class AnswerTable(NamedTuple):
             for row in base.rows
             for each in row.cells
         }
+        current = {(e.answer.service, e.answer.question): e for row in self.rows for e in row.cells}
+        unblocked = {
+            key for key in current.keys() & earlier if earlier[key].is_unblocked_by(current[key])
+        }
 
         def compared(cell: Cell) -> Cell:
             if (old := earlier.get((cell.answer.service, cell.answer.question))) is None:
@@ -206,9 +210,7 @@ class AnswerTable(NamedTuple):
             return cell._replace(
                 before=old.answer,
                 owed_to_node_size=depends_on_node_size(old.answer, old.manifests),
-                is_unblocked=earlier.get((cell.answer.service, operation), old).is_unblocked_by(
-                    cell
-                ),
+                is_unblocked=(cell.answer.service, operation) in unblocked,
             )
 
         rows = (row._replace(cells=tuple(map(compared, row.cells))) for row in self.rows)

@@ -49,6 +49,7 @@ class UnreadInput:
     - ``is_template``: it is another tool's template, and no Flux or Argo CD object deploys it.
     - ``document``: the object as it is written or, if it does not parse, its kind and names.
     - ``part``: the file of a release that can be excluded alone, if that is what was not read.
+    - ``absent_file``: a file of an external Secret, without which Flux or Argo CD cannot build.
     """
 
     title: str
@@ -65,6 +66,7 @@ class UnreadInput:
     is_template: bool = field(default=False, kw_only=True)
     document: Document | None = field(default=None, kw_only=True, eq=False, repr=False)
     part: str = field(default="", kw_only=True, repr=False)
+    absent_file: str = field(default="", kw_only=True, repr=False)
 
     @classmethod
     def of_path(cls, noun: str, path: str, reason: str, fix: str = "", **more: Any) -> UnreadInput:

@@ -226,3 +226,25 @@ def test_no_command_excludes_a_checked_workload(kustomize, check):
     files = with_secret("") | {"app/kustomization.yml": "resources: []", "k8s/shop.yaml": shop()}
     code, out = check(files)
     assert code == 3 and "--exclude" not in out
+
+
+@pytest.mark.parametrize("entry", [GENERATOR, "- secret.yaml"], ids=["generator", "resource"])
+def test_the_gate_refuses_an_ignored_file_that_flux_would_need(kustomize, capsys, entry):
+    deployer = gitops_object("GitRepository", f"url: '{URL}'", "flux-system") + gitops_object(
+        "Kustomization", "path: app, sourceRef: {kind: GitRepository, name: flux-system}"
+    )
+    write(with_secret("") | {".gitignore": "secret.*", "flux.yaml": deployer})
+    commit()
+    write(with_secret(entry))
+    assert main(["check", ".", *QUICK, "--base=HEAD"]) == 2
+    assert "deployed from Git, which ignores app/secret." in capsys.readouterr().err
+
+
+def test_an_external_secret_hides_no_other_error_of_the_build(kustomize, check):
+    source = "{kind: Service, name: web, fieldPath: metadata.absent}"
+    target = "{select: {kind: Service}, fieldPaths: [metadata.name]}"
+    entry = f"{GENERATOR}\nreplacements: [{{source: {source}, targets: [{target}]}}]"
+    write(with_secret(entry) | {".gitignore": "secret.*"})
+    commit()
+    code, out = check({})
+    assert code == 3 and "metadata.absent" in out and "secret.env" not in out

@@ -216,7 +216,7 @@ def compare_results(
     head_findings = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
     is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)
     resolved = [each for each in base.causes if is_complete and not head_findings.has(each)]
-    found = [downgrade_if_unblocked(each, head.table, resolved) for each in found]
+    found = [downgrade_if_unblocked(each, head.table, resolved, (old, new)) for each in found]
     traces = _new_counterexamples(head.result.traces, base, options)
     scope = ChangeScope(
         "",

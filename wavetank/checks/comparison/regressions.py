@@ -25,6 +25,7 @@ from wavetank.core.support.differences import find_differences
 from wavetank.engine.answers import Question
 from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.model.grouping import group_pairs
 from wavetank.report.explanation.causes import display_name
 from wavetank.search.reduction.object_dependencies import dependency_graph_of
@@ -52,7 +53,10 @@ def find_regressions(
 
 
 def downgrade_if_unblocked(
-    finding: ManifestFinding, table: AnswerTable, resolved: Sequence[ManifestFinding]
+    finding: ManifestFinding,
+    table: AnswerTable,
+    resolved: Sequence[ManifestFinding],
+    versions: tuple[Manifests, Manifests],
 ) -> ManifestFinding:
     """Return a new finding as a note, if the base lacked it only as an operation never ended."""
     if finding.is_a(ROLLOUT_OUTAGE):
@@ -62,6 +66,12 @@ def downgrade_if_unblocked(
         causes = (each for each in resolved if finding.is_a(*_HIDDEN_BY.get(each.type, ())))
         own = {finding.about, *finding.mentions}
         is_price = any(own & {each.about, *each.mentions} for each in causes)
+        # A change to the pods, such as a new node selector, may itself be the cause.
+        old, new = (
+            [each.spec for each in all_pod_sources(manifests) if each.kind_and_key in own]
+            for manifests in versions
+        )
+        is_price &= old == new
     return evolve(finding, weight=Severity.NOTE) if is_price else finding
 
 

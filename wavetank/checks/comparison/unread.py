@@ -51,6 +51,12 @@ def classify_changed_unread(
     A chart that rendered in the base and no longer does is an error of the change. Input that was
     invalid for the same reason in the base (``before``) only counts as unavailable.
     """
+    if (path := unread.absent_file) and all(each.absent_file != path for each in before):
+        reason = f"it is deployed from Git, which ignores {path}"
+        fix = "commit the file in encrypted form, or create the Secret outside the kustomization"
+        unread = UnreadInput(
+            unread.place.release, reason, unread.place, fix, obstacle=UnreadReason.FAILED, part=path
+        )
     earlier = [each for each in before if each.title == unread.title]
     has_same_reason = any(each.reason == unread.reason for each in earlier)
     if unread.obstacle is UnreadReason.INVALID and has_same_reason:

@@ -56,7 +56,6 @@ _ABSENT_OBJECT_ERROR = re.compile(
 )
 _EXTERNAL_KEY = "wavetank.external"
 """The key that marks a generated Secret whose files Git ignores, whatever name it ends up with."""
-_ABSENT_DATA_ERROR = re.compile(r"data\W.*(is missing for replacement|not found in corresponding)")
 _RESOURCE_FIELDS = ("resources", "bases", "components")
 _PLUGIN_FIELDS = ("generators", "transformers", "validators")
 _ARBITRARY_EDIT_FIELDS = re.compile(
@@ -115,6 +114,10 @@ class KustomizeBuild:
         # The kustomizations that may refer to what is left out, by directory, bases first.
         self._incomplete: dict[str, dict[str, Any]] = {}
         self._values_files: list[str] = []
+        # The missing files of generated Secrets that are taken as external.
+        self._secret_files: list[str] = []
+        # The fields of each kustomization and plugin, with its directory.
+        self._settings: list[tuple[str, dict[str, Any]]] = []
         self._has_unvetted_schema = False
         self._copy_kustomization(
             self.folder, {**(edits or {}), "buildMetadata": ["originAnnotations"]}
@@ -182,6 +185,7 @@ class KustomizeBuild:
                     )
                 )
         self._remove_remote_files(data)
+        self._settings.append((folder, data))
         self._copy_files(folder, data)
         self._left_out_by_folder[folder, is_plugin] = self.left_out[before:]
         # A component edits the objects of the kustomization that uses it.
@@ -300,7 +304,13 @@ class KustomizeBuild:
             if not is_plugin and "secret" in entry.lower() and self._is_uncommitted(path):
                 name = self.space.shown(path)
                 reason = "Git ignores it, so its Secrets are assumed to exist"
-                self.draft.assume_external(f"file {name}", reason, name, kinds=("Secret",))
+                self.draft.assume_external(
+                    f"file {name}",
+                    reason,
+                    name,
+                    kinds=("Secret",),
+                    absent_file=self._needed_in_git([name]),
+                )
                 return ""
             self._copy_file(folder, entry)
             if self._skip_if_encrypted(path):
@@ -309,6 +319,7 @@ class KustomizeBuild:
         for plugin in split_documents(entry, text):
             is_built_in = plugin.get("apiVersion") == "builtin"
             self._copy_files(folder, plugin.item.plain(), is_built_in)
+            self._settings.append((folder, plugin.item.plain()))
             if is_built_in and "Helm" not in plugin.get("kind"):
                 continue
             if self.draft.tool == "flux":
@@ -343,6 +354,24 @@ class KustomizeBuild:
     def _is_uncommitted(self, path: str) -> bool:
         return not self.space.tree.is_file(path) and is_ignored(self.space.tree.resolve(path))
 
+    def _needed_in_git(self, paths: list[str]) -> str:
+        """Return one of these files if Flux or Argo CD, which have only Git, must read it."""
+        if self.draft.tool not in ("flux", "argocd") or self._is_argo_cd_plugin:
+            return ""
+        return next((each for each in paths if not self.space.excludes(each)), "")
+
+    def _reads_secret(self) -> bool:
+        """Return whether a replacement or a variable may take its value from a Secret."""
+        for folder, data in self._settings:
+            settings = Document.of(data, self.draft.place)
+            inlined = list(self._inline_replacements(folder, settings.get("replacements", [])))
+            replacements = Document.of({"all": inlined}, self.draft.place).each("all")
+            kinds = [each.get("source.kind", "Secret") for each in replacements]
+            kinds += (each.get("objref.kind") for each in settings.each("vars"))
+            if "Secret" in kinds:
+                return True
+        return False
+
     def _secret_generator(self, folder: str, generator: Any) -> Any:
         """Return the entry to build, or None. The files of a Secret are often not committed."""
         local = (e for e in _file_references(generator) if not _REMOTE_RESOURCE_URL.match(e))
@@ -351,6 +380,7 @@ class KustomizeBuild:
         if not missing:
             return generator
         if not self._needs_secrets and all(map(self._is_uncommitted, missing)):
+            self._secret_files += missing
             kept = {k: v for k, v in generator.items() if not _FILE_FIELDS.fullmatch(k)}
             return kept | {"literals": [f"{_EXTERNAL_KEY}={digest_of(generator)}"]}
         path = missing[0]
@@ -364,7 +394,13 @@ class KustomizeBuild:
             if each.kind == "Secret" and _EXTERNAL_KEY in each.text:
                 title = each.in_namespace(self.draft.namespace).title
                 reason = "Git ignores its files, so it is assumed to exist"
-                self.draft.assume_external(title, reason, each.text, is_invalid=True)
+                self.draft.assume_external(
+                    title,
+                    reason,
+                    each.text,
+                    is_invalid=True,
+                    absent_file=self._needed_in_git(self._secret_files),
+                )
             else:
                 yield each
 
@@ -429,8 +465,8 @@ class KustomizeBuild:
             raise error
         try:
             self.output = self._build()
-        except NotRendered as failure:
-            if self._needs_secrets or not _ABSENT_DATA_ERROR.search(failure.stderr):
+        except NotRendered:
+            if not (self._secret_files and self._reads_secret()):
                 raise
             # A replacement may read an external Secret. The rest can be built without both.
             return KustomizeBuild(
