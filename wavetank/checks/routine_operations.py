@@ -1,6 +1,12 @@
 """Has the engine play the routine operations, and collects its failures by object and cause.
 
 A failure has a trace, like any other counterexample.
+
+The table (``engine/questions.py``) plays rollouts, drains and losses too, and neither play can
+replace the other. A routine checks every object of the cluster, but without durations. It sees
+a Service go down when the surge pod of another preempts its pod. The table watches the requests
+of one Service on its slice, with durations and unlucky placements. It sees that requests reach
+a pod that has stopped. The two start from different states, so they cannot share steps either.
 """
 
 from __future__ import annotations
