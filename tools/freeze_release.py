@@ -36,7 +36,8 @@ RECORDED = (
     "hunt --model raft --plain --with examples/own_invariant.py --save extension_traces",
     "hunt --defect X1 --with examples/own_defect.py --save extension_traces",
     "hunt examples/operator --with examples/own_controller.py --save extension_traces",
-    "hunt --operator examples/operator/forgetful.py examples/operator --save recordings",
+    "hunt --operator examples/operator/forgetful.py examples/operator --save recordings "
+    "--timeout 2m",
     "serve --record recordings/session.json -- {python} recordings/client.py",
     "live --timeout 1s --clients 1 --faults pause --save histories",
 )

@@ -14,7 +14,8 @@ FIFTH = Release("30674355")
 SIXTH = Release("383a31e5")
 SEVENTH = Release("4861262d")
 EIGHTH = Release("1f541766")
-RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH)
+NINTH = Release("a61295ca")
+RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH)
 
 EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 """Whether to run every case of the slow tests instead of a sample."""

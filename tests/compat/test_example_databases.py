@@ -12,7 +12,12 @@ from hypothesis.errors import Unsatisfiable
 from hypothesis.internal.reflection import function_digest
 from hypothesis.stateful import get_state_machine_test, run_state_machine_as_test
 
-from tests.compat.fixtures import EIGHTH, FIFTH, FOURTH, SEVENTH, SIXTH, distinct_releases, frozen
+from tests.compat.fixtures import (
+    FOURTH,
+    RELEASES,
+    distinct_releases,
+    frozen,
+)
 from wavetank.stateful.runner import run_machine_test
 
 pytestmark = pytest.mark.slow
@@ -22,7 +27,7 @@ LOADED_FILES = [
 ]
 STORED = [
     pytest.param(release, name, id=f"{release.name}-{name}")
-    for release in distinct_releases((FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH), *LOADED_FILES)
+    for release in distinct_releases(RELEASES[RELEASES.index(FOURTH) :], *LOADED_FILES)
     for name in frozen(release, "example_database/keys")
     if name != "Shop"
 ]
