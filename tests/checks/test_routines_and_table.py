@@ -72,6 +72,8 @@ def test_only_the_routine_sees_a_rollout_preempt_the_pod_of_another_service(tmp_
     assert [(e.undecided, e.down_seconds) for e in rollout_answers(result)] == [("", None)] * 2
     assert [each.about for each in result.days.outcomes] == ["Service default/blog"]
     assert ("rollout-outage", "Service default/blog") in findings_of(result)
+    (outage,) = [each for each in result.causes if each.type.id == "rollout-outage"]
+    assert outage.suggestion.startswith("add capacity for the rollout of Deployment default/shop")
 
 
 def test_only_the_table_sees_requests_reach_a_stopped_pod(tmp_path):

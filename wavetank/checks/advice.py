@@ -172,6 +172,8 @@ class _FixChooser:
             return evolve(finding, suggestion=text, weight=Severity.NOTE, remedies=(Remedy.ACCEPT,))
         if is_single and finding.weight is Severity.WRONG:
             finding = evolve(finding, weight=Severity.WARNING)
+        if Remedy.AVOID_PREEMPTION in finding.remedies:
+            return finding
         if obstacle and not (fixes and finding.type.id == "rollout-outage"):
             fixes = (Fix(f"accept the outage, or {obstacle.advice}"),)
         elif is_single and fixes:

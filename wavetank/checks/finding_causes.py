@@ -72,6 +72,7 @@ def causes_of(finding: ManifestFinding, workload: Workload) -> list[CauseKind]:
         CauseKind.UNSCHEDULABLE: FailureReason.SPREAD in finding.reasons,
         CauseKind.EVICTION_REFUSED: finding.experiment is not None,
         CauseKind.BLOCKED_SURGE: Remedy.RAISE_QUOTA not in finding.remedies,
+        CauseKind.MAX_UNAVAILABLE: Remedy.AVOID_PREEMPTION not in finding.remedies,
         CauseKind.STALE_ROUTE: "early exit" in finding.triggers,
         CauseKind.NO_READINESS_PROBE: "early readiness" in finding.triggers,
     }

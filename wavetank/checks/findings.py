@@ -43,6 +43,7 @@ class Remedy(Enum):
     BUDGET = "add a PodDisruptionBudget"
     MIN_REPLICAS = "raise an autoscaler's minReplicas"
     RAISE_QUOTA = "raise a quota, since no strategy helps"
+    AVOID_PREEMPTION = "keep the rollout of another workload from preempting its pods"
 
 
 @frozen

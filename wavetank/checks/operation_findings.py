@@ -67,6 +67,7 @@ from wavetank.invariants.statements import (
     reasons_in,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.container_settings import containers_of
 from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.workloads import (
@@ -75,6 +76,7 @@ from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
 )
 from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 
@@ -417,10 +419,24 @@ def _finding_from_failure(failure: OperationFailure) -> ManifestFinding:
         operation=failure.plan.kind,
         remedies=(Remedy.RAISE_QUOTA,) if _lacks_replica_sets(failure) else (),
     )
+    if template.type == ROLLOUT_OUTAGE and _outranks_backends(failure):
+        advice = (
+            f"add capacity for the rollout of {kind_and_key_of(failure.owner)}, or give this "
+            "Service's pods the same priority, so that it cannot preempt them"
+        )
+        return evolve(finding, suggestion=advice, remedies=(Remedy.AVOID_PREEMPTION,))
     if template.type != PODS_REJECTED:
         return finding
     objects = (obj for obj in failure.trace.config.objects if kind_and_key_of(obj) == failure.about)
     return with_rejection_first(finding, next(objects, None))
+
+
+def _outranks_backends(failure: OperationFailure) -> bool:
+    """Return whether the workload that is rolled out has a higher priority than the Service's."""
+    admission = AdmissionPolicy(Manifests(failure.trace.config.objects))
+    specs = (failure.owner.spec.template.spec, *(e.spec for e in _backend_workloads(failure)))
+    own, *others = (admission.review(Pod(failure.owner.metadata, e)).spec.priority for e in specs)
+    return own > max(others, default=own)
 
 
 def _blamed_fields(failure: OperationFailure) -> tuple[str, ...]:
