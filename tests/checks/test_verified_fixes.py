@@ -1,17 +1,42 @@
-"""Every fix that ``check`` calls verified passes ``check --base --strict``."""
+"""Every fix that ``check`` calls verified passes ``check --base --strict``.
 
+The availability table takes most of the time, so only some cases compare it. With ``ALL_TABLES=1``
+in the environment, all do.
+"""
+
+import ast
+import json
+import os
+import subprocess
+from collections import Counter
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.checks import small_inputs as small
+from tests.checks.test_fixes import SCALER
 from tests.checks.test_patch import as_yaml
-from tests.checks.zone_inputs import OVER_ZONES, REQUIRED, application, with_claim
+from tests.checks.zone_inputs import (
+    OVER_ZONES,
+    REQUIRED,
+    SPREAD,
+    ZONE,
+    application,
+    with_claim,
+)
+from wavetank import checks
 from wavetank.checks.entry_point import check
+from wavetank.checks.finding_causes import _MAPPINGS
+from wavetank.checks.findings import Severity
 from wavetank.checks.patch import TrialBudget
 from wavetank.checks.patch_gate import PatchGate
+from wavetank.engine.fixes import remedies
+from wavetank.engine.fixes.candidates import suggested_remedies
+from wavetank.manifests.fixes.edits import apply_edits
 from wavetank.manifests.fixes.patches import build_patch
 from wavetank.manifests.repository import Renderer
+from wavetank.report.explanation.causes import Cause
 
 pytestmark = pytest.mark.slow
 
@@ -32,37 +57,239 @@ def one_on_each_node(*others):
     return [small.node("a"), small.node("b"), small.workload(replicas=2, pod=pod), *others]
 
 
+def killed(behaviour, **fields):
+    probed = small.container(livenessProbe={"httpGet": {"port": 80}}, **fields)
+    return [small.workload(probed, annotations=small.behaviour_annotations(main=behaviour))]
+
+
+def together(key, nodes, *others):
+    terms = [{"weight": 100, "podAffinityTerm": OVER_ZONES | {"topologyKey": key}}]
+    affinity = {"podAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}
+    return application(*nodes, *others, replicas=2, pod={"affinity": affinity})
+
+
+def nodes_in(zones):
+    nodes = [small.node(f"n{index}") for index in range(len(zones))]
+    for node, zone in zip(nodes, zones, strict=True):
+        node["metadata"]["labels"][ZONE] = zone
+    return nodes
+
+
+def pair(*others, **spec):
+    return [small.workload(replicas=2, **spec), *others]
+
+
+HOST = "kubernetes.io/hostname"
+BUDGET = small.budget(maxUnavailable=1)
+RECREATE = {"type": "Recreate"}
+ALL_AT_ONCE = {"rollingUpdate": {"maxUnavailable": 2, "maxSurge": 0}}
+SCALED = {"containers": [small.container(cpu="100m")]}
+SPREAD_OUT = [
+    *nodes_in("abc"),
+    small.workload(replicas=3, pod={"topologySpreadConstraints": [SPREAD]}),
+]
+
 CASES = {
-    "volume": (with_claim(), "rollout-blocked-by-volume"),
-    "quota": (application(quota(1)), "rollout-stuck"),
-    "budget": (application(small.budget(maxUnavailable=0), kind="StatefulSet"), "pdb-blocks-drain"),
-    "host port": (surging_daemons(), "rollout-stuck"),
-    "full nodes": (one_on_each_node(small.budget(minAvailable=2)), "rollout-stuck"),
+    "volume": (with_claim(), "rollout-blocked-by-volume", "NO_SURGE"),
+    "quota": (application(quota(1)), "rollout-stuck", "NO_SURGE"),
+    "budget": (
+        application(small.budget(maxUnavailable=0), kind="StatefulSet"),
+        "pdb-blocks-drain",
+        "BUDGET",
+    ),
+    "host port": (surging_daemons(), "rollout-stuck", "NO_SURGE"),
+    "full nodes": (one_on_each_node(small.budget(minAvailable=2)), "rollout-stuck", "NO_SURGE"),
+    "guarded pod": (
+        [small.workload(), small.budget(minAvailable=1)],
+        "pdb-blocks-drain",
+        "MORE_REPLICAS",
+    ),
+    "weak budget": (pair(small.budget(minAvailable=0)), "pdb-allows-all-evictions", "BUDGET"),
+    "unready": (pair(BUDGET), "drain-blocked-by-unready-pods", "EVICT_UNREADY"),
+    "slow start": (killed("opens_after=90"), "containers-killed", "STARTUP_PROBE"),
+    "slow answer": (killed("opens_after=2 answers_in=3"), "containers-killed", "PROBE_TIMEOUTS"),
+    "wrong port": (killed("ports=81"), "containers-killed", "PROBE_PORTS"),
+    "memory": (
+        killed("memory=200Mi", resources={"limits": {"memory": "100Mi"}}),
+        "containers-killed",
+        "HIGHER_MEMORY_LIMIT",
+    ),
+    "paused": ([small.workload(paused=True)], "deployment-paused", ""),
+    "hung job": (
+        [small.job(cron={"concurrencyPolicy": "Forbid"})],
+        "job-deadline-missing",
+        "JOB_DEADLINE",
+    ),
+    "scaled": (
+        [small.workload(replicas=1, pod=SCALED), SCALER],
+        "hpa-replicas-conflict",
+        "WITHOUT_REPLICAS",
+    ),
+    "one pod": (application(), "drain-outage", "MORE_REPLICAS BUDGET"),
+    "low minimum": (
+        application(SCALER, BUDGET, replicas=2, pod=SCALED),
+        "drain-outage",
+        "HIGHER_MINIMUM",
+    ),
+    "two drains": (application(*nodes_in("aaa"), replicas=2), "drain-two-nodes-outage", "BUDGET"),
+    "one node": (together(HOST, nodes_in("aaa"), BUDGET), "node-loss-outage", "NODE_SPREAD"),
+    "one zone": (together(ZONE, nodes_in("aabc"), BUDGET), "zone-loss-outage", "ZONE_SPREAD"),
+    "recreate": (application(replicas=2, strategy=RECREATE), "rollout-outage", "SURGE"),
+    "all at once": (
+        application(quota(2), replicas=2, strategy=ALL_AT_ONCE),
+        "rollout-outage",
+        "ONE_AT_A_TIME",
+    ),
+    "no hooks": (
+        [small.workload(small.container(ports=[{"containerPort": 80}])), small.service()],
+        "rollout-drops-requests",
+        "PRE_STOP_SLEEP READINESS_PROBE",
+    ),
+    "spread drain": (SPREAD_OUT, "drain-unschedulable", "HONOUR_TAINTS"),
 }
+"""The objects, the id of a finding, and the remedies of its verified fix."""
+
+WITH_TABLE = {"volume", "quota", "budget", "host port", "full nodes", "low minimum", "no hooks"}
+
+REMEDIES_WITHOUT_CASE = {"ANTI_AFFINITY", "REPLACE_JOB"}
+"""Fallbacks for a spread and for a deadline. No input is known for which ``check`` chooses them."""
+
+TYPES_WITHOUT_CASE = {"node-loss-unschedulable", "zone-loss-unschedulable"}
+"""They share their only remedy with ``drain-unschedulable``, which has a case."""
+
+TWICE = small.container(env=[{"name": "A", "value": value} for value in "12"])
+
+UPGRADES = {
+    "duplicate key": (pair(), [small.workload(TWICE, replicas=2)], "upgrade-rejected"),
+    "immutable field": (
+        pair(kind="StatefulSet"),
+        pair(kind="StatefulSet", podManagementPolicy="Parallel", minReadySeconds=1),
+        "upgrade-rejected",
+    ),
+    "no room": (
+        pair(small.node("a"), pod={"containers": [small.container(cpu="1")]}),
+        pair(small.node("a"), pod=SCALED),
+        "upgrade-stalls",
+    ),
+    "no room for one": (
+        application(small.node("a"), pod={"containers": [small.container(cpu="2")]}),
+        application(small.node("a"), pod=SCALED),
+        "upgrade-stalls",
+    ),
+}
+"""The old objects, the new ones, of which the first is fixed, and the id of the finding."""
 
 
-def harms_of_verified_fixes(objects, verify_notes=False):
-    """Return why the gate refuses each verified fix, by the id of its finding."""
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def check_objects(objects, **options):
     Path("app.yaml").write_text(as_yaml(objects))
-    checked = check(
-        ["app.yaml"], budget="1", verify_notes=verify_notes, all_traces=False, timelines=False
-    )
+    return check(["app.yaml"], budget="1", all_traces=False, timelines=False, **options)
+
+
+def commit():
+    for command in ("init", "add .", "-c user.name=t -c user.email=t@example.com commit -m old"):
+        subprocess.run(["git", *command.split()], check=True, capture_output=True)
+
+
+def gate_failures(objects, **options):
+    causes = check_objects(objects, **options).causes
+    return [each.type.id for each in causes if each.weight is not Severity.NOTE]
+
+
+def finding_of(checked, type_id):
+    found = {each.type.id: each for each in checked.causes}
+    assert type_id in list(found)
+    return found[type_id]
+
+
+def harm_of(checked, finding, edits, questions=True):
+    """Return why the gate refuses the edits, or ""."""
     gate = PatchGate(checked, Renderer(), TrialBudget(10**7, lambda text: None))
-    harms = {}
-    for each in (each for each in checked.causes if each.verified):
-        targets = each.planned.targets
-        name = targets.among([each.about])[0]
-        patch = build_patch([(targets.source_of(name), name, list(each.verified))])
-        verdicts = [verdict for _, verdict in gate.judge(patch, True)]
-        assert verdicts
-        harms[each.type.id] = "".join(verdict.harm for verdict in verdicts)
-    return harms
+    targets = finding.planned.targets
+    name = targets.among([finding.about])[0]
+    patch = build_patch([(targets.source_of(name), name, list(edits))])
+    verdicts = [verdict for _, verdict in gate.judge(patch, questions)]
+    if not verdicts:  # the edit removes a default value, so no workload differs
+        commit()
+        (text,) = patch.new_texts.values()
+        return "".join(gate_failures(list(yaml.safe_load_all(text)), base="HEAD"))
+    return "".join(verdict.harm for verdict in verdicts)
+
+
+def names_of(used):
+    return {name for name, each in vars(remedies).items() if any(each is e for e in used)}
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_a_verified_fix_passes_the_gate(name, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    objects, expected = CASES[name]
-    harms = harms_of_verified_fixes(objects)
-    assert expected in harms
-    assert harms == dict.fromkeys(harms, "")
+def test_a_verified_fix_passes_the_gate(name):
+    objects, type_id, expected = CASES[name]
+    questions = name in WITH_TABLE or "ALL_TABLES" in os.environ
+    checked = check_objects(objects, verify_notes=True, questions=questions)
+    finding = finding_of(checked, type_id)
+    assert finding.verified, finding.suggestion
+    assert harm_of(checked, finding, finding.verified, questions) == ""
+    assert names_of([each.remedy for each in finding.planned.candidate]) == set(expected.split())
+
+
+@pytest.mark.parametrize("name", UPGRADES)
+def test_the_verified_fix_of_an_upgrade_passes_the_gate(name):
+    old, new, type_id = UPGRADES[name]
+    Path("app.yaml").write_text(as_yaml(old))
+    commit()
+    options = {"base": "HEAD", "apply_with": "server-side"}
+    finding = finding_of(check_objects(new, **options), type_id)
+    assert finding.verified, finding.suggestion
+    fixed = apply_edits(json.loads(json.dumps(new[0])), finding.verified)
+    assert gate_failures([fixed, *new[1:]], **options) == []
+
+
+@pytest.mark.parametrize(
+    ("objects", "type_id", "advice"),
+    [
+        (application(strategy=RECREATE), "drain-outage", "2 replicas"),
+        (together(HOST, nodes_in("aa"), BUDGET), "node-loss-outage", "minDomains"),
+    ],
+    ids=["guessed replica", "minDomains"],
+)
+def test_a_fix_that_the_gate_refuses_is_not_verified(objects, type_id, advice):
+    checked = check_objects(objects, verify_notes=True)
+    finding = finding_of(checked, type_id)
+    assert advice in finding.suggestion
+    assert not finding.verified
+    targets, candidate = finding.planned
+    edits = targets.edits(candidate, targets.source_of("Deployment default/web"))
+    assert harm_of(checked, finding, edits)
+
+
+def test_each_mapped_type_and_remedy_has_a_case():
+    assert set(_MAPPINGS) - {type_id for _, type_id, _ in CASES.values()} == TYPES_WITHOUT_CASE
+    kinds = {kind for each in _MAPPINGS.values() for kind in each.causes}
+    causes = [Cause(kind=each, text="", workload="web") for each in kinds]
+    offered = names_of([remedy for remedy, _ in suggested_remedies(causes)])
+    covered = {name for _, _, names in CASES.values() for name in names.split()}
+    assert offered - covered == REMEDIES_WITHOUT_CASE
+
+
+def test_each_rule_with_edits_of_its_own_is_known():
+    """A new ``Fix`` with edits can be verified, so it needs a case above."""
+    root = Path(checks.__file__).parent
+    found = Counter(
+        path.relative_to(root).as_posix()
+        for path in root.rglob("*.py")
+        if "Fix(" in (text := path.read_text())
+        for call in ast.walk(ast.parse(text))
+        if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Fix"
+        if call.args[1:] or any(each.arg == "edits" for each in call.keywords)
+    )
+    assert found == {
+        "container_trials.py": 1,  # rests on an assumption, so it is only called tried
+        "finding_causes.py": 1,
+        "rules/rollouts.py": 1,
+        "upgrade/advice.py": 3,
+        "upgrade/list_keys.py": 1,
+        "upgrade/simulation.py": 2,
+    }

@@ -15,9 +15,10 @@ from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.rules import collect_rule_declarations
-from wavetank.checks.rules.operations import DRAIN_OUTAGE, NODE_OUTAGE, ZONE_OUTAGE
+from wavetank.checks.rules.operations import DRAIN_OUTAGE, NODE_OUTAGE, ROLLOUT_STUCK, ZONE_OUTAGE
 from wavetank.checks.severities import downgrade_if_routine
 from wavetank.core.support.errors import BadInput
+from wavetank.engine.operations.plans import OperationKind
 from wavetank.engine.questions import answer_questions
 from wavetank.invariants.feasibility.deadline import WorkLimit
 from wavetank.manifests import Manifests
@@ -121,6 +122,11 @@ def try_fix(
             return FixTrial(FixEffect.HARMS, each)
     if not simulate:
         return FixTrial(FixEffect.UNKNOWN)
+    # Only a simulation shows that a quota rejects the surge pod.
+    if before.of_kind("ResourceQuota") and not finding.is_a(ROLLOUT_STUCK):
+        for each in _simulate(OperationKind.ROLLOUT, after, config):
+            if each.is_a(ROLLOUT_STUCK) and not _finding_recurs(each, before, config):
+                return FixTrial(FixEffect.HARMS, each)
     if finding.operation in _QUESTIONS and finding.is_a(DRAIN_OUTAGE, NODE_OUTAGE, ZONE_OUTAGE):
         asked = [_QUESTIONS[finding.operation]]
         answers = list(answer_questions(after, services=[finding.about], questions=asked))
@@ -188,15 +194,23 @@ def _finding_recurs(
     finding: ManifestFinding, manifests: Manifests, full_config: KubeConfig
 ) -> bool:
     """Return whether the finding's type of operation fails for its object, on the same nodes."""
+    found = _simulate(finding.operation, manifests, full_config)
+    return any(each.identity == finding.identity for each in found)
+
+
+def _simulate(
+    operation: OperationKind | None, manifests: Manifests, full_config: KubeConfig
+) -> Iterable[ManifestFinding]:
+    """Return the findings of one type of operation, or with None those of the traffic checks."""
     config = evolve(
         with_capped_job_completions(build_kube_config(manifests)[0]), nodes=full_config.nodes
     )
     config = as_default_cluster(evolve(config, schedulers=full_config.schedulers))
     config = without_assumed_attachment(config)
     if is_large_cluster(config):
-        return False
+        return ()
     found: Iterator[ManifestFinding]
-    if finding.operation is None:
+    if operation is None:
         found = (
             each
             for check in collect_rule_declarations("TRAFFIC_CHECKS")
@@ -210,7 +224,7 @@ def _finding_recurs(
             plan_trials(manifests, config),
             builtin_only=True,
             all_traces=False,
-            kinds=(finding.operation,),
+            kinds=(operation,),
         )
         found = merge_findings((), result.outcomes)
-    return any(each.identity == finding.identity for each in found)
+    return found
