@@ -11,6 +11,7 @@ LIST_MUTATORS = {"append", "clear", "extend", "insert", "pop", "remove", "revers
 
 OTHER_CLASSES = {
     ("wavetank/programs/kubernetes/hunt.py", "self.tally.findings"),
+    ("wavetank/checks/runner.py", "self.cache.findings"),
     ("wavetank/checks/whatif/driver.py", "other.actions"),
     ("wavetank/search/timelines/visits.py", "result.actions"),
     ("wavetank/stateful/machines.py", "cls.model"),
