@@ -35,8 +35,11 @@ INSIDE_PAIRS_SHARE = 0.25
 MAX_INSIDE_PAIRS = 1.5
 """The most of those steps, in the unit of ``STAGE_SHARES``."""
 
-ETCD_SLICE_COST = 0.25
-"""The steps of a timeline on the slice for etcd, for each on the example cluster, rounded up."""
+ETCD_SLICE_COST = 0.125
+"""The steps of a timeline on the slice for etcd, for each on the example cluster, rounded up.
+
+The scheduler doubles them.
+"""
 
 ASSURED_INJECTIONS = 200
 """The key injections of a procedure that are played whatever they cost, as each run of a long one
@@ -84,7 +87,8 @@ def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale:
     repairs = budget.repair_steps
     reduction = client.setups.reduction
     if reduction and reduction.is_for_etcd and repairs < budget.inside_steps:
-        repairs *= ETCD_SLICE_COST  # a sample that is as large as on the whole cluster
+        # The sample stays as large as on the whole cluster.
+        repairs *= ETCD_SLICE_COST * (2 if reduction.reads.host_readiness else 1)
     search.set_limit(SearchStage.REPAIRS, scale * repairs)
     search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)
     if budget.has_procedure:
