@@ -47,11 +47,7 @@
   differs:
     stacked-hosts-are-upgraded-in-turn: [reconcile, schedule]
     nodes-hosts-restart-in-turn: [reconcile, schedule]
-
-- real: The kubelet moves to API server 3, which the second pause therefore hits.
-  model: It moves to API server 2.
-  differs:
-    nodes-api-server-hangs-twice: [write, watch, cached-list, balancer]
+    nodes-api-server-hangs-twice: [reconcile, schedule]
 
 - real: Renewals of the manager's Lease went to the silent member, and the manager exited.
   model: The holder is lucky, and keeps its Lease. The margin still reaches the recorded stop.
