@@ -21,7 +21,7 @@ DEFAULT_HUNT_STEPS = 40
 THOROUGH_HUNT_STEPS = 5_000
 """The default budget if the user has loaded an extension or set an option of the hunt."""
 
-DEFAULT_TIMELINE_STEPS = 12_000
+DEFAULT_TIMELINE_STEPS = 16_000
 """The budget of timelines in each environment, in small steps: a few seconds."""
 
 TIMELINE_STEPS_PER_HUNT_STEP = 20

@@ -35,7 +35,7 @@ from wavetank.search.timelines.target import Unfinished, Violated
 
 EXPECTATIONS = (service_keeps_ready_pod_during_operations, workload_reaches_desired_ready_pods)
 
-STEPS_PER_POD = 400
+STEPS_PER_POD = 530
 """The budget for each pod and node of a cluster, below which a subject is played on its own."""
 
 CRON_JOB_STEP_SHARE = 0.5
