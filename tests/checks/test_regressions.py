@@ -255,12 +255,7 @@ def test_a_stateful_set_may_also_survive_only_by_the_size_of_the_nodes(has_class
     assert cell.is_regression is is_regression
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("replicas", "mode", "condition"),
-    [(2, "Once", ""), (2, "Many", "on one node"), (1, "Once", ""), (1, "Many", "at HPA minimum")],
-)
-def test_pods_that_share_a_single_node_volume_need_no_bad_luck(replicas, mode, condition):
+def drain_with_shared_claim(replicas, mode):
     mounts = GRACEFUL | {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
     target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
@@ -275,7 +270,22 @@ def test_pods_that_share_a_single_node_volume_need_no_bad_luck(replicas, mode, c
         objects[-1]["spec"] = spec
     manifests = read_manifests_text([("app.yaml", as_text(objects))])
     (answer,) = answer_questions(manifests, questions=[Question.DRAIN])
+    return answer
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("replicas", "mode", "condition"),
+    [(2, "Many", "on one node"), (1, "Once", ""), (1, "Many", "at HPA minimum")],
+)
+def test_pods_that_share_a_single_node_volume_need_no_bad_luck(replicas, mode, condition):
+    answer = drain_with_shared_claim(replicas, mode)
     assert [str(each) for each, _ in answer.outages] == [condition]
+
+
+@pytest.mark.slow
+def test_a_pod_that_cannot_attach_its_volume_is_not_simulated_without_it():
+    assert drain_with_shared_claim(2, "Once").undecided == "its pods do not become ready"
 
 
 @pytest.mark.slow
