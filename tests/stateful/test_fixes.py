@@ -129,7 +129,9 @@ def test_a_remedy_that_leaves_a_pod_unschedulable_is_rejected(app):
 
     lines = fix_of(Apart)
     assert lines[0].startswith("none found") and not any(e.startswith("---") for e in lines)
-    rejection = "anti-affinity: rejected, because Deployment web fares worse in a rollout: stuck"
+    rejection = (
+        "anti-affinity rejected, because Deployment web fares worse in a drain: pods Pending"
+    )
     assert rejection in " ".join(" ".join(lines).split())
 
 
