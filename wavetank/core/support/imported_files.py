@@ -1,4 +1,4 @@
-"""Tells the user's modules from libraries, and finds the user's files that some modules import."""
+"""Distinguishes the user's modules from libraries, and finds the user's imported files."""
 
 from __future__ import annotations
 

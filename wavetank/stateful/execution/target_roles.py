@@ -63,7 +63,7 @@ class TargetRoles:
                 yield name, value
 
     def _position(self, machine: str) -> Hashable:
-        """Tell apart the current, the previous and the next machine, and old and new ones."""
+        """Distinguish the current, the previous and the next machine, and old and new ones."""
         groups = self._current, self._previous, self._next, self._later
         position = next((n for n, group in enumerate(groups) if machine in group), None)
         return position, machine in self._original, machine in self._cordoned
