@@ -404,7 +404,7 @@ def run_pytest(folder, *arguments, **variables):
 def test_dask_gives_the_same_summary_and_a_log_shows_progress(tmp_path):
     distributed = pytest.importorskip("distributed")
     alone = run_pytest(tmp_path, "--tank-jobs=1", WAVETANK_LOG_SECONDS="1e-9")
-    assert re.search(r"TestShop::runTest: \d+ s: (timelines|random runs)", alone.stderr)
+    assert re.search(r"TestShop::runTest: \d+ s: \d+ of \d+ known timelines", alone.stderr)
     assert alone.returncode == 0 and not (tmp_path / "accepted").exists()
     with distributed.LocalCluster(
         n_workers=1,
