@@ -12,7 +12,7 @@ import argparse
 import os
 import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
@@ -109,7 +109,7 @@ class _OptionSearch:
             repository = read_repository(self.checked.paths, self.renderer)
             self.found = list(map(prepare_without_templates, repository.environments))
             if not self._unsettled():
-                # An excluded application of applications takes other releases with it.
+                # A release may have needed an excluded source, or its values.
                 kept = {title for title, _ in _workloads_in(self.found)}
                 is_whole = all(title in kept for title, _ in self._workloads)
                 return is_whole and self._settle_remote_input()
@@ -124,7 +124,9 @@ class _OptionSearch:
 
     @cached_property
     def _workloads(self) -> list[tuple[str, SourceLocation]]:
-        return _workloads_in([e.manifests for e in (self.checked, *self.checked.parts.values())])
+        """Each checked workload with its place, and with that of each object that deploys it."""
+        found = _workloads_in([e.manifests for e in (self.checked, *self.checked.parts.values())])
+        return [(title, each) for title, place in found for each in _with_deployers(place)]
 
     def _removes_workload(self, pattern: str) -> bool:
         path = os.path.realpath(pattern.removesuffix("/**"))
@@ -218,6 +220,13 @@ def _workloads_in(environments: Sequence[Manifests]) -> list[tuple[str, SourceLo
     """Return the kind and key of each workload, with its place."""
     pairs = (pair for e in environments for pair in zip(e.objects, e.places, strict=False))
     return [(kind_and_key_of(obj), place) for obj, place in pairs if obj.kind in POD_SOURCE_KINDS]
+
+
+def _with_deployers(place: SourceLocation) -> Iterator[SourceLocation]:
+    """Yield an object's place, that of the Flux or Argo CD object that deploys it, and so on."""
+    yield place
+    if place.rendering and place.rendering.deployer:
+        yield from _with_deployers(place.rendering.deployer.owner.place)
 
 
 def _anchored(path: str, checked_files: Sequence[str]) -> str:

@@ -228,6 +228,26 @@ def test_no_command_excludes_a_checked_workload(kustomize, check):
     assert code == 3 and "--exclude" not in out
 
 
+@pytest.mark.parametrize("options", [(), ("--base=HEAD",)], ids=["whole", "change"])
+def test_no_command_excludes_the_parent_of_a_checked_application(check, options):
+    def source(path, more=""):
+        return f"{{repoURL: '{URL}', path: {path}{more}}}"
+
+    sources = f"sources: [{source('apps')}, {source('generated', ', plugin: {name: p}')}]"
+    write({"README.md": ""})
+    commit()
+    subprocess.run(["git", "remote", "add", "origin", URL], check=True)
+    files = {
+        "root.yaml": gitops_object("Application", sources, "root"),
+        "apps/web.yaml": gitops_object("Application", f"source: {source('k8s')}"),
+        "generated/input.txt": "a",
+        "k8s/shop.yaml": shop(),
+    }
+    code, out = check(files, *options)
+    assert code == 3 and "Application ops/root" in out
+    assert "--exclude=" not in out and "--exclude it\n" not in out
+
+
 @pytest.mark.parametrize("entry", [GENERATOR, "- secret.yaml"], ids=["generator", "resource"])
 def test_the_gate_refuses_an_ignored_file_that_flux_would_need(kustomize, capsys, entry):
     deployer = gitops_object("GitRepository", f"url: '{URL}'", "flux-system") + gitops_object(
