@@ -6,16 +6,19 @@ import pytest
 import yaml
 
 from tests.checks.harmless_edits import BYSTANDER, with_former_names, with_harmless_edits
-from tests.checks.small_inputs import as_text, workload
-from tests.checks.zone_inputs import TIED_TO_A_ZONE, with_claim
+from tests.checks.small_inputs import as_text, node, workload
+from tests.checks.zone_inputs import TIED_TO_A_ZONE, in_values, volume, with_claim
 from tests.support.paths import ROOT, TESTS
 from wavetank.checks.advice import review_findings
+from wavetank.checks.operation_findings import merge_findings
+from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
+from wavetank.engine.operations.plans import OperationKind
 from wavetank.engine.questions import Question, answer_questions
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests_text
-from wavetank.search.reduction.partitions import LARGE_CLUSTER_SIZE
+from wavetank.search.reduction.partitions import LARGE_CLUSTER_SIZE, partition_cluster
 
 pytestmark = pytest.mark.slow
 
@@ -138,3 +141,20 @@ def test_a_large_unrelated_workload_changes_no_cell(name):
 
     large = workload(name=BYSTANDER, replicas=LARGE_CLUSTER_SIZE)
     assert cells([*BUILT[name], large]) == cells(BUILT[name])
+
+
+@pytest.mark.parametrize(("hosts", "is_stranded"), [("e", True), ("de", False)])
+def test_a_partition_finds_the_drain_that_strands_a_pod_with_its_volume(hosts, is_stranded):
+    local = volume(nodeAffinity={"required": in_values("kubernetes.io/hostname", *hosts)})
+    objects = with_claim(local, *map(node, "abcde"), storageClassName="", volumeName="v")
+    manifests = read_manifests_text([("app.yaml", as_text(objects))])
+    config, _ = build_kube_config(manifests)
+
+    def findings(parts):
+        options = {"parts": parts, "kinds": [OperationKind.DRAIN], "all_traces": False}
+        result = simulate_operations(config, None, lambda progress: None, **options)
+        return {each.type.id for each in merge_findings((), result.outcomes)}
+
+    found = findings(partition_cluster(manifests, config))
+    assert found == findings(())
+    assert ("drain-unschedulable" in found) == is_stranded

@@ -253,7 +253,7 @@ class _OperationRunner:
             invariant in CAPACITY_INVARIANTS and plan.kind is not OperationKind.FAILING
         )
         # A partition or trial has only some of the nodes and pods, so it cannot judge capacity.
-        if small is not None and is_about_capacity:
+        if small is not None and is_about_capacity and not _is_stranded(plan, run, small):
             return
         for name, lines in by_object.items():
             if (first := self.outcomes.get(keys[name])) and first.triggers:
@@ -330,6 +330,15 @@ def simulate_operations(
         not deadline.passed,
         len(parts),
     )
+
+
+def _is_stranded(
+    plan: RoutineOperation, run: Run[Any], small: ClusterPartition | IsolatedTrial
+) -> bool:
+    """Return whether the operation has removed the only node that a pod's volume allows."""
+    if not isinstance(small, ClusterPartition) or plan.kind not in DISRUPTIVE_OPERATIONS:
+        return False
+    return small.strands_pods(run.state if run.recovery is None else run.recovery.state)
 
 
 def _rollout_target(plane: ControlPlane, plan: RoutineOperation) -> Any:

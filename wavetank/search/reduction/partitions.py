@@ -35,6 +35,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
 from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.api.volume_binding import claim_ref_of, volume_affinity_matches
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.node_copies import zone_of
 from wavetank.model.grouping import group_by, group_pairs
@@ -50,10 +51,22 @@ MAX_PARTITION_REPLICAS = 12
 
 @frozen
 class ClusterPartition:
-    """A small cluster. ``others``: the titles of the equal workloads that it also represents."""
+    """A small cluster.
+
+    - ``others``: the titles of the equal workloads that it also represents.
+    - ``local_volumes``: the names of its volumes that only one node of the whole cluster reaches.
+    """
 
     config: KubeConfig
     others: tuple[str, ...]
+    local_volumes: frozenset[str] = frozenset()
+
+    def strands_pods(self, plane: ControlPlane) -> bool:
+        """Return whether pods lack a node, and their volumes would let them use no further one."""
+        claims = plane.objects("PersistentVolumeClaim")
+        local = {key_of(e) for e in claims if e.spec.rest.get("volumeName") in self.local_volumes}
+        waiting = [each for each in plane.objects("Pod") if not each.spec.node_name]
+        return bool(waiting) and all(local.intersection(pod_claim_keys(e)) for e in waiting)
 
 
 def is_large_cluster(config: KubeConfig) -> bool:
@@ -71,8 +84,15 @@ def partition_cluster(manifests: Manifests, config: KubeConfig) -> tuple[Cluster
         titles = tuple(members[0].title for members, _ in group[1:])
         members, linked = group[0]
         objects = [*(each.as_scaled for each in members), *linked]
-        partitions.append(ClusterPartition(_partition_config(config, objects), titles))
+        small = _partition_config(config, objects)
+        volumes = (each for each in small.objects if each.kind == "PersistentVolume")
+        local = (each.metadata.name for each in volumes if _is_local(each, config))
+        partitions.append(ClusterPartition(small, titles, frozenset(local)))
     return tuple(partitions)
+
+
+def _is_local(volume: Any, config: KubeConfig) -> bool:
+    return sum(volume_affinity_matches(volume, node) for node in config.nodes) == 1
 
 
 def partition_around(manifests: Manifests, config: KubeConfig, service: str) -> KubeConfig:
