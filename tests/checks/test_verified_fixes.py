@@ -23,6 +23,8 @@ from tests.checks.zone_inputs import (
     SPREAD,
     ZONE,
     application,
+    disk,
+    in_values,
     with_claim,
 )
 from wavetank import checks
@@ -62,10 +64,10 @@ def killed(behaviour, **fields):
     return [small.workload(probed, annotations=small.behaviour_annotations(main=behaviour))]
 
 
-def together(key, nodes, *others):
+def together(key, nodes, *others, **pod):
     terms = [{"weight": 100, "podAffinityTerm": OVER_ZONES | {"topologyKey": key}}]
-    affinity = {"podAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}
-    return application(*nodes, *others, replicas=2, pod={"affinity": affinity})
+    affinity = {"podAffinity": {PREFERRED: terms}}
+    return application(*nodes, *others, replicas=2, pod={"affinity": affinity, **pod})
 
 
 def nodes_in(zones):
@@ -79,6 +81,12 @@ def pair(*others, **spec):
     return [small.workload(replicas=2, **spec), *others]
 
 
+def on_node(name):
+    pod = {"nodeSelector": {HOST: name}}
+    return with_claim(disk(), *nodes_in("aa"), pod=pod, storageClassName="disk")
+
+
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 HOST = "kubernetes.io/hostname"
 BUDGET = small.budget(maxUnavailable=1)
 RECREATE = {"type": "Recreate"}
@@ -88,6 +96,16 @@ SPREAD_OUT = [
     *nodes_in("abc"),
     small.workload(replicas=3, pod={"topologySpreadConstraints": [SPREAD]}),
 ]
+TAINTED = small.node("d", taints=[{"key": "dedicated", "effect": "NoSchedule"}])
+FIRST_NODE = {"weight": 100, "preference": in_values(HOST, "n0")["nodeSelectorTerms"][0]}
+PREFERS_FIRST_NODE = {"nodeAffinity": {PREFERRED: [FIRST_NODE]}}
+ON_ONE_NODE = [
+    small.workload(name="api", replicas=2, pod={"affinity": PREFERS_FIRST_NODE}),
+    small.service("api", {"app": "api"}),
+]
+"""The loss of a node is simulated only if it has all pods of a Service."""
+
+OF_OTHER_PODS = SPREAD | {"topologyKey": HOST, "labelSelector": {"matchLabels": {"app": "other"}}}
 
 CASES = {
     "volume": (with_claim(), "rollout-blocked-by-volume", "NO_SURGE"),
@@ -146,18 +164,27 @@ CASES = {
         "PRE_STOP_SLEEP READINESS_PROBE",
     ),
     "spread drain": (SPREAD_OUT, "drain-unschedulable", "HONOUR_TAINTS"),
+    "spread zone loss": ([*SPREAD_OUT, TAINTED], "zone-loss-unschedulable", "HONOUR_TAINTS"),
+    "spread node loss": (
+        [*SPREAD_OUT, TAINTED, *ON_ONE_NODE],
+        "node-loss-unschedulable",
+        "HONOUR_TAINTS",
+    ),
+    "weak spread": (
+        together(HOST, nodes_in("aaa"), BUDGET, topologySpreadConstraints=[OF_OTHER_PODS]),
+        "node-loss-outage",
+        "ANTI_AFFINITY",
+    ),
 }
 """The objects, the id of a finding, and the remedies of its verified fix."""
 
 WITH_TABLE = {"volume", "quota", "budget", "host port", "full nodes", "low minimum", "no hooks"}
 
-REMEDIES_WITHOUT_CASE = {"ANTI_AFFINITY", "REPLACE_JOB"}
-"""Fallbacks for a spread and for a deadline. No input is known for which ``check`` chooses them."""
-
-TYPES_WITHOUT_CASE = {"node-loss-unschedulable", "zone-loss-unschedulable"}
-"""They share their only remedy with ``drain-unschedulable``, which has a case."""
+NEVER_ADVISED = {"REPLACE_JOB"}
+"""``job-deadline-missing`` has advice of its own, so it tries only the first of its remedies."""
 
 TWICE = small.container(env=[{"name": "A", "value": value} for value in "12"])
+RELABELLED = pair(name="shop")[0] | {"metadata": {"name": "web"}}
 
 UPGRADES = {
     "duplicate key": (pair(), [small.workload(TWICE, replicas=2)], "upgrade-rejected"),
@@ -166,6 +193,12 @@ UPGRADES = {
         pair(kind="StatefulSet", podManagementPolicy="Parallel", minReadySeconds=1),
         "upgrade-rejected",
     ),
+    "selector": (
+        pair(),
+        [RELABELLED],
+        "upgrade-rejected",
+    ),
+    "live strategy": (pair(), pair(strategy=RECREATE), "upgrade-rejected"),
     "no room": (
         pair(small.node("a"), pod={"containers": [small.container(cpu="1")]}),
         pair(small.node("a"), pod=SCALED),
@@ -235,16 +268,26 @@ def test_a_verified_fix_passes_the_gate(name):
     assert names_of([each.remedy for each in finding.planned.candidate]) == set(expected.split())
 
 
+def with_edits(objects, edits):
+    return [apply_edits(json.loads(json.dumps(objects[0])), edits), *objects[1:]]
+
+
+def deploy(objects):
+    Path("app.yaml").write_text(as_yaml(objects))
+    commit()
+
+
 @pytest.mark.parametrize("name", UPGRADES)
 def test_the_verified_fix_of_an_upgrade_passes_the_gate(name):
     old, new, type_id = UPGRADES[name]
-    Path("app.yaml").write_text(as_yaml(old))
-    commit()
+    deploy(old)
     options = {"base": "HEAD", "apply_with": "server-side"}
     finding = finding_of(check_objects(new, **options), type_id)
     assert finding.verified, finding.suggestion
-    fixed = apply_edits(json.loads(json.dumps(new[0])), finding.verified)
-    assert gate_failures([fixed, *new[1:]], **options) == []
+    if live := [each for each in finding.verified if each.is_live]:
+        deploy(with_edits(old, live))
+    fixed = with_edits(new, [each for each in finding.verified if not each.is_live])
+    assert gate_failures(fixed, **options) == []
 
 
 @pytest.mark.parametrize(
@@ -265,13 +308,33 @@ def test_a_fix_that_the_gate_refuses_is_not_verified(objects, type_id, advice):
     assert harm_of(checked, finding, edits)
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "type_id", "advice"),
+    [
+        (on_node("n0"), on_node("n1"), "upgrade-stalls", "to Recreate with kubectl patch"),
+        (
+            pair(small.service()),
+            [RELABELLED, small.service(selector={"app": "shop"})],
+            "upgrade-rejected",
+            "keep the old selector and its labels",
+        ),
+    ],
+    ids=["attached volume", "selected labels"],
+)
+def test_an_upgrades_fix_that_needs_more_than_its_edit_is_not_verified(old, new, type_id, advice):
+    deploy(old)
+    finding = finding_of(check_objects(new, base="HEAD", apply_with="server-side"), type_id)
+    assert advice in finding.suggestion
+    assert not finding.verified
+
+
 def test_each_mapped_type_and_remedy_has_a_case():
-    assert set(_MAPPINGS) - {type_id for _, type_id, _ in CASES.values()} == TYPES_WITHOUT_CASE
+    assert set(_MAPPINGS) - {type_id for _, type_id, _ in CASES.values()} == set()
     kinds = {kind for each in _MAPPINGS.values() for kind in each.causes}
     causes = [Cause(kind=each, text="", workload="web") for each in kinds]
     offered = names_of([remedy for remedy, _ in suggested_remedies(causes)])
     covered = {name for _, _, names in CASES.values() for name in names.split()}
-    assert offered - covered == REMEDIES_WITHOUT_CASE
+    assert offered - covered == NEVER_ADVISED
 
 
 def test_each_rule_with_edits_of_its_own_is_known():

@@ -7,7 +7,11 @@ from typing import NamedTuple
 
 from wavetank.checks.findings import Fix, ManifestFinding, Remedy
 from wavetank.checks.rules.operations import HPA_REPLICAS_CONFLICT, ROLLOUT_STUCK
-from wavetank.checks.upgrade.plan import manifest_entries, plan_release_upgrade
+from wavetank.checks.upgrade.plan import (
+    manifest_entries,
+    plan_release_upgrade,
+    step_before_recreate,
+)
 from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import Candidate, Change, Workloads, in_order
 from wavetank.engine.fixes.placement_remedies import MIN_DOMAINS_CAVEAT
@@ -100,7 +104,7 @@ def fixes_for(finding: ManifestFinding, workload: Workload, targets: Workloads) 
                 return  # the gate refuses an outage that more room would avoid
             if finding.is_a(ROLLOUT_STUCK):
                 has_advice = False  # its own sentence names another setting
-            step = _step_before_recreate(name, targets)
+            step = step_before_recreate(_tool_of(name, targets))
         elif finding.is_a(HPA_REPLICAS_CONFLICT) and workload.template_of.spec.replicas > 1:
             step = (
                 "; first remove it with kubectl apply edit-last-applied, or the apply leaves 1 pod"
@@ -125,14 +129,10 @@ def _has_price(change: Change, targets: Workloads) -> bool:
     return proposal.caveat == MIN_DOMAINS_CAVEAT
 
 
-def _step_before_recreate(name: str, targets: Workloads) -> str:
-    """Server-side apply keeps a defaulted ``rollingUpdate``, with which Recreate is invalid."""
+def _tool_of(name: str, targets: Workloads) -> str:
     source = targets.source_of(name)
     place = manifest_entries(source)[name].place
-    tool = plan_release_upgrade(source, source, release=place.release, members=[name]).tool
-    if tool not in ("helm", "server-side"):
-        return ""
-    return "; with Flux or Helm 4, first switch a running Deployment to Recreate with kubectl patch"
+    return plan_release_upgrade(source, source, release=place.release, members=[name]).tool
 
 
 def _summary_of(candidate: Candidate, workload: Workload) -> Iterator[Remedy]:

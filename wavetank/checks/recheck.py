@@ -153,6 +153,17 @@ def try_fix(
     return FixTrial(FixEffect.NONE if _finding_recurs(finding, after, config) else FixEffect.WORKS)
 
 
+def adds_static_finding(manifests: Manifests, edits: Sequence[Edit]) -> bool:
+    """Return whether the edits give a rule a new warning or error about the related objects."""
+    related = dependency_graph_of(manifests).around([each.target for each in edits])
+    before = restrict_manifests(manifests, related)
+    after = edit_manifests(before, edits)
+    checks = tuple(collect_rule_declarations("STATIC_CHECKS"))
+    known = {each.identity for check in checks for each in check(before)}
+    added = (each for check in checks for each in check(after) if each.identity not in known)
+    return any(downgrade_if_routine(e, after).weight.reaches(Severity.WARNING) for e in added)
+
+
 def _autoscaler_replica_edits(before: Manifests, after: Manifests) -> Iterator[Edit]:
     """Yield what edited autoscalers do to the replicas, since experiments run without them."""
     for old, new in zip(top_level_workloads(before), top_level_workloads(after), strict=True):

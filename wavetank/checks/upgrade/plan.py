@@ -360,3 +360,10 @@ def with_cluster_context(upgrade: Upgrade) -> Manifests:
     objects = (*new.objects, *(each.obj for each in context))
     places = (*new.places, *(each.place for each in context))
     return in_canonical_order(evolve(new, objects=objects, places=places))
+
+
+def step_before_recreate(tool: str) -> str:
+    """Server-side apply keeps a defaulted ``rollingUpdate``, with which Recreate is invalid."""
+    if tool not in ("helm", "server-side"):
+        return ""
+    return "; with Flux or Helm 4, first switch a running Deployment to Recreate with kubectl patch"

@@ -10,7 +10,7 @@ from attrs import evolve
 
 from wavetank.checks.constraint_triggers import observed_triggers
 from wavetank.checks.findings import Fix, ManifestFinding, Severity, refine_trigger
-from wavetank.checks.recheck import FixEffect, FixTrial, with_best_fix
+from wavetank.checks.recheck import FixEffect, FixTrial, adds_static_finding, with_best_fix
 from wavetank.checks.routine_operations import group_evidence
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.rules.operations import max_unavailable_advice
@@ -25,6 +25,7 @@ from wavetank.checks.upgrade.plan import (
     Upgrade,
     manifest_entries,
     plan_release_upgrade,
+    step_before_recreate,
 )
 from wavetank.checks.upgrade.releases import with_simulated_objects_only
 from wavetank.core.extensions import lookup_invariant
@@ -82,7 +83,11 @@ def check_upgrade(
         is_simulated = any(finding.about == each.entry.name for each in simulated.changes)
         if not is_simulated or next(trials_left, None) is None:
             return FixTrial(FixEffect.UNKNOWN)
-        return _try_fix(simulated, finding, fix)
+        trial = _try_fix(simulated, finding, fix)
+        edits = [each for each in fix.edits if not each.is_live]
+        if trial.effect is FixEffect.WORKS and adds_static_finding(upgrade.new, edits):
+            return FixTrial(FixEffect.UNKNOWN)  # such as a Service that must follow its pods
+        return trial
 
     distinct = {(each.evidence, each.weight): each for each in found}
     for each in reported:  # by the upgrade of another release
@@ -380,7 +385,9 @@ class _UpgradeSimulation:
             edit = max_unavailable_edit(workload)
             if edit and FailureReason.NOT_ATTACHED in reasons:
                 text = "use strategy Recreate, so that the old pod releases the volume first"
-                yield Fix(text, (Edit(name, "spec.strategy", {"type": "Recreate"}),))
+                text += step_before_recreate(self.upgrade.tool)
+                edits = (Edit(name, "spec.strategy", {"type": "Recreate"}),)
+                yield Fix(text, edits, gate_may_warn=True)  # each rollout becomes an outage
             elif edit and reasons & {FailureReason.QUOTA, FailureReason.UNSCHEDULABLE}:
                 yield Fix(f"{max_unavailable_advice(workload.replicas)}, or {alternative}", (edit,))
 
