@@ -44,9 +44,16 @@ from wavetank.model.client.index import InformerCache
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.control_plane_config import Host
 from wavetank.model.cluster.delivery import is_powered_off as is_node_powered_off
 from wavetank.model.cluster.failing_requests import find_failing_requests
-from wavetank.model.cluster.infrastructure import BOOTING, POWER_LOSS, Infrastructure, PlannedStop
+from wavetank.model.cluster.infrastructure import (
+    BOOTING,
+    POWER_LOSS,
+    Infrastructure,
+    JoinedHost,
+    PlannedStop,
+)
 from wavetank.model.cluster.node_operation import NodeOperation
 from wavetank.model.cluster.stale_containers import find_stale_containers
 from wavetank.model.cluster.store_index import (
@@ -136,6 +143,12 @@ def split_informer_name(informer: str) -> tuple[ProcessName, str]:
 def api_server_names(count: int) -> tuple[str, ...]:
     """Return the names of the first API servers."""
     return tuple(f"api-{number + 1}" for number in range(count))
+
+
+@memoize_last_call
+def _hosts_by_server(hosts: tuple[Host, ...], joined: tuple[JoinedHost, ...]) -> dict[str, str]:
+    configured = zip(api_server_names(len(hosts)), (each.name for each in hosts), strict=True)
+    return {each.server: each.name for each in reversed(joined) if each.server} | dict(configured)
 
 
 class _ListCache:
@@ -413,13 +426,7 @@ class ControlPlane(ClusterQueries):
             if process.candidacy.component in infrastructure.pod_controllers:
                 return ""
             component = self.connections[process.name]
-        for host, server in zip(config.hosts, api_server_names(len(config.hosts)), strict=True):
-            if server == component:
-                return host.name
-        for joined in infrastructure.joined:
-            if component and joined.server == component:
-                return joined.name
-        return ""
+        return _hosts_by_server(config.hosts, infrastructure.joined).get(component, "")
 
     def api_server_of(self, client: str) -> str:
         """Return the API server that a process uses, or the kubelet of a node, such as ``api-2``.

@@ -201,6 +201,7 @@ class OutageMeter(TimelineTarget):
         super().__init__(start, known, is_too_long=is_too_long)
         self.rules = ()  # ``select`` lists the disturbances
         self.schedule = _UnhealedSchedule(self)
+        self.schedule.share_memos(known.memo_of)
         self.order = with_late_proxy(start.state) if question is Question.ROLLOUT else StepOrder()
         self.outages = {name: Outage() for name in services}
         self.disturbances: list[Action] = []

@@ -15,11 +15,11 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import chain, takewhile
 from random import Random
-from typing import Any
+from typing import Any, TypeVar
 
 from attrs import frozen
 
-from wavetank.core.runs.guards import GuardCache
+from wavetank.core.runs.guards import GuardCache, Memo
 from wavetank.core.runs.job_progress import AwaitedJobs
 from wavetank.core.runs.outages import ActiveOutages
 from wavetank.invariants.deadlines.fair_time import MAX_ELECTION_ROUNDS, is_retry_only_step
@@ -56,6 +56,8 @@ from wavetank.model.controllers.endpoint_slices import ENDPOINT_SLICE_CONTROLLER
 from wavetank.model.interface import Action, Model
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import ProcessName
+
+T = TypeVar("T")
 
 MAX_NO_OP_PASSES = 3
 """Number of successive passes without an effect, after which the processes count as idle.
@@ -158,6 +160,10 @@ class FairSchedule:
         self._livelocks = 0
         self._passes = 0, 0, 0
 
+    def share_memos(self, memo_of: Callable[[Any], Memo | None]) -> None:
+        """Evaluate guards and timers only once in each state of a prefix that many runs repeat."""
+        self._guards.memo_of = memo_of
+
     def note(self, before: Any, action: Action, after: Any) -> None:
         """Record a step of the run, whoever chose it."""
         if self.outages.note(before, action, after):
@@ -238,6 +244,15 @@ class FairSchedule:
     @property
     def _plane(self) -> ControlPlane:
         return control_plane_of(self._current())
+
+    def _memoized(self, function: Callable[[ControlPlane], T]) -> T:
+        memo = self._guards.memo_of(self._current())
+        if memo is None:
+            return function(self._plane)
+        if function not in memo:
+            memo[function] = function(self._plane)
+        result: T = memo[function]
+        return result
 
     def _enabled(self, actions: Iterable[Action]) -> Iterator[Action]:
         current, held, enabled = self._current, self.outages.held, self._guards.rule_if_enabled
@@ -354,14 +369,14 @@ class FairSchedule:
                 began, operations = clock, self._plane.node_operations
             if clock == self._changed_at or not ticks:  # the last change may precede this call
                 quiet_in = self._changed_at + QUIESCENCE_SECONDS - clock
-                last_due = clock + max((quiet_in, *waits, *seconds_until_timers(self._plane)))
+                last_due = clock + max((quiet_in, *waits, *self._memoized(seconds_until_timers)))
             is_past_deadlines = clock >= max(last_due, waits_until())
-            is_quiet = not waits or (is_past_deadlines and not has_lease_traffic(self._plane))
+            is_quiet = not waits or (is_past_deadlines and not self._memoized(has_lease_traffic))
             if is_quiet:
                 seconds = max(FINAL_TIME_JUMP_SECONDS, waits_until() - clock)
                 tick = self._tick(seconds)
                 yield tick
-                if not has_lease_traffic(self._plane):
+                if not self._memoized(has_lease_traffic):
                     yield from self.pass_time(seconds - tick.seconds)
                 return
             awaits_job = jobs.are_running(self._plane)
@@ -381,14 +396,11 @@ class FairSchedule:
         plane = self._plane
         if self._has_changed(plane):
             self._changed_at = plane.clock
-            self._polled_at = plane.clock + seconds_until_all_polled(plane)
+            self._polled_at = plane.clock + self._memoized(seconds_until_all_polled)
             self._changes += 1
         self._last_plane = plane
-        waits = (
-            pending_timer_delays(plane)
-            if plane.clock < self._polled_at
-            else seconds_until_timers(plane)
-        )
+        is_polling = plane.clock < self._polled_at
+        waits = self._memoized(pending_timer_delays if is_polling else seconds_until_timers)
         ends = [*self.outages.ends_in(plane.clock).values()]
         if self.observes_listening and plane.config.scripts_containers:
             ends += _listening_delays(plane)
@@ -398,7 +410,7 @@ class FairSchedule:
         return self._last_plane is None or has_cluster_changed(self._last_plane, plane)
 
     def _tick(self, seconds: int) -> PassTime:
-        if has_lease_traffic(self._plane):
+        if self._memoized(has_lease_traffic):
             seconds = min(seconds, *LEADER_ELECTION_TIME_STEPS)
         return PassTime(self.limit_jump(seconds) if seconds > 1 else seconds)
 

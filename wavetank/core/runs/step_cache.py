@@ -10,6 +10,7 @@ from collections.abc import Callable, Hashable, Sequence
 from typing import Any, TypeVar
 
 from wavetank.core.runs.enabled_actions import enabled_actions
+from wavetank.core.runs.guards import Memo
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.model.interface import Action, Row
@@ -31,6 +32,7 @@ class StepCache:
         """The number of small steps that the cache has saved."""
         self.is_frozen = False
         """While this is set, no steps are added."""
+        self._last_hit: tuple[Any, Memo | None] = None, None
 
     def __len__(self) -> int:
         return len(self._known)
@@ -66,12 +68,17 @@ class StepCache:
         if entry := self._known.get(key):
             run.append(action, entry[1], entry[2], entry[3])
             self.replayed_steps += entry[4]
+            self._last_hit = entry[1], entry[5]
             return
         self.executed += 1
         first = small_steps_checked()
         if not run.take(row, action) and not self.is_frozen:
             steps = small_steps_checked() - first
-            self._known[key] = before, run.state, run.readings, run.observed, steps
+            self._known[key] = before, run.state, run.readings, run.observed, steps, {}
+
+    def memo_of(self, state: Any) -> Memo | None:
+        """Return the memo of the state after the last cached step. Other states have none."""
+        return self._last_hit[1] if state is self._last_hit[0] else None
 
     def make_room(self) -> None:
         """Clear the cache if it is over its limit. Call this between test cases."""

@@ -167,6 +167,7 @@ class OperationsTarget(TimelineTarget):
         super().__init__(start, known, is_too_long=is_too_long)
         self.rules = ()  # no faults; ``select`` names the operations
         self.schedule = _ScheduleUntilSettled(start.model, lambda: self.run.state)
+        self.schedule.share_memos(known.memo_of)
         self.operations: list[Action] = []
         self.overlaps = self.is_stalled = False
         self._chooser, self._last_change = chooser, 0

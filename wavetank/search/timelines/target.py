@@ -76,6 +76,7 @@ class TimelineTarget:
         self._is_too_long = is_too_long
         self.rules = disturbance_rules(start)
         self.schedule = FairSchedule(start.model, lambda: self._run.state)
+        self.schedule.share_memos(known.memo_of)
         self.schedule.limit_jump = lambda seconds: self._run.checker.steady_seconds(
             self._run.readings, self._run.state, seconds
         )

@@ -160,6 +160,7 @@ class Execution(Generic[W]):
         is_real = self.plane.config.real_components
         schedule_class = RealProgramSchedule if is_real else FairSchedule
         schedule = schedule_class(self.run.model, lambda: self.run.state)
+        schedule.share_memos(lambda state: self.step_cache.memo_of(state))
         schedule.observes_listening = True
         schedule.limit_jump = self._limit_jump
         schedule.routes_before_ready = self.definitions.has_request_claim and not is_real
