@@ -18,6 +18,9 @@ from wavetank.model.program import SuspendedProgram
 from wavetank.model.semantic_types import MemberId, Moment, ProcessName, Term
 from wavetank.model.values import frozen
 
+ETCD_WATCH_ID = "objects"
+"""The id of an API server's watch on etcd."""
+
 
 @frozen
 class InFlightRequest:

@@ -87,9 +87,9 @@ def is_ready(plane: ControlPlane, server: str) -> bool:
         return False
     if plane.etcd is None:
         return True
-    from wavetank.model.cluster.etcd_endpoints import working_endpoints  # slow to import
+    import wavetank.model.cluster.etcd_endpoints as endpoints  # `from` is slow in a guard
 
-    return bool(working_endpoints(plane, server))
+    return bool(endpoints.working_endpoints(plane, server))
 
 
 def _is_running(plane: ControlPlane, server: str) -> bool:

@@ -68,7 +68,7 @@ def endpoints_of(plane: ControlPlane, server: str) -> tuple[MemberId, ...]:
         return voters
     hosts = [plane.host_of(server)] if topology.is_stacked else member_host_names(plane)
     member_hosts = infrastructure_of(plane).member_hosts
-    return tuple(member for member in voters if member_hosts.get(member, "") in hosts)
+    return tuple([member for member in voters if member_hosts.get(member, "") in hosts])
 
 
 def silence_of(
@@ -84,6 +84,9 @@ def silence_of(
     if not outages and not infrastructure.planned_stops:
         return None
     host, server_host = plane.host_of(member), plane.host_of(server)
+    ends = host, server_host, str(member)
+    if host not in infrastructure.planned_stops and not any(e in ends for _, e in outages):
+        return None
     losses = [(POWER_LOSS, host)]
     if host != server_host:
         losses += [(PARTITION, host), (PARTITION, server_host)]

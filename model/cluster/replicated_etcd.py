@@ -13,7 +13,9 @@ never.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import attrgetter
 
+from wavetank.model.apiserver.api_server import ETCD_WATCH_ID as ETCD_WATCH_ID
 from wavetank.model.apiserver.api_server import ApiServer, InFlightRequest
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_local_effects
 from wavetank.model.apiserver.requests import Response
@@ -45,8 +47,7 @@ from wavetank.model.raft.group.crashes import Crash, crash_member_step
 from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId, ProcessName
 
-ETCD_WATCH_ID = "objects"
-"""The id of an API server's watch on etcd."""
+_answers_of = attrgetter("answers")
 
 REGISTRY_PREFIX = "/registry/"
 """The key prefix that an API server watches, which covers all objects."""
@@ -187,6 +188,8 @@ def apply_etcd_transition(plane: ControlPlane, moved: Transition[EtcdState]) -> 
     """Handle a step of etcd: advance the ground truth and deliver responses to the API servers."""
     plane, observations = _advance_ground_truth(evolve(plane, etcd=moved.state), moved.observed)
     observations = moved.observed + observations
+    if is_timed(plane) and not any(map(_answers_of, moved.state.clients.values())):
+        return cancel_unawaited_calls(plane, observations)
     for name in plane.servers:
         server = plane.servers[name]
         if (

@@ -10,9 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 from functools import lru_cache
-from typing import TYPE_CHECKING
 
-from wavetank.model.apiserver.api_server import ApiServer, advance_watch_cache, start_api_server
+from wavetank.model.apiserver.api_server import (
+    ETCD_WATCH_ID,
+    ApiServer,
+    advance_watch_cache,
+    start_api_server,
+)
 from wavetank.model.cluster.api_client import is_api_client
 from wavetank.model.cluster.choices import server_choices
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
@@ -39,13 +43,9 @@ from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
-from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
-
-if TYPE_CHECKING:
-    from wavetank.model.etcd.cluster import EtcdState
 
 COMPACTION_THRESHOLD = 64
 """Number of events that etcd keeps before it may be compacted. A real API server uses a timer."""
@@ -132,18 +132,13 @@ def can_receive_etcd_event(plane: ControlPlane, server: str) -> bool:
         return False
     if plane.etcd is None:
         return plane.is_behind(server)
-    if plane.servers[server].cache is None or not _has_watch_response(plane.etcd, server):
+    if plane.servers[server].cache is None:
+        return False
+    if plane.etcd.next_response(server, ETCD_WATCH_ID) is None:
         return False
     from wavetank.model.cluster.etcd_endpoints import is_open
 
     return not is_timed(plane) or is_open(plane, server, plane.servers[server].member)
-
-
-@memoize_recent_calls(64)
-def _has_watch_response(etcd: EtcdState, server: str) -> bool:
-    from wavetank.model.cluster.replicated_etcd import ETCD_WATCH_ID
-
-    return etcd.next_response(server, ETCD_WATCH_ID) is not None
 
 
 def _receive_etcd_event(plane: ControlPlane, action: ServerReceives) -> ClusterTransition:
@@ -165,7 +160,7 @@ def etcd_catch_up_actions(
 ) -> Generator[Action, ControlPlane, ControlPlane]:
     """Yield the actions with which an API server receives all pending events from etcd."""
     while True:
-        filling = None if plane.etcd is None else _watch_fill_action(plane.etcd, server)
+        filling = None if plane.etcd is None else _watch_fill_action(plane, server)
         if filling is not None:
             plane = yield filling
         elif can_receive_etcd_event(plane, server):
@@ -174,19 +169,18 @@ def etcd_catch_up_actions(
             return plane
 
 
-@memoize_recent_calls(64)
-def _watch_fill_action(etcd: EtcdState, server: str) -> Action | None:
+def _watch_fill_action(plane: ControlPlane, server: str) -> Action | None:
     """Return the action that fills the API server's etcd watch stream, or None if none applies."""
-    from wavetank.model.cluster.replicated_etcd import ETCD_WATCH_ID
-    from wavetank.model.etcd.watch_actions import FillStream, why_not_fill_stream
+    import wavetank.model.etcd.watch_actions as watches  # `from` is slow in a guard
 
-    action = FillStream(server, ETCD_WATCH_ID)
-    return action if why_not_fill_stream(etcd, action) is None else None
+    assert plane.etcd is not None
+    action = watches.FillStream(server, ETCD_WATCH_ID)
+    return action if watches.why_not_fill_stream(plane.etcd, action) is None else None
 
 
 def can_catch_up_with_etcd(plane: ControlPlane, server: str) -> bool:
     """Return whether :func:`etcd_catch_up_actions` has any action to yield."""
-    if plane.etcd is not None and _watch_fill_action(plane.etcd, server) is not None:
+    if plane.etcd is not None and _watch_fill_action(plane, server) is not None:
         return plane.servers[server].cache is not None
     return can_receive_etcd_event(plane, server)
 
@@ -230,7 +224,7 @@ def stop_api_server(
     plane = plane.with_api_server(ApiServer(server, member=before.member))
     if plane.etcd is None:
         return Transition(plane)
-    from wavetank.model.cluster.replicated_etcd import ETCD_WATCH_ID, cancel_unawaited_calls
+    from wavetank.model.cluster.replicated_etcd import cancel_unawaited_calls
 
     return cancel_unawaited_calls(evolve(plane, etcd=plane.etcd.close_watch(server, ETCD_WATCH_ID)))
 

@@ -191,10 +191,13 @@ class Hosts:
     ) -> HostAnswer:
         self._known(host)
         deadline = self._plane.clock + checked_count("hosts", "within", within)
+
+        def is_done() -> bool:
+            plane = self._plane
+            return not plane.is_powered_off(host) and is_reached(host_status(plane, host))
+
         error = ""
-        if not self._execution.run_until(
-            lambda: is_reached(host_status(self._plane, host)), deadline
-        ):
+        if not self._execution.run_until(is_done, deadline):
             error = f"after {within} s, {host_status(self._plane, host).why_not_ready}"
         return self._noted(HostAnswer(host, error), f"a user waits until host {host} {goal}")
 

@@ -245,12 +245,13 @@ class FairSchedule:
     def _plane(self) -> ControlPlane:
         return control_plane_of(self._current())
 
-    def _memoized(self, function: Callable[[ControlPlane], T]) -> T:
+    def _memoized(self, function: Callable[[Any], T], argument: Any) -> T:
+        """Call a pure function of the present state, or of its control plane."""
         memo = self._guards.memo_of(self._current())
         if memo is None:
-            return function(self._plane)
+            return function(argument)
         if function not in memo:
-            memo[function] = function(self._plane)
+            memo[function] = function(argument)
         result: T = memo[function]
         return result
 
@@ -262,7 +263,7 @@ class FairSchedule:
 
     def _repairs(self) -> list[Action]:
         plane, late = self._plane, self.outages.late
-        repairs, held = control_plane_repairs(plane), self.outages.held
+        repairs, held = self._memoized(control_plane_repairs, plane), self.outages.held
         if all(each in held for each in repairs) and not plane.has_closed_watch():
             return []
         relists = action_for_each(Relist, plane.streams)
@@ -322,10 +323,11 @@ class FairSchedule:
         for _ in range(0 if self._model.recovery is recovery_round else MAX_ELECTION_ROUNDS):
             state = self._current()
             plane = control_plane_of(state)
-            actions, plane_actions = self._model.recovery(state), recovery_round(plane)
+            actions = self._memoized(self._model.recovery, state)
             if plane is not state and plane.infrastructure is not None:  # elections take time
                 yield takewhile(lambda action: not isinstance(action, PassTime), actions)
                 return
+            plane_actions = recovery_round(plane)
             yield (
                 actions[len(plane_actions) :] if plane is state else actions[: -len(plane_actions)]
             )
@@ -369,14 +371,17 @@ class FairSchedule:
                 began, operations = clock, self._plane.node_operations
             if clock == self._changed_at or not ticks:  # the last change may precede this call
                 quiet_in = self._changed_at + QUIESCENCE_SECONDS - clock
-                last_due = clock + max((quiet_in, *waits, *self._memoized(seconds_until_timers)))
+                timers = self._memoized(seconds_until_timers, self._plane)
+                last_due = clock + max((quiet_in, *waits, *timers))
             is_past_deadlines = clock >= max(last_due, waits_until())
-            is_quiet = not waits or (is_past_deadlines and not self._memoized(has_lease_traffic))
+            is_quiet = not waits or (
+                is_past_deadlines and not self._memoized(has_lease_traffic, self._plane)
+            )
             if is_quiet:
                 seconds = max(FINAL_TIME_JUMP_SECONDS, waits_until() - clock)
                 tick = self._tick(seconds)
                 yield tick
-                if not self._memoized(has_lease_traffic):
+                if not self._memoized(has_lease_traffic, self._plane):
                     yield from self.pass_time(seconds - tick.seconds)
                 return
             awaits_job = jobs.are_running(self._plane)
@@ -396,11 +401,11 @@ class FairSchedule:
         plane = self._plane
         if self._has_changed(plane):
             self._changed_at = plane.clock
-            self._polled_at = plane.clock + self._memoized(seconds_until_all_polled)
+            self._polled_at = plane.clock + self._memoized(seconds_until_all_polled, plane)
             self._changes += 1
         self._last_plane = plane
         is_polling = plane.clock < self._polled_at
-        waits = self._memoized(pending_timer_delays if is_polling else seconds_until_timers)
+        waits = self._memoized(pending_timer_delays if is_polling else seconds_until_timers, plane)
         ends = [*self.outages.ends_in(plane.clock).values()]
         if self.observes_listening and plane.config.scripts_containers:
             ends += _listening_delays(plane)
@@ -410,7 +415,7 @@ class FairSchedule:
         return self._last_plane is None or has_cluster_changed(self._last_plane, plane)
 
     def _tick(self, seconds: int) -> PassTime:
-        if self._memoized(has_lease_traffic):
+        if self._memoized(has_lease_traffic, self._plane):
             seconds = min(seconds, *LEADER_ELECTION_TIME_STEPS)
         return PassTime(self.limit_jump(seconds) if seconds > 1 else seconds)
 
