@@ -64,7 +64,7 @@ Candidate: TypeAlias = frozenset[Change]
 
 def in_order(candidate: Candidate) -> list[Change]:
     """Return a candidate's changes, the smallest first."""
-    return sorted(candidate, key=lambda each: (REMEDIES.index(each.remedy), each.workload))
+    return sorted(candidate, key=lambda e: (REMEDIES.index(e.remedy), e.workload, e.strength))
 
 
 def changed_workloads(candidate: Candidate) -> frozenset[str]:
