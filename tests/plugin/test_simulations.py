@@ -8,6 +8,8 @@ from tests.docs.output import assert_documented
 from tests.stateful.test_assumptions import web
 from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
+from wavetank.core.support.errors import BadInput
+from wavetank.stateful import KubeMachine
 
 pytestmark = pytest.mark.slow
 
@@ -133,3 +135,8 @@ def test_passes_with_the_same_assumptions_share_a_line(tmp_path):
     short, verbose = (run_pytest_in_fork(tmp_path, each).stdout.str() for each in ("-q", "-v"))
     assert "2 runs of plain tests; assumed one placement" in short
     assert (short.count("(kube): 1 run"), verbose.count("(kube): 1 run")) == (0, 2)
+
+
+def test_a_machine_in_place_of_the_manifests_names_the_keyword(tank_simulation):
+    with pytest.raises(BadInput, match="pass machine=KubeMachine"):
+        tank_simulation(KubeMachine)

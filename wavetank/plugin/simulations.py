@@ -91,6 +91,10 @@ class SimulationFactory(ExitStack):
         **options: Any,
     ) -> ModelMachine[Any]:
         """Return a new instance of ``machine``, with these manifests and options."""
+        if isinstance(manifests, type):
+            raise BadInput(
+                f"tank_simulation takes manifests first; pass machine={manifests.__name__}"
+            )
         known = [name for name in dir(machine) if not name.startswith("_")]
         if getattr(machine, "workers", None) is ClusterMachine.workers:
             known.remove("workers")  # a number of them is no option
