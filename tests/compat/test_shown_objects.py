@@ -120,3 +120,10 @@ def test_pickled_configurations_load():
     zero = former("model.machines.behaviour:_Unset")()
     behaviour = load_former_pickle("model.machines.behaviour:Behaviour", opens_after=zero)
     assert evolve(behaviour, answers_in=1) == Behaviour(answers_in=1)
+
+
+def test_a_former_pickle_keeps_the_defaults_that_it_has_stated():
+    unset = former("model.machines.behaviour:_Unset")()
+    loaded = load_former_pickle("model.machines.behaviour:Behaviour", opens_after=0, stops_in=unset)
+    assert loaded.as_declaration().named_fields() == {"opens_after": 0}
+    assert type(loaded.stops_in) is int
