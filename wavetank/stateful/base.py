@@ -55,7 +55,7 @@ from wavetank.stateful.support.hypothesis_overrides import require_overridden_me
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_call
 from wavetank.stateful.support.user_source import is_result_used, users_frame
-from wavetank.stateful.traces.machine_traces import replay_on_machine, shrink_on_machine
+from wavetank.stateful.traces.machine_replay import replay_on_machine, shrink_on_machine
 from wavetank.stateful.unittest_case import adapt_test_case
 
 W = TypeVar("W")

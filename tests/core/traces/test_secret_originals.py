@@ -19,7 +19,8 @@ from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.read import read_manifests_text
 from wavetank.stateful import KubeMachine, procedure
-from wavetank.stateful.traces.machine_traces import attach_trace, script_from_trace
+from wavetank.stateful.traces.machine_replay import script_from_trace
+from wavetank.stateful.traces.machine_traces import attach_trace
 
 NO_SHRINKING = (Phase.explicit, Phase.generate)
 

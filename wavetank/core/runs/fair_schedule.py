@@ -263,7 +263,8 @@ class FairSchedule:
 
     def _repairs(self) -> list[Action]:
         plane, late = self._plane, self.outages.late
-        repairs, held = self._memoized(control_plane_repairs, plane), self.outages.held
+        repairs = self._memoized(control_plane_repairs, plane)
+        held = self.outages.held
         if all(each in held for each in repairs) and not plane.has_closed_watch():
             return []
         relists = action_for_each(Relist, plane.streams)

@@ -26,9 +26,9 @@ from wavetank.stateful.phases.real_components import (
     turn_lengths,
 )
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+from wavetank.stateful.traces.machine_replay import script_from_trace
 from wavetank.stateful.traces.machine_traces import (
     failure_evidence,
-    script_from_trace,
 )
 
 

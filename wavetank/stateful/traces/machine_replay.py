@@ -1,0 +1,254 @@
+"""Replays and shrinks a trace on its machine.
+
+A replay uses the class as it is now, with its present manifests and options. A saved trace is
+therefore a regression test: it fails until the cause is fixed, and again if the cause comes back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from inspect import signature
+from typing import Any, TypeVar
+
+from attrs import evolve
+
+from wavetank.core.extensions import (
+    Extension,
+    has_invariant,
+    user_invariants_for,
+)
+from wavetank.core.models import model_named
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.secret_annotations import REDACTED
+from wavetank.core.traces.disturbances import (
+    NO_STEP_POSSIBLE_MESSAGE,
+    is_disturbance,
+    why_nothing_is_tested,
+)
+from wavetank.core.traces.machines import placeholder_invariant
+from wavetank.core.traces.replay import ReplayResult, as_corrected
+from wavetank.core.traces.secret_originals import with_original_steps
+from wavetank.core.traces.trace import (
+    MachineRecord,
+    Trace,
+)
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.plurals import format_count
+from wavetank.model.interface import Action
+from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.execution.script_replay import (
+    new_template_machine,
+)
+from wavetank.stateful.execution.scripts import (
+    InvalidScript,
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
+)
+from wavetank.stateful.options.claims import INSTANCE_CLAIM_PREFIX
+from wavetank.stateful.options.own_invariants import original_error
+from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+from wavetank.stateful.traces.corrections import (
+    has_saved_configuration,
+    is_due_to_correction,
+    play_out,
+    skipped_numbers,
+)
+from wavetank.stateful.traces.injections import (
+    injections_of,
+    replay_at_each_place,
+)
+from wavetank.stateful.traces.machine_traces import (
+    failure_evidence,
+    present_explanation,
+    trace_with_notes,
+)
+from wavetank.stateful.traces.other_corners import replay_in_each_corner
+from wavetank.stateful.traces.rule_arguments import (
+    UnusableArguments,
+    load_arguments,
+)
+
+T = TypeVar("T")
+
+FIRST_DEFERRING_VERSION = 7
+"""The machines that saved traces of earlier formats checked the built-in invariants in all runs."""
+
+FIRST_VERSION_WITH_CORNERS = 12
+"""A trace of an earlier format has passed without the other corners, so they only warn."""
+
+
+def _with_secrets_of(machine: Any, trace: Trace) -> Trace:
+    """Return the trace with the machine's real values for the placeholders in its steps."""
+    if REDACTED not in repr(trace.actions):
+        return trace
+    template = run_in_hypothesis_test(partial(new_template_machine, machine))
+    return with_original_steps(trace, template._wavetank.run)
+
+
+def script_from_trace(trace: Trace, record: MachineRecord, machine: Any) -> MachineScript:
+    """Rebuild a trace's script. A call of a missing rule is replaced by its recorded actions."""
+    entries: list[Action | RuleInvocation] = []
+    position = record.start
+    names = machine.own_names()
+    for call in record.calls:
+        if call.arguments is not None and call.rule in names:
+            try:
+                arguments = load_arguments(
+                    call.arguments, machine.__module__, version=trace.version
+                )
+            except UnusableArguments as error:
+                raise InvalidScript(f"{call.text} cannot be called: {error}") from None
+            entries += trace.actions[position : call.start]
+            entries.append(RuleInvocation(call.rule, arguments, injections_of(call.inside, trace)))
+            position = call.stop
+    entries += trace.actions[position : record.stop]
+    start = Assumptions.from_words(record.assumptions) if record.assumptions else trace.config
+    checks_model = trace.version < FIRST_DEFERRING_VERSION or not (
+        record.is_own_check
+        or any(e.name == trace.invariant for e in user_invariants_for(model_named(trace.model)))
+    )
+    return MachineScript(tuple(entries), record.ends, start, record.fair_time, checks_model)
+
+
+def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
+    """Replay a trace on its machine class. Raises ``BadInput`` if the class no longer fits it."""
+    record = trace.machine
+    names = machine.own_names()
+    assert record is not None
+    is_known = trace.invariant in names or has_invariant(trace.model, trace.invariant)
+    if record.is_own_check and not (is_known or trace.invariant.startswith(INSTANCE_CLAIM_PREFIX)):
+        raise BadInput(
+            f"{record.name} has no invariant or rule {trace.invariant!r} any more; "
+            "restore it, or delete the trace"
+        )
+    try:
+        signature(machine.__init__).bind(machine)
+    except TypeError:
+        raise BadInput(
+            f"{record.name} takes arguments, which the trace does not have; "
+            "delete the trace, and run its test again"
+        ) from None
+    trace = _with_secrets_of(machine, trace)
+    try:
+        script = script_from_trace(trace, record, machine)
+        failure, run, skipped = _on_slice_or_whole(machine.replay_script, script)
+        lost_place = ""
+        if failure is None and any(each.inside for each in record.calls):
+            failure, lost_place = _on_slice_or_whole(partial(replay_at_each_place, machine), script)
+            run = run if failure is None else failure.run
+        numbers = skipped_numbers(trace, skipped)
+        is_corrected = failure is None and is_due_to_correction(machine, trace, run, numbers)
+        if is_corrected:
+            failure = _on_slice_or_whole(partial(play_out, machine), script)
+            run = run if failure is None else failure.run
+    except InvalidScript as error:
+        return ReplayResult("not_enabled", 0, str(error))
+    if failure is not None:
+        result = evolve(
+            _verdict_for_failure(trace, failure), skipped=numbers, is_extended=is_corrected
+        )
+        if result.outcome == "other":
+            return result
+        explanation = run_in_hypothesis_test(lambda: present_explanation(failure, trace))
+        return evolve(result, explanation=explanation)
+    if lost := [each for each in record.calls if each.arguments is None or each.rule not in names]:
+        why = "its arguments could not be saved" if lost[0].rule in names else "the rule is gone"
+        return ReplayResult("not_enabled", lost[0].start, f"{lost[0].text} cannot be called: {why}")
+    if is_corrected:
+        return as_corrected(trace, ReplayResult("holds", len(run.actions), "", skipped=numbers))
+    if lost_place:
+        first = next(each for each in record.calls if each.inside)
+        return ReplayResult("not_enabled", first.inside[0].step + 1, lost_place)
+    result = evolve(_verdict_for_passing_replay(trace, script, run, skipped), skipped=numbers)
+    if result.outcome != "holds" or trace.defect is not None:
+        return result
+    return _verdict_in_other_corners(machine, trace, script, result)
+
+
+def _verdict_for_failure(trace: Trace, failure: MachineFailure) -> ReplayResult:
+    evidence = failure_evidence(failure)
+    found = failure.run.findings
+    if not failure.is_built_in:
+        found = (Finding(placeholder_invariant(failure.name), evidence),)
+    steps = len(failure.run.actions)
+    why = "; ".join(evidence)
+    error = original_error(failure.error)
+    if failure.name == trace.invariant:
+        return ReplayResult("same", steps, why, found, error=error)
+    return ReplayResult("other", steps, f"{failure.name}: {why}", found, error=error)
+
+
+def _verdict_in_other_corners(
+    machine: Any, trace: Trace, script: MachineScript, held: ReplayResult
+) -> ReplayResult:
+    """Return the verdict of a trace whose saved steps have ``held``."""
+    only_warns = trace.version < FIRST_VERSION_WITH_CORNERS
+    try:
+        failure, assumed = _on_slice_or_whole(partial(replay_in_each_corner, machine), script)
+    except BadInput as error:
+        if not only_warns:
+            raise
+        return evolve(held, warning=f"its disturbances cannot be played out: {error}")
+    if failure is None:
+        return evolve(held, why=f"{held.why}; {assumed}") if assumed else held
+    why = f"the saved steps hold, but {failure.name} fails when the same disturbances play out"
+    if assumed:
+        why += f" with {assumed}"
+    if only_warns:
+        return evolve(held, why=why, warning=f"{why}; run the machine's test again")
+    variant = run_in_hypothesis_test(lambda: trace_with_notes(failure, None))
+    return evolve(_verdict_for_failure(trace, failure), why=why, variant=variant)
+
+
+def shrink_on_machine(machine: Any, trace: Trace) -> Trace:
+    """Return the shortest form of a trace that still fails on its machine class."""
+    assert trace.machine is not None
+    script = script_from_trace(_with_secrets_of(machine, trace), trace.machine, machine)
+    failure = _on_slice_or_whole(machine.shrink_script, script)
+    return trace if failure is None else getattr(failure.error, "wavetank_trace", trace)
+
+
+def _on_slice_or_whole(run: Callable[[MachineScript], T], script: MachineScript) -> T:
+    """Run a saved script. If the test now reads more than its slice has, use the whole cluster."""
+    try:
+        return run_in_hypothesis_test(partial(run, script))
+    except OutsideSlice:
+        whole = evolve(script, start=script.start.without_slice())
+        return run_in_hypothesis_test(partial(run, whole))
+
+
+def _verdict_for_passing_replay(
+    trace: Trace, script: MachineScript, run: Run[Any], skipped: list[Action | RuleInvocation]
+) -> ReplayResult:
+    """Accept skipped steps only if a user's change explains them, and something is still tested."""
+    record = trace.machine
+    assert record is not None
+
+    def disturbances(actions: Sequence[Action]) -> list[Action]:
+        return [each for each in actions if is_disturbance(run.model, each)]
+
+    saved = disturbances(trace.actions[record.start : record.stop])
+    taken = disturbances(run.actions)[len(disturbances(trace.actions[: record.start])) :]
+    untested = why_nothing_is_tested(run.model, saved, taken)
+    if untested is None and script.entries and len(skipped) >= len(script.entries):
+        untested = NO_STEP_POSSIBLE_MESSAGE
+    if untested is not None:
+        return ReplayResult("not_enabled", record.start + 1, untested)
+    saved_code = trace.made_by.get("extension_contents", "")
+    same_code = not saved_code or Extension.of(record.file).content in saved_code.split(", ")
+    is_unchanged = skipped and same_code and has_saved_configuration(trace, run)
+    if is_unchanged and not trace.earlier_release and isinstance(skipped[0], Action):
+        step = trace.actions.index(skipped[0]) + 1
+        return ReplayResult("not_enabled", step, f"{skipped[0].sentence()}: no longer possible")
+    why = f"{trace.invariant} holds now"
+    is_partial = len(taken) < len(saved)
+    if skipped:
+        cause = "your changes or the upgrade" if trace.earlier_release else "your changes"
+        why += f" ({format_count(len(skipped), 'step')} no longer possible after {cause})"
+    if is_partial:
+        why += f", but only {len(taken)} of its {len(saved)} faults and user operations took effect"
+    return ReplayResult("holds", len(run.actions), why, is_partial=is_partial)
