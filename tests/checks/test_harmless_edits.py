@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from tests.checks.harmless_edits import BYSTANDER, with_former_names, with_harmless_edits
-from tests.checks.small_inputs import as_text, node, workload
+from tests.checks.small_inputs import as_text, claim, node, workload
 from tests.checks.zone_inputs import TIED_TO_A_ZONE, in_values, volume, with_claim
 from tests.support.paths import ROOT, TESTS
 from wavetank.checks.advice import review_findings
@@ -158,3 +158,19 @@ def test_a_partition_finds_the_drain_that_strands_a_pod_with_its_volume(hosts, i
     found = findings(partition_cluster(manifests, config))
     assert found == findings(())
     assert ("drain-unschedulable" in found) == is_stranded
+
+
+def test_a_workload_with_a_local_volume_represents_none_without():
+    objects = list(map(node, "ab"))
+    for name, hosts in (("web", "a"), ("api", "ab")):
+        named = {"metadata": {"name": name}}
+        affinity = {"required": in_values("kubernetes.io/hostname", *hosts)}
+        volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]
+        objects += [
+            workload(name=name, pod={"volumes": volumes}),
+            claim(storageClassName="") | named,
+            volume(nodeAffinity=affinity, claimRef={"namespace": "default", "name": name}) | named,
+        ]
+    manifests = read_manifests_text([("app.yaml", as_text(objects))])
+    parts = partition_cluster(manifests, build_kube_config(manifests)[0])
+    assert [each.others for each in parts] == [(), ()]

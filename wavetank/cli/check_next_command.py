@@ -47,6 +47,7 @@ MAX_READINGS = 5
 
 _SKIP_REMOTE = "--skip-remote"
 _SKIP_REMOTE_ADVICE = re.compile(rf", or (pass )?{_SKIP_REMOTE}[^;]*")
+_EXCLUDE_ADVICE = re.compile(r", or --exclude (it|the release)$")
 _URL_USER = re.compile(r"(?<=://)[^/@]*@")
 _SAMPLES_DIRECTORY = re.compile(r"(.*?/)??(examples?|samples?|docs?|tests?|testdata|hack)(?=/)")
 
@@ -117,7 +118,7 @@ class _OptionSearch:
 
     def with_safe_fix(self, unread: UnreadInput) -> UnreadInput:
         """Return it without the advice to exclude it, if a workload would go with it."""
-        fix = unread.fix.removesuffix(", or --exclude it")
+        fix = _EXCLUDE_ADVICE.sub("", unread.fix)
         if fix == unread.fix or self._safe_patterns_for(unread):
             return unread
         return evolve(unread, fix=fix)

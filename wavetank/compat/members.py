@@ -84,7 +84,9 @@ def accept_former_pickles(cls: type) -> None:
 
     def set_state(self: Any, state: Any) -> None:
         if isinstance(state, dict):
-            renamed = {rows.get(f"{cls.__name__}.{key}", key): v for key, v in state.items()}
+            renamed: dict[Any, Any] = {
+                rows.get(f"{cls.__name__}.{key}", key): v for key, v in state.items()
+            }
             if "stated_defaults" in defaults.keys() - renamed.keys():
                 from wavetank.compat.unset_values import without_markers
 

@@ -54,7 +54,7 @@ class ClusterPartition:
     """A small cluster.
 
     - ``others``: the titles of the equal workloads that it also represents.
-    - ``local_volumes``: the names of its volumes that only one node of the whole cluster reaches.
+    - ``local_volumes``: the names of the volumes that only one node of the whole cluster reaches.
     """
 
     config: KubeConfig
@@ -76,18 +76,22 @@ def is_large_cluster(config: KubeConfig) -> bool:
 
 def partition_cluster(manifests: Manifests, config: KubeConfig) -> tuple[ClusterPartition, ...]:
     """Return one partition for each class of equal workloads, the most common first."""
-    groups = group_by(
-        _connected_workloads(manifests), lambda each: _partition_signature(manifests, *each)
-    )
+    volumes = (each for each in config.objects if each.kind == "PersistentVolume")
+    local = frozenset(each.metadata.name for each in volumes if _is_local(each, config))
+
+    def signature(members: list[Workload], linked: list[Any]) -> Hashable:
+        part = Manifests(tuple(each.as_scaled for each in members))
+        storage = _storage_of(config, part) if local else ()
+        is_pinned = any(e.kind == "PersistentVolume" and e.metadata.name in local for e in storage)
+        return _partition_signature(manifests, members, linked), is_pinned
+
+    groups = group_by(_connected_workloads(manifests), lambda each: signature(*each))
     partitions = []
     for group in sorted(groups.values(), key=len, reverse=True):
         titles = tuple(members[0].title for members, _ in group[1:])
         members, linked = group[0]
         objects = [*(each.as_scaled for each in members), *linked]
-        small = _partition_config(config, objects)
-        volumes = (each for each in small.objects if each.kind == "PersistentVolume")
-        local = (each.metadata.name for each in volumes if _is_local(each, config))
-        partitions.append(ClusterPartition(small, titles, frozenset(local)))
+        partitions.append(ClusterPartition(_partition_config(config, objects), titles, local))
     return tuple(partitions)
 
 
