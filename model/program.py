@@ -29,7 +29,7 @@ from importlib import import_module
 from inspect import isgeneratorfunction
 from types import GeneratorType, GenericAlias
 from typing import Any, Generic, TypeAlias, TypeVar, TypeVarTuple, get_type_hints
-from weakref import ref
+from weakref import finalize, ref
 
 from attrs import field
 
@@ -192,6 +192,8 @@ class _GeneratorCache:
 
     def __init__(self) -> None:
         self._kept: dict[int, tuple[object, Generator[Any, Any, Any]]] = {}
+        # At exit, close the generators while the names in their `except` clauses still exist.
+        finalize(self, self._kept.clear)
 
     def keep(
         self, waiting: SuspendedProgram[Any, Any, Any], running: Generator[Any, Any, Any]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pickle
+import subprocess
 import sys
 from pathlib import Path
 from weakref import ref
@@ -225,3 +226,30 @@ def test_program_is_resolved_at_run_time_so_a_defect_can_replace_it():
             resume_program(old, 1)
     finally:
         module.replaceable_program = function
+
+
+LEAVES_A_PROGRAM_SUSPENDED = """
+import sys
+from wavetank.model import program
+import late
+
+program.kept = program.start_program(late.waits)
+sys.kept = program, late  # Python clears the globals of modules that stay alive, the last first
+"""
+LATE_MODULE = """
+class Refused(Exception): ...
+
+def waits():
+    try:
+        yield 1
+    except Refused:
+        pass
+"""
+
+
+@pytest.mark.slow
+def test_a_suspended_program_prints_nothing_when_python_exits(tmp_path):
+    (tmp_path / "late.py").write_text(LATE_MODULE)
+    command = [sys.executable, "-c", LEAVES_A_PROGRAM_SUSPENDED]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
