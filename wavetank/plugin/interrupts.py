@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from wavetank.core.support.failure_listener import announce_interrupt, listening
+from wavetank.core.support.failure_listener import STOP_REASON, announce_interrupt, listening
 from wavetank.core.support.interrupts import (
     RaiseOnce,
     handling_interrupts,
@@ -26,7 +26,6 @@ from wavetank.plugin.trace_origins import expects_failure, note_machine
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
 
-STOP_REASON = "interrupted; the remaining tests were not run"
 
 _INTERRUPTED_KEY = pytest.StashKey[bool]()
 

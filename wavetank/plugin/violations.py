@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -14,6 +14,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.failure_listener import STOP_REASON
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.saving import save_traces
@@ -97,9 +98,13 @@ def _find_violations(error: BaseException) -> Iterator[Any]:
 
 def _save_and_format(item: pytest.Item, violation: Any) -> str:
     """Save a violation's trace if it can be replayed, and return the formatted counterexample."""
+
+    def stop_session() -> None:
+        item.session.shouldfail = STOP_REASON
+
     trace = getattr(violation, "wavetank_trace", None) or violation.trace
     if isinstance(trace, Run):
-        trace = shrink_to_trace(trace)
+        trace = shrink_to_trace(trace, stop_session)
     if trace is None:
         return "\n".join(format_run(violation))
     return _save_and_format_trace(item, trace)
@@ -126,7 +131,7 @@ def _wants_impact_search(trace: Trace) -> bool:
     return only is None or Level.REFERENCE.selector in only
 
 
-def shrink_to_trace(run: Run[Any]) -> Trace | None:
+def shrink_to_trace(run: Run[Any], on_interrupt: Callable[[], None] = lambda: None) -> Trace | None:
     """Shrink the run and return its trace.
 
     Return None if it could not be replayed from a file: either its model is local to the test, or
@@ -141,8 +146,10 @@ def shrink_to_trace(run: Run[Any]) -> Trace | None:
     violated = {finding.invariant.name for finding in run.findings}
     if violated.isdisjoint(finding.invariant.name for finding in replayed.findings):
         return None
-    shrunk = shrink(replayed, canonical=True).run
-    return explain_trace(build_trace(shrunk, None, "rule machine", None))
+    shrunk = shrink(replayed, canonical=True)
+    if shrunk.interrupted:
+        on_interrupt()
+    return explain_trace(build_trace(shrunk.run, None, "rule machine", None))
 
 
 def format_run(violation: InvariantViolation) -> list[str]:

@@ -15,6 +15,8 @@ from wavetank.core.support.context_variables import setting
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
 
+STOP_REASON = "interrupted; the remaining tests were not run"
+
 
 class FailureListener(Protocol):
     """The test runner's side."""

@@ -473,8 +473,11 @@ def rebase_trace(trace: Trace) -> Trace | None:
             if run.findings and trace.loop:
                 return attrs.evolve(build_trace(run, defect, trace.driver, None), loop=trace.loop)
             if run.findings:
+                shrunk = shrink(run)
+                if shrunk.interrupted:
+                    raise KeyboardInterrupt
                 return build_trace(
-                    shrink(run).run,
+                    shrunk.run,
                     defect,
                     f"rebase of {trace.driver.replace('rebase of ', '')}",
                     trace.seed,

@@ -15,6 +15,7 @@ from hypothesis.control import current_build_context, currently_in_test_context
 from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.support.failure_listener import announce_interrupt
 from wavetank.core.traces.places import Injection
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.progress import show_progress
@@ -71,7 +72,10 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
     """Return the smallest failure of the same kind."""
     run = found.run
     if is_plain_run(found):
-        return evolve(found, error=build_violation_error(shrink(run, canonical=True).run))
+        shrunk = shrink(run, canonical=True)
+        if shrunk.interrupted:
+            announce_interrupt()
+        return evolve(found, error=build_violation_error(shrunk.run))
     kept = [finding.invariant for finding in run.findings[:1]] if found.is_built_in else []
     session = ShrinkSession(Checker.of(run.model, kept))
 
