@@ -1,5 +1,5 @@
 # `make hunt` finds a counterexample, and `make test` runs the quick tests. `make gate` checks a
-# change before you submit it, and `make test-long` runs the other tests.
+# change before you submit it, `make test-long` runs the other tests, and `make test-all` runs all.
 # Each creates .venv, with uv if it is installed and otherwise with venv and pip. `make hunt`
 # installs only wavetank's dependencies; the other targets add the development tools.
 
@@ -14,10 +14,15 @@ OPERATORS := build/operators
 PINS := requirements-dev.txt
 NEWEST_PYTHON := 3.15
 SHARDS := test-long-1 test-long-2 test-long-3 test-long-4
+# `make test-all` gives each of these folders a process, the longest first, and one to the rest.
+FOLDERS := stateful checks programs examples compat docs real_control_plane search model report \
+  engine core selftest plugin invariants real_nodes conventions
+PARTS := test-all-rest $(FOLDERS:%=test-all-%)
 # Each target logs the duration of every test, for `make durations`. CI prints the longest tests.
 LOGS := build/durations
-PYTEST = $(BIN)/python -m pytest -q -n auto --dist worksteal \
-  --record-durations=$(LOGS)/$@.jsonl $(if $(CI),--durations=20)
+SERIAL_PYTEST = $(BIN)/python -m pytest -q --record-durations=$(LOGS)/$@.jsonl \
+  $(if $(CI),--durations=5)
+PYTEST = $(SERIAL_PYTEST) -n auto --dist worksteal
 SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
   tests/compat/test_example_databases.py::test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed \
   tests/packaging/test_dependencies.py tests/invariants/feasibility/test_deciders.py \
@@ -25,7 +30,8 @@ SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesi
   traces/kube-B1-* traces/raft-R3-* traces/full-E2-*
 
 .PHONY: hunt test test-slow gate test-gate test-long test-long-shards $(SHARDS) test-lowest \
-  test-newest durations pins site check-workflows programs real-programs check docs drift mutants clean
+  test-newest test-all $(PARTS) durations pins site check-workflows programs real-programs check \
+  docs drift mutants clean
 
 hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
@@ -52,6 +58,18 @@ test-long-shards: $(READY)  ## Run all four shards in one session
 
 $(SHARDS): test-%: $(READY)  ## Run one shard
 	WAVETANK_COMPAT=all $(PYTEST) --tier=$*
+
+# This costs less than both tiers: a shared fixture is computed once, and no process grows large.
+# The extra job uses the time in which a test waits.
+test-all: $(READY)  ## Run every test of both tiers
+	@$(MAKE) --no-print-directory --keep-going -j$$(($$(getconf _NPROCESSORS_ONLN) + 1)) \
+	  $(PARTS) test-lowest test-newest
+
+$(FOLDERS:%=test-all-%): test-all-%: $(READY)
+	WAVETANK_COMPAT=all $(SERIAL_PYTEST) --tier=all tests/$*
+
+test-all-rest: $(READY)
+	WAVETANK_COMPAT=all $(SERIAL_PYTEST) --tier=all $(FOLDERS:%=--ignore=tests/%)
 
 durations: $(READY)  ## Merge the logs of earlier runs into tests/support/durations.txt
 	$(BIN)/python -m tests.support.durations $(wildcard $(LOGS)/*.jsonl)

@@ -10,6 +10,7 @@ from math import inf
 from pathlib import Path
 
 import pytest
+from _pytest import runner
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
@@ -30,6 +31,7 @@ from wavetank.cli import GC_THRESHOLD, main
 from wavetank.core.runs.run import rebuild_initial_states
 from wavetank.core.runs.step_failures import record_progress
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
+from wavetank.stateful.support.overhead import call_in_large_stack_chunk
 
 gc.set_threshold(GC_THRESHOLD)  # as in a command
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job starts without it
@@ -59,6 +61,11 @@ BUILT_IN_TIMEOUTS = (
 def pytest_collection_finish() -> None:
     """Modules and tests stay to the end: the garbage collector need not look at them again."""
     gc.freeze()
+
+
+def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool:
+    """A test's cost does not depend on where a chunk of CPython's frame stack happens to end."""
+    return call_in_large_stack_chunk(lambda: runner.pytest_runtest_protocol(item, nextitem))
 
 
 @pytest.hookimpl(trylast=True)

@@ -92,6 +92,7 @@ def test_only_a_trace_that_git_does_not_know_is_private():
     [
         ("--tier=gate", {"quick", "long"}),
         ("--tier=gate tests/test_mixed.py", {"quick"}),
+        ("--tier=all", {"quick", "costly", "long"}),
         ("--tier=long", {"costly"}),
         ("--tier=long-1", {"costly"}),
         ("--tier=long-2", set()),

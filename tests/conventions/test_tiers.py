@@ -31,7 +31,7 @@ class Lister:
     def pytest_collection_finish(self, session):
         items, durations = session.items, read_durations(session.config.rootpath)
         lists = {each: in_tier(items, each, durations) for each in TIER_CHOICES}
-        lists |= {"all": items, "quick": [item for item in items if not is_slow(item)]}
+        lists |= {"collected": items, "quick": [item for item in items if not is_slow(item)]}
         with open(sys.argv[1], "w") as out:
             json.dump({name: [item.nodeid for item in each] for name, each in lists.items()}, out)
 
@@ -47,7 +47,7 @@ def test_every_test_of_the_suite_is_in_exactly_one_tier(tmp_path):
     subprocess.run(command, cwd=ROOT, env=environment, check=True)
     tests = json.loads(listing.read_text())
     long = [test for shard in SHARDS for test in tests[shard]]
-    assert Counter(tests[GATE] + long) == Counter(tests["all"])
+    assert Counter(tests[GATE] + long) == Counter(tests["collected"]) == Counter(tests["all"])
     assert Counter(long) == Counter(tests["long"])
     assert {*END_TO_END, *tests["quick"]} <= set(tests[GATE])
 
@@ -55,6 +55,14 @@ def test_every_test_of_the_suite_is_in_exactly_one_tier(tmp_path):
 def test_each_shard_has_a_target():
     (targets,) = re.findall(r"^SHARDS := (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)
     assert targets.split() == [f"test-{shard}" for shard in SHARDS]
+
+
+def test_the_whole_run_has_each_folder_that_its_remaining_part_ignores():
+    command = ["make", "--dry-run", "test-all"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
+    rest, *folders = sorted(re.findall(r"--tier=all (.*)", done.stdout))
+    assert sorted(rest.split()) == [f"--ignore={folder}" for folder in folders]
+    assert all((ROOT / folder).is_dir() for folder in folders)
 
 
 @pytest.mark.slow

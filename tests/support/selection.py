@@ -17,7 +17,9 @@ from tests.support.tiers import GATE, SHARDS, Tiers
 
 SLOW_MODULE = re.compile(r"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
 
-TIER_CHOICES = {GATE: (GATE,), "long": SHARDS} | {shard: (shard,) for shard in SHARDS}
+TIER_CHOICES = {"all": (GATE, *SHARDS), GATE: (GATE,), "long": SHARDS} | {
+    shard: (shard,) for shard in SHARDS
+}
 
 BASE_TIME_LIMIT = 600
 """Any test may be the one that sets up a shared fixture, or may wait for ``HANG_SECONDS``."""
@@ -146,7 +148,8 @@ def tier_summary(stats, durations):
 def pytest_terminal_summary(terminalreporter, config):
     """Print expected warnings and the summaries of passed machines only for paths, or with -v."""
     stats = terminalreporter.stats
-    if not names_paths(config) and config.get_verbosity() <= 0:
+    is_brief = not names_paths(config) or config.getoption("tier") == "all"
+    if is_brief and config.get_verbosity() <= 0:
         for report in (*stats.get("passed", ()), *stats.get("xfailed", ())):
             report.user_properties = []
         warnings = [each for each in stats.pop("warnings", ()) if not is_expected(each)]
