@@ -18,6 +18,8 @@ from tests.checks.small_inputs import (
 from tests.checks.test_refined_triggers import MAX_CPU, failing, validated_by
 from tests.checks.test_triggers import WEB, A, sized, triggers_of
 from tests.checks.test_triggers import check as check
+from tests.checks.test_triggers import only_type as only_type
+from tests.checks.test_triggers import results as results
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow
@@ -195,6 +197,7 @@ def renamed_to(name, objects):
         ),
     ],
 )
+@pytest.mark.usefixtures("only_type")
 def test_second_cause_in_an_upgrade_is_new(check, type_id, running, old, new, trigger, earlier):
     write_files({"running.yaml": as_text(running)})
     flags = "--from=running.yaml", "--apply-with=helm"

@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from tests.checks.git_inputs import commit, git, write_files
+from tests.checks.phases import QUESTIONS, leave_out
 from tests.checks.small_inputs import (
     as_text,
     behaviour_annotations,
@@ -21,6 +22,7 @@ from tests.checks.small_inputs import (
     workload,
 )
 from tests.checks.test_triggers import (
+    ONLY_TIMELINES,
     QUOTAS,
     RECREATED,
     SCALER,
@@ -36,6 +38,8 @@ from tests.checks.test_triggers import (
     without_dns,
 )
 from tests.checks.test_triggers import check as check
+from tests.checks.test_triggers import only_type as only_type
+from tests.checks.test_triggers import results as results
 from tests.checks.timeline_inputs import apart, cron_job, nodes, server
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.call_graph import merge_similar_findings
@@ -45,8 +49,6 @@ from wavetank.invariants.operations import diagnosis
 from wavetank.invariants.statements import FailureReason, attach_facts
 
 pytestmark = pytest.mark.slow
-
-ONLY_TIMELINES = ("--format=json", "--no-save", "--steps=1", "--no-questions")
 
 
 def limit_range(kind="Container", **bounds):
@@ -311,6 +313,7 @@ REFINED = [
 
 
 @pytest.mark.parametrize(("type_id", "old", "new", "trigger", "earlier"), REFINED)
+@pytest.mark.usefixtures("only_type")
 def test_second_cause_is_new_unless_an_earlier_entry_covers_it(
     check, type_id, old, new, trigger, earlier
 ):
@@ -363,7 +366,9 @@ def test_closed_port_under_one_policy_is_not_accepted_for_another(check):
     assert len(triggers_of("service-unreachable", check(closed_by(a=82, b=81)))) == 2
 
 
-def test_accepted_error_hides_no_warning_and_a_warning_in_the_base_no_error(check):
+def test_accepted_error_hides_no_warning_and_a_warning_in_the_base_no_error(check, monkeypatch):
+    leave_out(monkeypatch, QUESTIONS)
+
     def caller(name):
         return workload(container(env=[{"name": "API_URL", "value": "http://a:80"}]), name=name)
 
@@ -416,7 +421,9 @@ def test_overlapping_budgets_hide_no_other_stuck_drain(check):
     assert triggers_of("drain-stuck", check([A, B, *full, *overlapping])) == [""]
 
 
-def test_starved_workload_has_a_trigger_for_each_cron_job_and_resource(check, capsys):
+def test_starved_workload_has_a_trigger_for_each_cron_job_and_resource(check, capsys, monkeypatch):
+    leave_out(monkeypatch, QUESTIONS)
+
     def starved(objects, *flags):
         write_files({"all.yaml": as_text([*server("web"), *objects])})
         main(["check", "all.yaml", *ONLY_TIMELINES, "--strict", *flags])
@@ -438,7 +445,8 @@ def test_restart_by_a_probe_has_its_own_trigger():
     assert found["containers-killed"].triggers == {"container main probe"}
 
 
-def test_cron_job_outside_the_namespace_takes_no_quota(check, capsys):
+def test_cron_job_outside_the_namespace_takes_no_quota(check, capsys, monkeypatch):
+    leave_out(monkeypatch, QUESTIONS)
     (report,) = cron_job("0 * * * *", "sleep 14400", "200m")
     (other,) = cron_job("0 * * * *", "sleep 14400", "1m", concurrencyPolicy="Forbid")
     other["metadata"]["namespace"] = "other"
@@ -459,6 +467,7 @@ def test_cron_job_outside_the_namespace_takes_no_quota(check, capsys):
         ("duplicate-key", [workload(container(stdin=True))]),
     ],
 )
+@pytest.mark.usefixtures("only_type")
 def test_renamed_container_is_no_new_finding_but_a_replaced_one_is(check, type_id, objects):
     text = as_text(objects).replace('"stdin": true', '\n"stdin": false,\n"stdin": true')
     git("init", "-b", "main")
@@ -476,7 +485,7 @@ def test_renamed_container_hides_no_added_one(check):
     assert found["story"][-1].endswith("but not: privileged in container b")
 
 
-def test_drain_that_fails_for_another_reason_is_another_finding(check, monkeypatch):
+def test_drain_that_fails_for_another_reason_is_another_finding(check, monkeypatch, results):
     explain = diagnosis._explain_unschedulable
 
     def lose_volume_on_b(plane, waiting):
@@ -488,6 +497,7 @@ def test_drain_that_fails_for_another_reason_is_another_finding(check, monkeypat
     check(objects, "--write-accepted")
     assert not check(objects)
     monkeypatch.setattr(diagnosis, "_explain_unschedulable", lose_volume_on_b)
+    results.clear()
     (found,) = (each for each in check(objects) if each["id"] == "drain-unschedulable")
     assert found["trigger"] == "volume attachment"
     assert found["story"][0].endswith("drains node b")

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.checks.git_inputs import commit, git, write_files
+from tests.checks.phases import FIX_TRIALS, HUNT, QUESTIONS, UPGRADE, leave_out
 from tests.checks.small_inputs import (
     as_text,
     behaviour_annotations,
@@ -18,12 +19,14 @@ from tests.checks.small_inputs import (
     service,
     workload,
 )
+from wavetank.checks import entry_point
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow
 
 HANGS, EXITS, LEAKS = "hangs_after=60", "ends_after=5", "memory=10Mi leaks=100Ki"
 STARVES = "cronjob-starves-workload"
+ONLY_TIMELINES = ("--format=json", "--no-save", "--steps=1", "--jobs=1", "--no-questions")
 NETWORKING = {"apiVersion": "networking.k8s.io/v1"}
 
 
@@ -176,26 +179,46 @@ CASES = [
 
 
 @pytest.fixture
-def check(tmp_path, monkeypatch, capsys):
+def results(monkeypatch):
+    """The results of a test's checks. Acceptances apply afterwards, so equal inputs share one."""
+    results = {}
+
+    def check_once(paths, **options):
+        if options["base"]:
+            return entry_point.check(paths, **options)
+        texts = [Path(each).read_text() for each in (*paths, *options["upgrade_from"])]
+        values = [v for name, v in options.items() if name != "renderer" and not callable(v)]
+        key = repr((texts, values))
+        if key not in results:
+            results[key] = entry_point.check(paths, **options)
+        return results[key]
+
+    monkeypatch.setattr("wavetank.cli.check.check", check_once)
+    return results
+
+
+@pytest.fixture
+def check(tmp_path, monkeypatch, capsys, results):
+    """Return the findings that are not accepted. No fix is tried, and no trace has digests."""
     monkeypatch.chdir(tmp_path)
+    leave_out(monkeypatch, FIX_TRIALS, HUNT)
+    monkeypatch.setattr("wavetank.core.traces.record.state_digests", lambda *_: ())
 
     def check(objects, *flags):
         write_files({"all.yaml": objects if isinstance(objects, str) else as_text(objects)})
-        quick = "--steps=1", "--no-timelines", "--no-save", "--jobs=1"
-        main(
-            [
-                "check",
-                "all.yaml",
-                "--format=json",
-                "--fail-on=note",
-                "--no-questions",
-                *quick,
-                *flags,
-            ]
-        )
+        main(["check", "all.yaml", *ONLY_TIMELINES, "--no-timelines", "--fail-on=note", *flags])
         return json.loads(capsys.readouterr().out)["causes"]
 
     return check
+
+
+@pytest.fixture
+def only_type(monkeypatch, type_id):
+    """Leave out the phases that report only other types of finding."""
+    if type_id != "rollout-drops-requests":
+        leave_out(monkeypatch, QUESTIONS)
+    if not type_id.startswith("upgrade-"):
+        leave_out(monkeypatch, UPGRADE)
 
 
 def triggers_of(type_id, causes):
@@ -203,6 +226,7 @@ def triggers_of(type_id, causes):
 
 
 @pytest.mark.parametrize(("type_id", "old", "new", "trigger"), CASES, ids=[e[0] for e in CASES])
+@pytest.mark.usefixtures("only_type")
 def test_another_cause_is_not_accepted(check, type_id, old, new, trigger):
     check(old, "--write-accepted")
     assert type_id in Path(".wavetank.yaml").read_text()
@@ -231,7 +255,9 @@ def test_fixing_the_first_of_two_ports_is_no_new_finding(check, build):
     assert not check(build(82), "--base=main")
 
 
-def test_wrong_port_of_one_caller_is_not_accepted_for_another(check):
+def test_wrong_port_of_one_caller_is_not_accepted_for_another(check, monkeypatch):
+    leave_out(monkeypatch, QUESTIONS)
+
     def callers(*ports):
         env = [{"name": "API_URL", "value": "http://web:82"}]
         return [*calling(*ports), workload(container(env=env), name="other")]
@@ -311,6 +337,7 @@ SHORTAGES = [
 
 
 @pytest.mark.parametrize(("type_id", "inputs", "form", "general"), SHORTAGES)
+@pytest.mark.usefixtures("only_type")
 def test_each_lacking_resource_is_a_trigger(check, type_id, inputs, form, general):
     lacks_cpu, lacks_both, lacks_memory = inputs
     cpu, memory = form.format("cpu"), form.format("memory")
@@ -378,10 +405,10 @@ def test_stalled_upgrade_names_the_resource(check):
 def test_stuck_pair_of_operations_names_the_resource(check, capsys):
     scaler = SCALER | {"apiVersion": "autoscaling/v2"}
     web = sized(replicas=2, strategy={"rollingUpdate": {"maxUnavailable": 0}})
-    check([scaler, web, quota("pods", "6")])
+    write_files({"all.yaml": as_text([scaler, web, quota("pods", "6")])})
 
     def stuck(*flags):
-        main(["check", "all.yaml", "--format=json", "--no-save", *flags])
+        main(["check", "all.yaml", *ONLY_TIMELINES, *flags])
         causes = json.loads(capsys.readouterr().out)["causes"]
         return triggers_of("overlapping-operations-stuck", causes)
 
