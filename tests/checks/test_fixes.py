@@ -9,8 +9,8 @@ from tests.checks.test_upgrades import CHART, HOOK, READS, settings
 from tests.checks.test_upgrades import findings as upgrade_findings
 from tests.checks.upgrade_inputs import job, node, obj, service, template, workload, write
 from wavetank.checks.entry_point import check
-from wavetank.checks.findings import Severity
-from wavetank.checks.recheck import FixEffect, try_fix
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.recheck import FixEffect, adds_static_finding, try_fix
 from wavetank.checks.upgrade.plan import plan_upgrade
 from wavetank.cli import main
 from wavetank.manifests import read_manifests
@@ -177,3 +177,20 @@ def test_a_name_is_neither_a_log_command_nor_a_link(tmp_path, capsys):
         assert not any(line.lstrip().startswith("::") for line in out.splitlines())
     text = json.loads(out)["runs"][0]["results"][0]["message"]["text"]
     assert r"\[link\](mailto:x) {{0}}" in text
+
+
+@pytest.mark.slow
+def test_no_fix_is_verified_among_too_many_objects(tmp_path, monkeypatch):
+    manifests = read_manifests([write(tmp_path, "all", [workload(), service()])])
+    config, _ = build_kube_config(manifests)
+    finding = ManifestFinding(
+        "drain-outage", (), "", Severity.WARNING, about="Deployment default/web"
+    )
+    harmless = [Edit(finding.about, "spec.revisionHistoryLimit", 3)]
+    harmful = [Edit(finding.about, "spec.paused", True)]
+    assert not adds_static_finding(manifests, harmless)
+    assert adds_static_finding(manifests, harmful)
+    assert try_fix(finding, harmful, manifests, config).effect is FixEffect.HARMS
+    monkeypatch.setattr("wavetank.checks.recheck.MAX_OBJECTS", 1)
+    assert adds_static_finding(manifests, harmless)
+    assert try_fix(finding, harmful, manifests, config).effect is FixEffect.UNKNOWN

@@ -101,23 +101,18 @@ def try_fix(
     simulate: bool = True,
 ) -> FixTrial:
     """Return the effect of the edits. Without ``simulate``, only the static checks can object."""
-    names = (finding.about, *finding.mentions, *(each.target for each in edits))
-    before = restrict_manifests(manifests, dependency_graph_of(manifests).around(names))
-    if len(before.objects) > MAX_OBJECTS:
+    before = _related_objects(manifests, edits, finding.about, *finding.mentions)
+    if before is None:
         return FixTrial(FixEffect.UNKNOWN)
     try:
         after = edit_manifests(before, edits)
     except BadInput:
         return FixTrial(FixEffect.NONE)
-    identities_before = {each.identity for each in _check_statically(before, config)}
+    findings_before = list(_check_statically(before, config))
     findings_after = list(_check_statically(after, config))
     if any(each.identity == finding.identity for each in findings_after):
         return FixTrial(FixEffect.NONE)
-    for each in (
-        downgrade_if_routine(e, after)
-        for e in findings_after
-        if e.identity not in identities_before
-    ):
+    for each in _added_findings(findings_before, findings_after, after):
         if _is_harmful_side_effect(each, finding):
             return FixTrial(FixEffect.HARMS, each)
     if not simulate:
@@ -139,7 +134,7 @@ def try_fix(
         return FixTrial(
             _repeat_experiment(finding, (*edits, *_autoscaler_replica_edits(before, after)), config)
         )
-    if finding.identity in identities_before:
+    if any(each.identity == finding.identity for each in findings_before):
         return FixTrial(FixEffect.WORKS)
     # A failure that needs the other workloads must be repeated among them.
     if not _finding_recurs(finding, before, config):
@@ -154,14 +149,30 @@ def try_fix(
 
 
 def adds_static_finding(manifests: Manifests, edits: Sequence[Edit]) -> bool:
-    """Return whether the edits give a rule a new warning or error about the related objects."""
-    related = dependency_graph_of(manifests).around([each.target for each in edits])
-    before = restrict_manifests(manifests, related)
+    """Return whether the edits give a rule a new warning or error about the related objects.
+
+    If there are too many of those to check, the edits are assumed to.
+    """
+    before = _related_objects(manifests, edits)
+    if before is None:
+        return True
     after = edit_manifests(before, edits)
-    checks = tuple(collect_rule_declarations("STATIC_CHECKS"))
-    known = {each.identity for check in checks for each in check(before)}
-    added = (each for check in checks for each in check(after) if each.identity not in known)
-    return any(downgrade_if_routine(e, after).weight.reaches(Severity.WARNING) for e in added)
+    added = _added_findings(_apply_rules(before), _apply_rules(after), after)
+    return any(each.weight.reaches(Severity.WARNING) for each in added)
+
+
+def _related_objects(manifests: Manifests, edits: Sequence[Edit], *names: str) -> Manifests | None:
+    """Return the objects around the edited and the named ones, or None if there are too many."""
+    related = dependency_graph_of(manifests).around((*names, *(each.target for each in edits)))
+    part = restrict_manifests(manifests, related)
+    return part if len(part.objects) <= MAX_OBJECTS else None
+
+
+def _added_findings(
+    before: Iterable[ManifestFinding], after: Iterable[ManifestFinding], edited: Manifests
+) -> Iterator[ManifestFinding]:
+    known = {each.identity for each in before}
+    return (downgrade_if_routine(each, edited) for each in after if each.identity not in known)
 
 
 def _autoscaler_replica_edits(before: Manifests, after: Manifests) -> Iterator[Edit]:
@@ -180,9 +191,13 @@ def _is_harmful_side_effect(caused: ManifestFinding, fixed: ManifestFinding) -> 
     return caused.weight.reaches(Severity.WRONG if tolerates_warning else Severity.WARNING)
 
 
-def _check_statically(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
+def _apply_rules(manifests: Manifests) -> Iterator[ManifestFinding]:
     for check in collect_rule_declarations("STATIC_CHECKS"):
         yield from check(manifests)
+
+
+def _check_statically(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
+    yield from _apply_rules(manifests)
     for check in collect_rule_declarations("CAPACITY_CHECKS"):
         found = check(manifests, config, WorkLimit(SOLVER_SECONDS))
         yield from (each for each in found if manifests.of_kind("Node") or not each.about_nodes)
