@@ -47,7 +47,6 @@ MAX_READINGS = 5
 
 _SKIP_REMOTE = "--skip-remote"
 _SKIP_REMOTE_ADVICE = re.compile(rf", or (pass )?{_SKIP_REMOTE}[^;]*")
-_EXCLUDE_ADVICE = re.compile(r", or --exclude (it|the release)$")
 _URL_USER = re.compile(r"(?<=://)[^/@]*@")
 _SAMPLES_DIRECTORY = re.compile(r"(.*?/)??(examples?|samples?|docs?|tests?|testdata|hack)(?=/)")
 
@@ -118,10 +117,10 @@ class _OptionSearch:
 
     def with_safe_fix(self, unread: UnreadInput) -> UnreadInput:
         """Return it without the advice to exclude it, if a workload would go with it."""
-        fix = _EXCLUDE_ADVICE.sub("", unread.fix)
-        if fix == unread.fix or self._safe_patterns_for(unread):
+        safe = unread.without_exclusion()
+        if safe is unread or self._safe_patterns_for(unread):
             return unread
-        return evolve(unread, fix=fix)
+        return safe
 
     @cached_property
     def _workloads(self) -> list[tuple[str, SourceLocation]]:

@@ -34,6 +34,19 @@ class UnreadReason(Enum):
     INVALID = "invalid"
 
 
+class _FixWithExclusion(str):
+    """The text of a fix that offers ``--exclude`` as an alternative to its ``repair``."""
+
+    repair: str
+
+
+def or_exclude(repair: str, what: str = "it") -> str:
+    """Return a fix with the advice to exclude the input, which ``without_exclusion`` withdraws."""
+    fix = _FixWithExclusion(f"{repair}, or --exclude {what}")
+    fix.repair = repair
+    return fix
+
+
 @frozen
 class UnreadInput:
     """A release that was not rendered, or a file or document that is invalid.
@@ -113,6 +126,12 @@ class UnreadInput:
         nouns = ("file", "unused file", "path", "variable", "field", "submodule")
         named = (each for each in nouns if self.title.startswith(f"{each} "))
         return next(named, "object" if self.is_invalid else "release")
+
+    def without_exclusion(self) -> UnreadInput:
+        """Return it without the advice that :func:`or_exclude` has added to its fix, if any."""
+        if isinstance(self.fix, _FixWithExclusion):
+            return evolve(self, fix=self.fix.repair)
+        return self
 
     def describe(self) -> str:
         """Return its location, its title unless that repeats the file, and the reason."""

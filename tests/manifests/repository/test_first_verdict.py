@@ -13,6 +13,7 @@ from tests.checks.pairs import shop
 from tests.manifests.repository.layouts import BASE, URL, chart, gitops_object, write
 from wavetank.cli import main
 from wavetank.manifests.repository.discovery import read_repository
+from wavetank.manifests.repository.renderer import NotRendered, Renderer
 
 pytestmark = pytest.mark.slow
 
@@ -268,3 +269,25 @@ def test_an_external_secret_hides_no_other_error_of_the_build(kustomize, check):
     commit()
     code, out = check({})
     assert code == 3 and "metadata.absent" in out and "secret.env" not in out
+
+
+@pytest.mark.parametrize(
+    ("is_checked", "advice"), [(False, ", or --exclude the release"), (True, "")]
+)
+def test_a_failed_download_may_be_excluded_unless_its_release_has_a_checked_workload(
+    check, monkeypatch, is_checked, advice
+):
+    def fail(*_):
+        raise NotRendered("helm failed: no such chart")
+
+    monkeypatch.setattr(Renderer, "run", fail)
+    sources = ["{repoURL: 'https://charts.example.com', chart: db, targetRevision: 1.0.0}"]
+    if is_checked:
+        sources.append(f"{{repoURL: '{URL}', path: k8s}}")
+    write({"k8s/shop.yaml": shop("replicas: 0")})
+    commit()
+    subprocess.run(["git", "remote", "add", "origin", URL], check=True)
+    application = gitops_object("Application", f"sources: [{', '.join(sources)}]")
+    code, out = check({"app.yaml": application}, "--download")
+    assert code == 3
+    assert f"check its address and your login{advice}\n" in out

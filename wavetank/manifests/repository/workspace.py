@@ -25,7 +25,7 @@ from wavetank.manifests.located_yaml import (
 )
 from wavetank.manifests.repository.contents import Release
 from wavetank.manifests.repository.renderer import Deployer, NotRendered, Renderer, Rendering
-from wavetank.manifests.unread import UnreadInput, UnreadReason
+from wavetank.manifests.unread import UnreadInput, UnreadReason, or_exclude
 
 
 @frozen
@@ -201,7 +201,7 @@ class ReleaseDraft:
 
     def skip(self, why: NotRendered) -> None:
         """Record that the release, or a part of it, is not rendered."""
-        fix = why.fix or "correct it, or --exclude it"
+        fix = why.fix or or_exclude("correct it")
         place = evolve(self.place, release=self.name)
         found = UnreadInput(
             self.name, why.reason, place, fix, self.namespace, obstacle=why.obstacle, part=why.part
