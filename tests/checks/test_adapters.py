@@ -391,5 +391,7 @@ def test_a_rollouts_anti_affinity_needs_a_node_for_the_new_pods(nodes, is_stuck,
     apart = {"antiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {}}}
     strategy = {"blueGreen": BLUE_GREEN["blueGreen"] | apart}
     objects = [rollout(strategy, replicas=1), service(), *(node(each, 4) for each in nodes)]
-    report = check([write(tmp_path, "input", objects)], budget="1")
+    report = check(
+        [write(tmp_path, "input", objects)], budget="1", questions=False, all_traces=False
+    )
     assert ("rollout-stuck" in {each.type.id for each in report.causes}) == is_stuck

@@ -65,7 +65,9 @@ def test_stateful_sets_are_not_advised_to_surge(run):
 def test_a_daemon_set_behind_a_local_load_balancer_gets_advice(run):
     server = small.container(ports=[{"containerPort": 80}])
     balancer = small.service(type="LoadBalancer", externalTrafficPolicy="Local")
-    found = run([small.workload(server, kind="DaemonSet"), balancer], questions=False).causes
+    found = run(
+        [small.workload(server, kind="DaemonSet"), balancer], questions=False, timelines=False
+    ).causes
     assert any("preStop" in each.suggestion for each in found)
 
 

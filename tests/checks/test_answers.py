@@ -176,7 +176,7 @@ def test_the_written_test_has_what_was_inferred(check, tmp_path):
     assert "ReadOptions(exclude=('old/*',))" in source
     assert '    # "web": ["db"],\n' in source
     assert "Behaviour(" not in source  # the test reads the annotation itself
-    code, _, error = check(objects, "--write-test", "web")
+    code, _, error = check(app(replicas=1), "--write-test", "web")
     assert (code, (tmp_path / "test_web.py").read_text()) == (2, source)
     assert "move or delete it first" in error
 

@@ -8,6 +8,7 @@ import pytest
 from markdown_it import MarkdownIt
 
 from tests.checks.git_inputs import commit, git, write_files
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.small_inputs import budget
 from tests.checks.test_upgrades import READS, TIERED, TWO_LABELS, settings
 from tests.checks.upgrade_inputs import claim, obj, service, template, workload

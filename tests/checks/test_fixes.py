@@ -70,7 +70,10 @@ def test_the_fixes_of_operations_are_simulated(budgets, outage, fix, tmp_path):
     affinity = {"podAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}
     objects = [workload(pods=template(pod={"affinity": affinity})), service()]
     path = write(tmp_path, "all", [*objects, *budgets, node("a", 4), node("b", 4), node("c", 4)])
-    found = {each.type.id: each for each in check([path], budget="1", verify_notes=True).causes}
+    found = {
+        each.type.id: each
+        for each in check([path], budget="1", verify_notes=True, all_traces=False).causes
+    }
     assert found[outage].suggestion.startswith(fix)
     assert "rollout-drops-requests" in found
     assert [name for name, each in found.items() if not each.verified] == []

@@ -6,6 +6,8 @@ from xml.etree import ElementTree as Xml
 
 import pytest
 
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
+from tests.checks.small_inputs import as_text, budget, workload
 from tests.report.test_run_report import embedded_report
 from tests.support.paths import ROOT
 from wavetank.cli import main
@@ -13,8 +15,8 @@ from wavetank.cli import main
 NO_DRAIN = str(ROOT / "examples" / "broken" / "no-drain")
 
 
-def check(capsys, *options: str) -> str:
-    assert main(["check", NO_DRAIN, "--budget", "20", "--no-save", *options]) == 1
+def check(capsys, *options: str, path=NO_DRAIN) -> str:
+    assert main(["check", str(path), "--budget", "20", "--no-save", "--jobs=1", *options]) == 1
     return capsys.readouterr().out
 
 
@@ -42,11 +44,13 @@ def test_junit_has_a_failed_case_for_each_error(capsys) -> None:
 
 
 @pytest.mark.slow
-def test_faults_option_selects_the_injected_faults(capsys) -> None:
+def test_faults_option_selects_the_injected_faults(capsys, tmp_path) -> None:
+    path = tmp_path / "app.yaml"
+    path.write_text(as_text([workload(replicas=2), budget(minAvailable=2)]))
     flags = ("-v", "--no-questions", "--no-timelines", "--no-patch")
-    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", *flags)
+    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", *flags, path=path)
     assert "faults per run: crash_node=2, cut_node=1\n" in out
-    assert "faults per run: none" in check(capsys, "--faults", "none", *flags)
+    assert "faults per run: none" in check(capsys, "--faults", "none", *flags, path=path)
 
 
 @pytest.mark.parametrize(
@@ -65,7 +69,14 @@ def test_invalid_conditions_are_rejected(capsys, options, complaint) -> None:
 
 @pytest.mark.slow
 def test_the_html_report_shows_the_headline(capsys, tmp_path) -> None:
-    check(capsys, "--html", str(tmp_path / "report.html"), "--no-questions", "--no-patch")
+    check(
+        capsys,
+        "--html",
+        str(tmp_path / "report.html"),
+        "--no-questions",
+        "--no-timelines",
+        "--no-patch",
+    )
     first, *_ = embedded_report(tmp_path / "report.html")["findings"]
     assert first["location"].endswith("harbour.yaml:49")
     assert first["title"] == "PodDisruptionBudget blocks every drain"

@@ -6,6 +6,8 @@ import pytest
 import yaml
 
 from tests.checks import small_inputs as small
+from tests.checks.shared_simulations import report_of as report_of
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from wavetank.checks.entry_point import check
 from wavetank.checks.patch import TrialBudget, plan_patch
 from wavetank.checks.patch_gate import PatchGate
@@ -22,11 +24,11 @@ def as_yaml(objects):
 
 
 @pytest.fixture
-def run(wavetank, tmp_path):
+def run(report_of, tmp_path):
     def check(objects, *options):
         if objects:
             (tmp_path / "app.yaml").write_text(as_yaml(objects))
-        return wavetank("check", "app.yaml", "--steps", "1", *options).stdout
+        return report_of("app.yaml", *options)
 
     return check
 
@@ -40,7 +42,7 @@ def patched(folder):
 def test_one_patch_repairs_the_stateless_and_names_the_data_store(run, tmp_path):
     store = small.workload(small.container("postgres"), name="ledger")
     services = small.service(), small.service("ledger", {"app": "ledger"})
-    output = run([small.workload(SERVER), store, *services])
+    output = run([small.workload(SERVER), store, *services], "--jobs=2")
     assert "left over: Deployment ledger" in output and "+  replicas: 2" in output
     assert "tried: no Service fares worse" in output and "not tried against" not in output
     fixed = patched(tmp_path)
@@ -65,7 +67,11 @@ def test_the_notes_of_a_data_store_do_not_restart_it(run):
 
 def test_a_budget_that_cannot_be_read_is_not_doubled(run):
     old = small.budget(maxUnavailable=1) | {"apiVersion": "policy/v1beta1"}
-    output = run([small.workload(SERVER, replicas=2), small.service(), old], "--no-questions")
+    output = run(
+        [small.workload(SERVER, replicas=2), small.service(), old],
+        "--no-questions",
+        "--no-timelines",
+    )
     assert "patch for" in output and "+kind: PodDisruptionBudget" not in output
 
 
@@ -113,7 +119,7 @@ def test_a_spread_that_would_leave_a_pod_pending_is_withdrawn_alone(run, tmp_pat
     nodes = [small.node("a"), small.node("b")]
     for each in nodes:
         del each["metadata"]["labels"]["topology.kubernetes.io/zone"]
-    output = run([*nodes, web, small.service()])
+    output = run([*nodes, web, small.service()], "--no-timelines")
     assert "has no safe remedy: check --base would report" in output
     pod = patched(tmp_path)["web"].spec.template.spec
     assert pod.topology_spread_constraints[0].min_domains is None
@@ -143,7 +149,7 @@ def similar_apps(count):
 
 def planned(tmp_path, objects, steps):
     (tmp_path / "app.yaml").write_text(as_yaml(objects))
-    checked = check([str(tmp_path / "app.yaml")], timelines=False, all_traces=False)
+    checked = check([str(tmp_path / "app.yaml")], budget="1", timelines=False, all_traces=False)
     activities = []
     budget = TrialBudget(steps, activities.append)
     gate = PatchGate(checked, Renderer(), budget)

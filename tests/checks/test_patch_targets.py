@@ -5,6 +5,8 @@ from pathlib import Path
 import pytest
 
 from tests.checks import small_inputs as small
+from tests.checks.shared_simulations import report_of as report_of
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.test_patch import as_yaml
 from tests.checks.test_patch_gate import PROBED, in_repository, write_chart  # noqa: F401
 from tests.manifests.fixes.test_rendered import write
@@ -16,7 +18,6 @@ from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.manifests.repository import ReadOptions
 from wavetank.manifests.repository.development_paths import is_development_path
 
-QUICK = ("--steps=1", "--jobs=1", "--no-timelines")
 PATCH = Path("traces/fixes.patch")
 WEB = as_yaml([small.workload(PROBED, replicas=1), small.service()])
 
@@ -38,30 +39,30 @@ def test_development_is_recognised_by_a_whole_name(path, expected):
 
 
 @pytest.mark.slow
-def test_a_budget_goes_into_production_and_not_into_development(wavetank, kustomize):
+def test_a_budget_goes_into_production_and_not_into_development(report_of, kustomize):
     write({"base/web.yaml": WEB, "base/kustomization.yaml": "resources: [web.yaml]\n"})
     write({f"{each}/kustomization.yaml": "resources:\n- ../base\n" for each in ("dev", "prod")})
-    wavetank("check", ".", *QUICK)
+    report_of(".", "--no-timelines")
     assert "+++ ./prod/kustomization.yaml" in PATCH.read_text()
     assert "./dev/" not in PATCH.read_text()
 
 
 @pytest.mark.slow
-def test_values_for_development_are_patched_only_on_request(wavetank, helm):
+def test_values_for_development_are_patched_only_on_request(report_of, helm):
     write_chart({"replicas": 1, "affinity": {}}, replicas="=replicas")
     write({"chart/values-dev.yaml": "replicas: 1\n"})
     write({"chart/templates/guard.yaml": '{{ $_ := required "size" .Values.replicas }}'})
     write({"chart/values.yaml": "affinity: {}\n"})
-    assert "is configured for development" in wavetank("check", ".", *QUICK).stdout
+    assert "is configured for development" in report_of(".", "--no-timelines")
     assert not PATCH.exists()
-    wavetank("check", "chart", "--values=chart/values-dev.yaml", *QUICK)
+    report_of("chart", "--values=chart/values-dev.yaml", "--no-timelines")
     assert "+replicas: 2" in PATCH.read_text()
 
 
 @pytest.mark.slow
-def test_a_comment_against_a_second_replica_keeps_it_out_of_the_patch(wavetank):
+def test_a_comment_against_a_second_replica_keeps_it_out_of_the_patch(report_of):
     write({"app.yaml": WEB.replace("replicas: 1", "replicas: 1  # must be 1: it sends mail")})
-    output = wavetank("check", "app.yaml", *QUICK).stdout
+    output = report_of("app.yaml", "--no-timelines")
     assert "read the comment on its replicas (app.yaml:" in " ".join(output.split())
     assert "preStop" in PATCH.read_text() and "replicas: 2" not in PATCH.read_text()
 

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from wavetank.checks.entry_point import check
 from wavetank.checks.hunt_options import HuntOptions
 from wavetank.compat.faults import parse_faults
@@ -53,7 +54,7 @@ def manifest(tmp_path) -> str:
 
 def test_faults_alone_make_the_same_runs_in_either_option(manifest) -> None:
     old, new = (
-        check([manifest], budget="200", seed=3, conditions=options)
+        check([manifest], budget="200", seed=3, conditions=options, questions=False)
         for options in (
             HuntOptions(faults=parse_faults("crash node=2")),
             HuntOptions(restrictions=Restrictions(faults={"crash_node": 2})),
@@ -67,7 +68,9 @@ def test_faults_alone_make_the_same_runs_in_either_option(manifest) -> None:
 @pytest.mark.parametrize("other", [{"start_converged": True}, {"user_operations": ["rollout"]}])
 def test_faults_with_another_restriction_make_heartbeats_timely(manifest, other) -> None:
     options = HuntOptions(restrictions=Restrictions(faults={}, **other))
-    assert check([manifest], budget="1", conditions=options).config.timely_heartbeats
+    assert check(
+        [manifest], budget="1", conditions=options, questions=False
+    ).config.timely_heartbeats
 
 
 @pytest.mark.parametrize(
@@ -80,6 +83,7 @@ def test_availability_holds_in_a_rollout_but_not_if_the_pod_is_deleted(
     done = wavetank(
         *("check", manifest, "--with", "slo.py", "--steps", "600", "--format", "json", "--no-save"),
         *("--start-converged", "--faults", "none", "--user-operations", operation),
+        *("--no-questions", "--no-timelines"),
     )
     report = json.loads(done.stdout)
     assert report["runs"] > 0

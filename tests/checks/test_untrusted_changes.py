@@ -8,6 +8,7 @@ import pytest
 
 from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.pairs import shop
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.docs.output import assert_documented
 from tests.manifests.repository.layouts import OWN_SOURCE, URL, chart, gitops_object
 from wavetank.cli import main
@@ -347,7 +348,7 @@ WEB = {
 def test_new_production_values_do_not_replace_the_defaults(check, defaults, expected):
     commit(WEB)
     write_files({"web/values.yaml": defaults, "web/values-prod.yaml": "app: shop"})
-    code, text = check(".", "--base=main")
+    code, text = check(".", "--base=main", "--no-patch")
     assert code == expected and ("new assumption: chart web" in text) == (defaults == "{}")
 
 
@@ -415,5 +416,5 @@ def test_new_readme_about_one_node_excuses_nothing(check):
             "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}",
         }
     )
-    code, text = check(".", "--base=main")
+    code, text = check(".", "--base=main", "--no-patch")
     assert code == 1 and "attaches to one node" in text

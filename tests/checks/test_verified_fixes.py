@@ -15,6 +15,7 @@ import pytest
 import yaml
 
 from tests.checks import small_inputs as small
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.test_fixes import SCALER
 from tests.checks.test_patch import as_yaml
 from tests.checks.zone_inputs import (
@@ -33,6 +34,7 @@ from wavetank.checks.finding_causes import _MAPPINGS
 from wavetank.checks.findings import Severity
 from wavetank.checks.patch import TrialBudget
 from wavetank.checks.patch_gate import PatchGate
+from wavetank.checks.recheck import FixEffect, FixTrial, try_fix
 from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import suggested_remedies
 from wavetank.manifests.fixes.edits import apply_edits
@@ -223,6 +225,21 @@ def check_objects(objects, **options):
     return check(["app.yaml"], budget="1", all_traces=False, timelines=False, **options)
 
 
+@pytest.fixture
+def try_only(monkeypatch):
+    """``try_only(type_id)``: the fixes of other findings are not simulated."""
+
+    def restrict(type_id):
+        def try_own_fix(finding, *arguments, **options):
+            if finding.type.id != type_id:
+                return FixTrial(FixEffect.UNKNOWN)
+            return try_fix(finding, *arguments, **options)
+
+        monkeypatch.setattr("wavetank.checks.advice.try_fix", try_own_fix)
+
+    return restrict
+
+
 def commit():
     for command in ("init", "add .", "-c user.name=t -c user.email=t@example.com commit -m old"):
         subprocess.run(["git", *command.split()], check=True, capture_output=True)
@@ -258,8 +275,9 @@ def names_of(used):
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_a_verified_fix_passes_the_gate(name):
+def test_a_verified_fix_passes_the_gate(name, try_only):
     objects, type_id, expected = CASES[name]
+    try_only(type_id)
     questions = name in WITH_TABLE or "ALL_TABLES" in os.environ
     checked = check_objects(objects, verify_notes=True, questions=questions)
     finding = finding_of(checked, type_id)
@@ -278,11 +296,12 @@ def deploy(objects):
 
 
 @pytest.mark.parametrize("name", UPGRADES)
-def test_the_verified_fix_of_an_upgrade_passes_the_gate(name):
+def test_the_verified_fix_of_an_upgrade_passes_the_gate(name, try_only):
     old, new, type_id = UPGRADES[name]
+    try_only(type_id)
     deploy(old)
     options = {"base": "HEAD", "apply_with": "server-side"}
-    finding = finding_of(check_objects(new, **options), type_id)
+    finding = finding_of(check_objects(new, questions=False, **options), type_id)
     assert finding.verified, finding.suggestion
     if live := [each for each in finding.verified if each.is_live]:
         deploy(with_edits(old, live))
@@ -298,7 +317,8 @@ def test_the_verified_fix_of_an_upgrade_passes_the_gate(name):
     ],
     ids=["guessed replica", "minDomains"],
 )
-def test_a_fix_that_the_gate_refuses_is_not_verified(objects, type_id, advice):
+def test_a_fix_that_the_gate_refuses_is_not_verified(objects, type_id, advice, try_only):
+    try_only(type_id)
     checked = check_objects(objects, verify_notes=True)
     finding = finding_of(checked, type_id)
     assert advice in finding.suggestion
@@ -323,7 +343,8 @@ def test_a_fix_that_the_gate_refuses_is_not_verified(objects, type_id, advice):
 )
 def test_an_upgrades_fix_that_needs_more_than_its_edit_is_not_verified(old, new, type_id, advice):
     deploy(old)
-    finding = finding_of(check_objects(new, base="HEAD", apply_with="server-side"), type_id)
+    checked = check_objects(new, base="HEAD", apply_with="server-side", questions=False)
+    finding = finding_of(checked, type_id)
     assert advice in finding.suggestion
     assert not finding.verified
 

@@ -169,6 +169,6 @@ def test_whatif_is_undecided_only_if_it_moves_an_affected_pod(tmp_path, capsys, 
 @pytest.mark.parametrize(("changes", "code"), [(HARMLESS, 0), (damages("other")[:1], 3)])
 def test_check_is_undecided_only_if_an_object_is_unread(tmp_path, capsys, changes, code):
     (tmp_path / "widgets.yaml").write_text(BROKEN_WIDGET)
-    options = "--steps", "1", "--jobs", "1", "--no-save"
+    options = "--steps", "1", "--jobs", "1", "--no-save", "--no-patch"
     assert main(["check", write(tmp_path, *changes), *options]) == code
     assert "widgets.yaml" in capsys.readouterr().out

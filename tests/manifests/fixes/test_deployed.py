@@ -282,7 +282,7 @@ def test_the_defaults_are_not_changed_if_that_breaks_other_values():
 
 
 def test_the_change_for_an_error_is_kept_if_another_change_is_harmful():
-    overlays(WEB)
+    overlays(WEB.replace("replicas: 3", "replicas: 1"))
     project = Project("prod")
     essential = project.candidate(remedies.READINESS_PROBE)
     seed = essential | {Change(remedies.NO_SURGE, project.name, 2)}

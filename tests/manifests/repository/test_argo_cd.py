@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from tests.checks.pairs import shop
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.manifests.repository.layouts import URL, chart, read, replicas, unread, write
 from wavetank.checks.rules.deployers import check_deployers
 from wavetank.cli import main

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.checks.pairs import shop
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.manifests.repository.layouts import (
     OWN_SOURCE,
     URL,

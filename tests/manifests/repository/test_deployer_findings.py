@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from tests.checks.pairs import shop
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.manifests.repository.layouts import (
     URL,
     config_object,

@@ -10,6 +10,7 @@ import pytest
 
 from tests.checks import small_inputs as small
 from tests.checks.pairs import shop
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.manifests.repository.layouts import BASE, URL, chart, gitops_object, write
 from wavetank.cli import main
 from wavetank.manifests.repository.discovery import read_repository

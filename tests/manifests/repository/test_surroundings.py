@@ -140,7 +140,7 @@ def test_a_named_node_is_generated(pod):
     spec |= {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"]}
     storage = [obj("PersistentVolume", "d", spec=spec), claim(storageClassName="")]
     write(as_files({"a.yaml": [workload(pod=pod), service(), *storage * ("volumes" in pod)]}))
-    found = check(["."], budget="20", questions=False)
+    found = check(["."], budget="20", questions=False, all_traces=False)
     assert found.days.is_at_rest and not found.is_undecided
     assert {each.weight.label for each in found.causes} == {"note"}
 
