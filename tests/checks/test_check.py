@@ -46,7 +46,7 @@ def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
 )
 def test_broken_manifest_is_reported_with_its_cause(capsys, tmp_path, name, cause, words) -> None:
     arguments = ("check", str(EXAMPLES / "broken" / name), "--budget", "300", "--json", "--no-save")
-    code, out = run(capsys, *arguments, "--no-questions")
+    code, out = run(capsys, *arguments, "--no-questions", "--no-timelines")
     assert code == 1
     causes = {each["name"]: each for each in json.loads(out)["causes"]}
     assert words in " ".join(causes[cause]["story"])
@@ -57,6 +57,7 @@ def test_without_nodes_feasible_rejects_and_check_generates_nodes(capsys) -> Non
     alone = str(EXAMPLES / "port" / "harbour.yaml")
     assert main(["feasible", alone]) == 2
     assert "no Node objects in the input" in capsys.readouterr().err
-    code, out = run(capsys, "check", alone, "--budget", "300", "--no-save", "--no-patch")
+    brief = "--no-save", "--no-patch", "--no-questions", "--no-timelines"
+    code, out = run(capsys, "check", alone, "--budget", "300", *brief)
     assert code == 0
     assert "3 generated nodes" in out

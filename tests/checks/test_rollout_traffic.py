@@ -44,6 +44,11 @@ spec:
 """
 
 
+def untraced_findings(manifests):
+    config, _ = build_kube_config(manifests)
+    return list(check_rollout_traffic(manifests, config, needs_trace=lambda finding: False))
+
+
 @pytest.mark.parametrize(
     ("command", "advice"),
     [
@@ -61,7 +66,7 @@ def test_a_hook_is_read_with_its_config_map(tmp_path, command, advice):
         SERVED.format(name="web").replace("image:", fields) + data
     )
     manifests = read_manifests([str(path)])
-    causes = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    causes = untraced_findings(manifests)
     assert [advice in each.suggestion for each in causes] == [True] * bool(advice)
 
 
@@ -99,7 +104,7 @@ def test_suggestion_names_the_missing_setting(tmp_path: Path, container, pod, su
     path = tmp_path / "shop.yaml"
     path.write_text(shop(container=container, pod=pod) + SERVICE)
     manifests = read_manifests([str(path)])
-    causes = list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))
+    causes = untraced_findings(manifests)
     assert causes[0].suggestion.startswith(suggestion)
 
 
@@ -116,7 +121,7 @@ def test_rollout_outage_is_not_also_a_traffic_finding(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(shop("strategy: {type: Recreate}") + SERVICE)
     manifests = read_manifests([str(path)])
-    assert not list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))
+    assert not untraced_findings(manifests)
 
 
 @pytest.mark.parametrize(("seconds", "is_found"), [(1, True), (2, True), (3, False)])
@@ -125,7 +130,7 @@ def test_pre_stop_sleep_must_outlast_the_endpoint_lag(tmp_path: Path, seconds, i
     hook = f"lifecycle: {{preStop: {{sleep: {{seconds: {seconds}}}}}}}"
     path.write_text(shop(container=hook) + SERVICE)
     manifests = read_manifests([str(path)])
-    causes = list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))
+    causes = untraced_findings(manifests)
     assert [each.suggestion[:26] for each in causes] == ["lengthen the preStop sleep"] * is_found
 
 
@@ -136,7 +141,7 @@ def test_a_hook_must_outlast_a_local_load_balancer(tmp_path, sleep, grace, is_fo
     documents = app(sleep=sleep, type="LoadBalancer", externalTrafficPolicy="Local")
     documents[0]["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = grace
     manifests = read_manifests([str(write(tmp_path, documents))])
-    findings = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    findings = untraced_findings(manifests)
     advice = "a preStop sleep of 35 seconds, and set terminationGracePeriodSeconds: 60"
     assert [advice in each.suggestion for each in findings] == [True] * is_found
 
@@ -144,7 +149,7 @@ def test_a_hook_must_outlast_a_local_load_balancer(tmp_path, sleep, grace, is_fo
 def test_the_advice_outlasts_a_classic_aws_load_balancer(tmp_path):
     documents = on_aws(balanced(35), internal="true")
     manifests = read_manifests([str(write(tmp_path, documents))])
-    (finding,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    (finding,) = untraced_findings(manifests)
     assert "sleep of 65 seconds, and set terminationGracePeriodSeconds: 90" in finding.suggestion
 
 
@@ -184,7 +189,7 @@ def with_exporter(hook=None, replicas=2, **annotations):
 
 def graded(objects):
     manifests = read_manifests_text([("app.yaml", as_text(objects))])
-    found = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    found = untraced_findings(manifests)
     return [downgrade_if_routine(each, manifests) for each in found]
 
 
