@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -27,7 +28,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.applicability import applicable_invariants
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
-from wavetank.invariants.invariant import Kind
+from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.pod import Pod
@@ -56,6 +57,7 @@ from wavetank.model.controllers.job.ttl_after_finished import TTL_AFTER_FINISHED
 from wavetank.model.controllers.node_lifecycle import MONITOR_QUEUE_KEY
 from wavetank.model.controllers.pod_gc import GC_QUEUE_KEY
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Action, Model, NotEnabled, Observation, Row, Transition
 from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY
 from wavetank.model.kubelet.probe_manager import is_in_initial_delay
@@ -116,6 +118,14 @@ def affected_processes(plane: ControlPlane, announced: int) -> Iterable[ProcessN
         for name, process in ((name, plane.processes[name]) for name in plane.names)
         if name in watching or process.queue or process.running or process.candidacy is not None
     ]
+
+
+@lru_cache(maxsize=2)
+def _checker_for(
+    model: IdentityKey[Model[Any]], config: IdentityKey[Any], invariants: tuple[Invariant, ...]
+) -> Checker[Any]:
+    """Return the same checker for each run of an operator, so that its indexes are built once."""
+    return Checker.of(model.it, applicable_invariants(invariants, config.it))
 
 
 class _ObservedRun(Run[ControlPlane]):
@@ -183,10 +193,11 @@ class Session:
         on_broken: Callable[[SessionViolation], None] = lambda broken: None,
     ) -> None:
         model = model_named(self.MODEL)
-        known = [each for each in invariants_for(model) if each.kind is not Kind.SOMETIMES]
-        checked = applicable_invariants(known, config)
+        known = tuple(each for each in invariants_for(model) if each.kind is not Kind.SOMETIMES)
+        checker = _checker_for(IdentityKey(model), IdentityKey(config), known)
+        checked = set(checker.invariants)
         self.unchecked = tuple(each.name for each in known if each not in checked)
-        self.run = _ObservedRun(model, config, Checker.of(model, checked))
+        self.run = _ObservedRun(model, config, checker)
         self.broken: list[SessionViolation] = []
         self.seen: tuple[Observation, ...] = ()
         self._machines: FrozenMap[NodeName, Machine] = FrozenMap()
