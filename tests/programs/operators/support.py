@@ -4,6 +4,7 @@ from pathlib import Path
 from textwrap import dedent
 
 import pytest
+from attrs import evolve
 
 from tests.support.paths import ROOT
 
@@ -23,6 +24,11 @@ CASES = Path(__file__).with_name("cases")
 MAPS = "/api/v1/namespaces/default/configmaps"
 SECRETS = "/api/v1/namespaces/default/secrets"
 SITES = "/apis/example.com/v1/namespaces/default/websites"
+
+WITH_PODS = "*,-nodelifecycle,-podgc"
+"""All components but those that only poll, since no node fails."""
+WITHOUT_NODES = f"{WITH_PODS},-kubelet"
+"""The same for an operator that starts no pod. Heartbeats would take most of a run's time."""
 
 PRELUDE = f"""
 import asyncio, json, secrets, sys, threading, time
@@ -60,11 +66,17 @@ def write_operator_file(folder: Path, source: str) -> Path:
     return path
 
 
-def hunt_for(folder: Path, source: str, *manifests, **options) -> OperatorHunt:
+def small_cluster(config, controllers: str = WITHOUT_NODES):
+    """The cluster with these controllers, and at most one node."""
+    return with_controllers(evolve(config, nodes=config.nodes[:1]), controllers)
+
+
+def hunt_for(
+    folder: Path, source: str, *manifests, controllers: str = WITHOUT_NODES, **options
+) -> OperatorHunt:
     config = load_cluster_config([str(each) for each in manifests or [EXAMPLES]])
-    return OperatorHunt(
-        OperatorProgram(str(write_operator_file(folder, source))), config, **options
-    )
+    program = OperatorProgram(str(write_operator_file(folder, source)))
+    return OperatorHunt(program, small_cluster(config, controllers), **options)
 
 
 def run_creation_scenario(hunt: OperatorHunt, *faults: InjectedFault):
@@ -83,7 +95,7 @@ def story_lines(outcome) -> list[str]:
 def case_config(*manifests: str, controllers: str = "none"):
     """A cluster from files in ``cases``. Each controller that is left out makes runs cheaper."""
     paths = [str(CASES / each) for each in manifests or ["site.yaml"]]
-    return with_controllers(load_operator_cluster(paths), controllers)
+    return small_cluster(load_operator_cluster(paths), controllers)
 
 
 def database_operator(folder: Path, option: str = "correct") -> OperatorProgram:

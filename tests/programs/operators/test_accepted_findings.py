@@ -291,6 +291,7 @@ KEYS = """
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_nodes")
 def test_a_blocked_child_process_is_named_as_the_cause(tmp_path, capsys):
     program = write_operator(tmp_path, KEYS)
     assert main(["hunt", "--operator", program, str(CASES / "site.yaml"), "--no-save"]) == 2

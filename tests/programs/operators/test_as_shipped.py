@@ -9,6 +9,7 @@ import pytest
 from tests.programs.operators.support import (
     CASES,
     EXAMPLES,
+    WITH_PODS,
     case_config,
     hunt_for,
     run_creation_scenario,
@@ -145,7 +146,7 @@ def test_pod_with_a_missing_reference_prevents_a_pass(tmp_path):
                 "volumes": [{"name": "v", "configMap": {"name": "scripts"}}]}
         ask("POST", "/api/v1/namespaces/default/pods", child(site, "p", spec=spec))
     """
-    hunt = hunt_for(tmp_path, source)
+    hunt = hunt_for(tmp_path, source, controllers=WITH_PODS)
     hunt.note_attempt(OperatorPlan(0, hunt.user.scenarios()[0].operations), ())
     (doubt,) = hunt.screening.doubts
     assert '"scripts" not found) never starts' in doubt
@@ -200,7 +201,7 @@ def test_a_python_operator_finds_its_pod_and_keeps_to_its_role(tmp_path, argumen
         pod = ask("GET", f"/api/v1/namespaces/default/pods/{environ['HOSTNAME']}")
         ask("POST", MAPS, child(site, pod["metadata"]["labels"]["app"]))
     """
-    hunt = hunt_for(tmp_path, source, EXAMPLES, path)
+    hunt = hunt_for(tmp_path, source, EXAMPLES, path, controllers=WITH_PODS)
     cluster = run_creation_scenario(hunt).cluster
     assert [each.metadata.name for each in cluster.created] == ["operator"]
     assert pod_settings(hunt.program, cluster.config, cluster.session.plane).watched == watched

@@ -14,7 +14,7 @@ from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.search.hunts.budget import Budget
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
 
 LEAKS = """
 def reconcile(site):

@@ -7,8 +7,10 @@ import pytest
 from tests.programs.operators.support import (
     EXAMPLES,
     MAPS,
+    WITH_PODS,
     hunt_for,
     run_creation_scenario,
+    small_cluster,
     write_fault,
     write_operator_file,
 )
@@ -127,7 +129,7 @@ def probe():
 threading.Thread(target=probe).start()
 """
     (tmp_path / "manager.yaml").write_text(MANAGER)
-    config = load_operator_cluster([str(EXAMPLES), "manager.yaml"])
+    config = small_cluster(load_operator_cluster([str(EXAMPLES), "manager.yaml"]), WITH_PODS)
     hunt = OperatorHunt(OperatorProgram(str(write_operator_file(tmp_path, source))), config)
     crash = write_fault(f"POST {MAPS}", "killed", 60)
     outcome = hunt.run_patiently(OperatorPlan(0, hunt.user.scenarios()[0].operations, (crash,)))

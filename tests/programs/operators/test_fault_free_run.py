@@ -8,6 +8,7 @@ import pytest
 from tests.programs.operators.support import (
     CASES,
     EXAMPLES,
+    WITH_PODS,
     case_config,
     database_operator,
     find_scenario,
@@ -25,6 +26,8 @@ from wavetank.programs.operators.status import unhealthy_status_signals
 from wavetank.programs.operators.user_operations import custom_resources_of
 from wavetank.programs.serve.cluster import load_cluster_config
 from wavetank.programs.serve.fault_schedule import HISTORY_CATEGORY
+
+pytestmark = pytest.mark.usefixtures("shared_fork_server")
 
 REJECTED = "operator_requests_eventually_succeed"
 LOST_CLAIM = "operator_never_deletes_claim_in_use"
@@ -111,7 +114,7 @@ def test_error_copied_into_status_does_not_excuse_endless_retries(tmp_path):
         ask("POST", MAPS, wanted)
         set_status(site, phase=ask("PATCH", f"{MAPS}/home", wanted).get("reason", "Ready"))
     """
-    hunt = hunt_for(tmp_path, source)
+    hunt = hunt_for(tmp_path, source, controllers="*")  # heartbeats do not excuse them either
     assert hunt.screening.is_usable(find_scenario(hunt, "replicas"), is_scenario=True)
     assert violations_after(hunt, "replicas") == (REJECTED, "operator_keeps_children_up_to_date")
 
@@ -129,7 +132,7 @@ def test_a_claim_in_use_is_deleted_after_a_crash():
     ("option", "broken"), [("trusts_its_cache", (LOST_CLAIM,)), ("correct", ())]
 )
 def test_first_stale_read_targets_an_undone_deletion(tmp_path, option, broken):
-    hunt = OperatorHunt(database_operator(tmp_path, option), config_of(controllers="*"))
+    hunt = OperatorHunt(database_operator(tmp_path, option), config_of(controllers=WITH_PODS))
     plan = find_scenario(hunt, "to 2", "to 1", "to 2")
     hunt.note_attempt(plan, ())
     fault = hunt._order.single_faults[plan.operations][0]
@@ -138,7 +141,9 @@ def test_first_stale_read_targets_an_undone_deletion(tmp_path, option, broken):
 
 @pytest.mark.slow
 def test_volumes_of_the_default_class_expand(tmp_path):
-    hunt = OperatorHunt(database_operator(tmp_path), config_of("database.yaml", controllers="*"))
+    hunt = OperatorHunt(
+        database_operator(tmp_path), config_of("database.yaml", controllers=WITH_PODS)
+    )
     cluster = hunt.judged(find_scenario(hunt, "spec.storage"), ()).cluster
     (claim,) = cluster.session.plane.stored_objects("PersistentVolumeClaim")
     assert encode_object(claim)["status"]["capacity"] == {"storage": "2Gi"} and not cluster.broken

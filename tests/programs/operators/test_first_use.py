@@ -15,6 +15,8 @@ from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import is_kopf_bookkeeping
 
+pytestmark = pytest.mark.usefixtures("shared_fork_server")
+
 RESTS = "operator_eventually_stops_writing"
 
 KOPF_LIKE = """
@@ -103,6 +105,7 @@ def reconcile(site):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_nodes")
 def test_pass_lists_objects_that_were_never_found(tmp_path, capsys, monkeypatch):
     source = """
     def reconcile(site):
@@ -116,6 +119,7 @@ def test_pass_lists_objects_that_were_never_found(tmp_path, capsys, monkeypatch)
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_nodes")
 def test_operator_that_only_does_bookkeeping_does_not_pass(tmp_path, capsys):
     source = f"""{KOPF_LIKE}
 def reconcile(site):
@@ -130,6 +134,7 @@ def reconcile(site):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_nodes")
 def test_output_is_shown_only_for_the_counterexample(tmp_path, capfd):
     source = """
     print("starting up")
@@ -171,6 +176,7 @@ def test_a_retry_loop_that_counts_its_attempts_is_printed_once(capsys):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_nodes")
 def test_an_unreachable_application_is_not_blamed_on_the_budget(tmp_path, capsys):
     source = """
     def reconcile(site):

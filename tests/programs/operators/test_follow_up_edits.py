@@ -13,7 +13,7 @@ from tests.programs.operators.test_unapplied_edits import reconcile_body, site_h
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
 
 OPTIONAL_SECRET = """
 apply()

@@ -9,6 +9,7 @@ from attrs import asdict, evolve
 from tests.docs.output import assert_documented
 from tests.programs.operators.support import (
     CASES,
+    WITH_PODS,
     case_config,
     database_operator,
     find_scenario,
@@ -34,6 +35,8 @@ from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.spec_edits import IMMUTABLE, UNEVALUATED_RULE, SpecFields
 from wavetank.programs.serve.fault_schedule import FAULT_TYPES
 from wavetank.search.hunts.budget import Budget
+
+pytestmark = pytest.mark.usefixtures("shared_fork_server")
 
 config_of = cache(case_config)
 ALL_FAULTS = tuple(each.what for ways in FAULT_TYPES.values() for each in ways)
@@ -125,7 +128,7 @@ def test_an_accepted_removal_does_not_cover_other_edits(ignores_everything, verb
 
 @pytest.mark.slow
 def test_the_claims_of_a_stateful_set_must_grow(tmp_path):
-    config = config_of("database.yaml", controllers="*")
+    config = config_of("database.yaml", controllers=WITH_PODS)
     hunt = OperatorHunt(database_operator(tmp_path, "forgets_its_claims"), config)
     assert ignored_in(hunt, find_scenario(hunt, "spec.storage")) == ["spec.storage"]
 
@@ -153,7 +156,7 @@ def reconcile(site):
     ],
 )
 def test_a_phase_alone_does_not_make_a_finished_task(tmp_path, child, is_task):
-    hunt = hunt_for(tmp_path, TASK % child)
+    hunt = hunt_for(tmp_path, TASK % child, controllers=WITH_PODS)
     broken = hunt.judged(find_scenario(hunt, "replicas"), ()).cluster.broken
     assert broken == (() if is_task else (UP_TO_DATE_INVARIANT,))
 

@@ -8,6 +8,7 @@ import pytest
 
 from tests.programs.operators.support import (
     EXAMPLES,
+    WITH_PODS,
     hunt_for,
     run_creation_scenario,
     story_lines,
@@ -129,6 +130,7 @@ def test_unmocked_calls_are_reported():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_nodes")
 def test_unmocked_call_is_the_reason_for_an_undecided_verdict(tmp_path, capsys):
     source = f"""
     def reconcile(site):
@@ -214,7 +216,8 @@ def test_the_python_client_runs_a_command(tmp_path):
         set_status(site, ready=1)
         time.sleep(3600)
     """
-    outcome = run_creation_scenario(hunt_for(tmp_path, source, EXAMPLES, tmp_path / "pod.yaml"))
+    hunt = hunt_for(tmp_path, source, EXAMPLES, tmp_path / "pod.yaml", controllers=WITH_PODS)
+    outcome = run_creation_scenario(hunt)
     assert outcome.output == ("a b: ",)
     assert "the operator runs `a b` in Pod default/db-0 and gets exit code 3" in story_lines(
         outcome

@@ -1,6 +1,5 @@
 """Real operators in a simulation: their bugs are found, and they are the same each time."""
 
-import subprocess
 import sys
 from pathlib import Path
 
@@ -11,6 +10,8 @@ from tests.support.paths import ROOT
 pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")
 
+from tests.programs.operators.support import WITH_PODS, small_cluster, write_fault
+from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
@@ -52,7 +53,7 @@ async def main():
 
 
 def hunt_for_operator(operator: Path | str, *without: str) -> OperatorHunt:
-    config = load_cluster_config([str(EXAMPLES)])
+    config = small_cluster(load_cluster_config([str(EXAMPLES)]), WITH_PODS)
     return OperatorHunt(OperatorProgram(str(operator)), config, without)
 
 
@@ -103,7 +104,8 @@ def test_crash_between_two_writes_is_found_and_reported_in_one_step() -> None:
 def test_runs_with_the_same_seed_are_identical() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
-    hunted = hunt_for_operator(EXAMPLES / "websites.py")
+    program = OperatorProgram(str(EXAMPLES / "websites.py"))
+    hunted = OperatorHunt(program, load_cluster_config([str(EXAMPLES)]))
     operations = hunted.user.lifecycle()[:1]
     runs = [
         run_operator(hunted.program, hunted.config, operations, FaultSchedule(7)) for _ in range(5)
@@ -188,25 +190,12 @@ def test_operator_hunt_needs_a_custom_resource() -> None:
         OperatorHunt(OperatorProgram(str(EXAMPLES / "websites.py")), load_cluster_config([]))
 
 
-QUORUM = """
-from wavetank.core.extensions import load_extensions
-from wavetank.programs.operators.hunt import OperatorHunt
-from wavetank.programs.operators.plan import OperatorPlan
-from wavetank.programs.operators.program import OperatorProgram
-from wavetank.programs.serve.cluster import load_cluster_config
-from wavetank.programs.serve.fault_schedule import WRITES, InjectedFault
-
-load_extensions(["quorum.py"])
-hunted = OperatorHunt(OperatorProgram("hasty.py"), load_cluster_config(["."]))
-lagging = InjectedFault(WRITES, "POST /api/v1/namespaces/default/pods", 1, "elsewhere", 120)
-for faults in ((), (lagging,)):
-    print(hunted.run(OperatorPlan(0, hunted.user.lifecycle()[:2]), faults).cluster.broken)
-"""
-"""For a process of its own: an invariant that is loaded stays."""
-
-
 @pytest.mark.slow
 def test_stale_cache_makes_an_operator_restart_two_members_at_once() -> None:
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
-    reported = subprocess.check_output([sys.executable, "-c", QUORUM], cwd=EXAMPLES, text=True)
-    assert reported.splitlines() == ["()", "('one_member_restarts_at_a_time',)"]
+    load_extensions([str(EXAMPLES / "quorum.py")])
+    hunted = hunt_for_operator(EXAMPLES / "hasty.py")
+    plan = OperatorPlan(0, hunted.user.lifecycle()[:2])
+    lagging = write_fault("POST /api/v1/namespaces/default/pods", "elsewhere", 120)
+    assert hunted.run(plan, ()).cluster.broken == ()
+    assert hunted.run(plan, (lagging,)).cluster.broken == ("one_member_restarts_at_a_time",)

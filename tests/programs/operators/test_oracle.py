@@ -9,6 +9,7 @@ from tests.programs.operators.support import (
     MAPS,
     SECRETS,
     SITES,
+    WITH_PODS,
     hunt_for,
     run_creation_scenario,
     story_lines,
@@ -21,6 +22,8 @@ from wavetank.invariants.served.state_comparison import (
     widen_expectation,
 )
 from wavetank.programs.operators.plan import OperatorPlan
+
+pytestmark = pytest.mark.usefixtures("shared_fork_server")
 
 SAME_END = "operator_converges_to_fault_free_state"
 
@@ -113,7 +116,10 @@ def test_a_timer_that_updates_the_status_has_converged(tmp_path):
         set_status(site, checks=site.get("status", {}).get("checks", 0) + 1)
     """
     killed = write_fault(f"PATCH {SITES}/home/status", "killed", 60)
-    assert run_creation_scenario(hunt_for(tmp_path, source), killed).cluster.broken == ()
+    assert (
+        run_creation_scenario(hunt_for(tmp_path, source, controllers="*"), killed).cluster.broken
+        == ()
+    )
 
 
 @pytest.mark.slow
@@ -196,7 +202,7 @@ def test_operators_own_config_and_pods_are_not_violations(tmp_path):
             time.sleep(5)
             ask("DELETE", f"{PODS}/{ask('GET', PODS)['items'][0]['metadata']['name']}")
     """
-    hunt = hunt_for(tmp_path, source)
+    hunt = hunt_for(tmp_path, source, controllers=WITH_PODS)
     create, _, delete, _ = hunt.user.lifecycle()
     outcome = hunt.judged(OperatorPlan(0, (create, delete)), ())
     assert any(line.startswith("the operator deletes Pod") for line in story_lines(outcome))

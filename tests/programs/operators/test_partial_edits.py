@@ -5,7 +5,7 @@ from textwrap import dedent
 import pytest
 
 from tests.docs.output import assert_documented
-from tests.programs.operators.support import CASES, case_config, find_scenario
+from tests.programs.operators.support import CASES, WITH_PODS, case_config, find_scenario
 from tests.programs.operators.test_accepted_findings import hunt as hunt
 from tests.programs.operators.test_unapplied_edits import (
     STATUS_HASH,
@@ -24,7 +24,7 @@ from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.screening import first_run_doubts
 from wavetank.search.hunts.budget import Budget
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
 
 PODS = """
 data = {"level": spec["level"], "other": "x"}
@@ -52,7 +52,7 @@ STALE_POD = "edit:spec.level/stale-Pod"
 
 
 def pod_hunt(folder, usage):
-    return site_hunt(folder, PODS % usage, "*", level="a1")
+    return site_hunt(folder, PODS % usage, WITH_PODS, level="a1")
 
 
 def assumptions(hunt):
@@ -125,7 +125,7 @@ def test_a_value_may_be_meant_only_for_new_replicas(tmp_path):
     apply(); old or report(peers=spec["size"])
     ensure(site, "/apis/apps/v1", "deployments", spec=dict(workload(), replicas=spec["size"]))
     """
-    hunt = site_hunt(tmp_path, source, "*")
+    hunt = site_hunt(tmp_path, source, WITH_PODS)
     assert verdict(hunt, "size") == "assumed"
     assert assumptions(hunt) == [
         "running pods do not need the new size of ConfigMap default/home",
@@ -144,7 +144,7 @@ def test_a_new_image_restarts_the_containers_of_a_bare_pod(tmp_path):
         pod["spec"]["containers"][0]["image"] = container["image"]
         request("PUT", f"{pods}/home", pod)
     """
-    assert verdict(site_hunt(tmp_path, source, "*"), "size") == "held"
+    assert verdict(site_hunt(tmp_path, source, WITH_PODS), "size") == "held"
 
 
 @pytest.mark.parametrize(
@@ -192,7 +192,7 @@ def test_a_variable_with_a_generated_password_needs_a_restart_too(tmp_path):
         "import secrets\npassword = old['data']['level'][:16] if old else secrets.token_hex(8)"
         + source
     )
-    assert verdict(site_hunt(tmp_path, source, "*", level="a1"), "level") == STALE_POD
+    assert verdict(site_hunt(tmp_path, source, WITH_PODS, level="a1"), "level") == STALE_POD
 
 
 def test_an_annotation_that_describes_the_edit_is_no_violation(tmp_path):
@@ -248,7 +248,7 @@ def test_pods_that_keep_an_old_template_are_listed(tmp_path, strategy, expected)
     wanted = dict(workload({{"level": spec["level"]}}), updateStrategy={{"type": {strategy!r}}})
     ensure(site, "/apis/apps/v1", "statefulsets", spec=wanted)
     """
-    assert verdict(site_hunt(tmp_path, source, "*", level="a1"), "level") == expected
+    assert verdict(site_hunt(tmp_path, source, WITH_PODS, level="a1"), "level") == expected
 
 
 URL = "report(url=f'http://host{spec[\"size\"]}')"

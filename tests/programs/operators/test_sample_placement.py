@@ -53,6 +53,7 @@ def test_a_named_storage_class_is_generated_unless_the_manifests_have_one(tmp_pa
         ("other", "", 2, "pass --namespace other"),
     ],
 )
+@pytest.mark.usefixtures("no_nodes")
 def test_a_namespace_that_only_the_code_names(
     wavetank, tmp_path, watched, namespace, code, message
 ):

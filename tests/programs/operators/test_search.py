@@ -79,6 +79,7 @@ def reconcile(site):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_nodes")
 def test_a_script_with_two_findings_and_one_selected_invariant(tmp_path, capsys):
     script = tmp_path / "script.yaml"
     script.write_text("- create: Website/home\n- delete: Website/default/home\n")

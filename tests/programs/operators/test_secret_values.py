@@ -20,7 +20,7 @@ from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.program import OperatorProgram
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
 
 SAME_END = "operator_converges_to_fault_free_state"
 VALUE = "correct-horse"
@@ -109,6 +109,7 @@ def test_an_operator_reads_the_values_of_the_manifests_but_no_report_shows_them(
     assert "status.valid = true" in story and 'status.url = "<secret>"' in story
 
 
+@pytest.mark.usefixtures("no_nodes")
 def test_a_retest_says_that_the_trace_lacks_the_values_of_the_manifests(tmp_path, capsys):
     (given := tmp_path / "given.yaml").write_text(GIVEN)
     source = PARSES_SECRET + "    ask('POST', MAPS, child(site, 'not a name'))"

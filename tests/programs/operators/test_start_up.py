@@ -328,6 +328,7 @@ def main():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("start", ["call()", "pass"])
+@pytest.mark.usefixtures("no_nodes")
 def test_the_printed_skeleton_lets_the_next_hunt_run(tmp_path, capsys, start):
     operator = write_operator_file(tmp_path, CALLS_ITS_SERVICE.replace("START", start))
     script = write(tmp_path / "script.yaml", "{version: 1, operations: [{create: Site/home}]}")

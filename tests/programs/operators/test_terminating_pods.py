@@ -2,7 +2,12 @@
 
 import pytest
 
-from tests.programs.operators.support import case_config, story_lines, write_operator_file
+from tests.programs.operators.support import (
+    WITH_PODS,
+    case_config,
+    story_lines,
+    write_operator_file,
+)
 from tests.programs.operators.test_unapplied_edits import site_hunt
 from wavetank.core.traces.replay import replay
 from wavetank.programs.operators.findings import FINAL_STATE_INVARIANT
@@ -15,7 +20,7 @@ from wavetank.programs.serve.fault_schedule import (
     InjectedFault,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
 
 SCALES_DOWN = """
 CORE, SETS = "/api/v1/namespaces/default", "/apis/apps/v1/namespaces/default/statefulsets"
@@ -45,7 +50,7 @@ def is_removed(pod):
 def test_a_missed_termination_leaks_a_claim_of_another_controller(tmp_path, is_fixed):
     source = SCALES_DOWN.rstrip() + ' or pod["code"] == 404' * is_fixed
     program = OperatorProgram(str(write_operator_file(tmp_path, source)))
-    hunt = OperatorHunt(program, case_config(controllers="*"))
+    hunt = OperatorHunt(program, case_config(controllers=WITH_PODS))
     plan = OperatorPlan(0, hunt.user.scenarios()[0].operations)
     assert "deletes PersistentVolumeClaim" in story_lines(hunt.judged(plan, ()))[-1]
     hunt.note_attempt(plan, ())
@@ -71,7 +76,7 @@ def test_a_deletion_for_a_spec_that_the_operator_never_sees_is_not_required(tmp_
     surplus = under(site, "/api/v1", "persistentvolumeclaims") + f"/data-home-{spec['size']}"
     request("DELETE", surplus, allow=(404,))
     """
-    hunt = site_hunt(tmp_path, source, "*", size=2)
+    hunt = site_hunt(tmp_path, source, WITH_PODS, size=2)
     operations = [each for one in hunt.user.scenarios() for each in one.operations]
     words = ("creates Site", "to 1", "deletes Site")
     plan = OperatorPlan(0, tuple(next(e for e in operations if w in e.words) for w in words))

@@ -22,7 +22,7 @@ from wavetank.programs.processes import isolation
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.loop import SearchLoop
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
 
 CORRECT = """
         ensure(site, "/api/v1", "configmaps", data={"size": str(site["spec"]["size"])})

@@ -20,7 +20,7 @@ from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.screening import first_run_doubts
 from wavetank.search.hunts.budget import Budget
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
 
 PREFIX = f"operator/{UP_TO_DATE_INVARIANT}/Site/"
 HELPERS = """

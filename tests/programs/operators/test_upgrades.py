@@ -5,6 +5,7 @@ import pytest
 from tests.docs.output import assert_documented
 from tests.programs.operators.support import (
     CASES,
+    WITH_PODS,
     case_config,
     database_operator,
     find_scenario,
@@ -33,7 +34,7 @@ def upgrade_hunt(tmp_path, option, controllers="none"):
 
 @pytest.mark.slow
 def test_a_restart_of_pods_is_reported_with_its_cause(tmp_path):
-    hunt = upgrade_hunt(tmp_path, "new_image", "*")
+    hunt = upgrade_hunt(tmp_path, "new_image", WITH_PODS)
     assert hunt.judged(find_scenario(hunt, "upgrades"), ()).cluster.broken == ()
     (note,) = hunt.notes
     assert "restarts Pod default/home-0: StatefulSet default/home changes in spec.template" in note
@@ -118,6 +119,7 @@ DIFFERS = "may differ from a fresh installation in "
     ],
     ids=range(16),
 )
+@pytest.mark.usefixtures("shared_fork_server")
 def test_an_upgrade_is_compared_with_a_fresh_installation(tmp_path, old, new, subjects, note):
     hunt = versions_hunt(tmp_path, old, new)
     assert finding_ids(hunt, "upgrades") == [f"upgrade/{each}" for each in subjects]

@@ -107,9 +107,7 @@ class ForkServer:
         self.close = weakref.finalize(
             self, _stop_fork_server, os.getpid(), process, (reading, writing, self._output), folder
         )
-        self.channel.send(
-            program.name, path and str(path.resolve()), INITIAL_CLOCK_TIME, str(account)
-        )
+        self.channel.send(INITIAL_CLOCK_TIME, str(account))
 
     def fork(self, now: float, seed: str, pod: PodSettings) -> None:
         """Start an operator process at the simulated time ``now``."""
@@ -117,8 +115,17 @@ class ForkServer:
         self._blocked = 0.0
         files = service_account_contents(pod.namespace) if pod.has_token else {}
         write_in_place(self._account, files | {"namespace": pod.namespace.encode()})
+        path = self.program.path
+        program = self.program.name, path and str(path.resolve())
         self.channel.send(
-            now, seed, libraries, has_mocks(HTTP), pod.has_token, pod.variables, pod.watched
+            program,
+            now,
+            seed,
+            libraries,
+            has_mocks(HTTP),
+            pod.has_token,
+            pod.variables,
+            pod.watched,
         )
 
     def receive(self) -> Any:

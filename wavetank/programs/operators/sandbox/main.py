@@ -41,7 +41,7 @@ MAX_MESSAGE_LENGTH = 160
 def serve(reading: int, writing: int) -> None:
     """Prepare this process, then fork an operator for each request until the channel closes."""
     channel = PipeChannel(reading, writing)
-    name, path, begins, account = channel.receive()
+    begins, account = channel.receive()
     scheduler = Scheduler(channel)
     install_threads(scheduler)
     install_clocks(scheduler, begins)
@@ -55,9 +55,16 @@ def serve(reading: int, writing: int) -> None:
     _hide_wavetank_imports()
     while True:
         try:
-            now, seed, libraries, scheduler.has_mocks, has_token, variables, watched = (
-                channel.receive()
-            )
+            (
+                (name, path),
+                now,
+                seed,
+                libraries,
+                scheduler.has_mocks,
+                has_token,
+                variables,
+                watched,
+            ) = channel.receive()
         except EOFError:
             os._exit(0)
         preload_libraries(libraries)
