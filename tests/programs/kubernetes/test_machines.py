@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
 from tests.support.real_programs import require_control_plane
 
@@ -54,32 +55,30 @@ def project(tmp_path, monkeypatch):
     """A Deployment with the strategy Recreate, and a machine that releases it."""
     shutil.copytree(ROOT / "examples" / "shop", tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
+    monkeypatch.delitem(sys.modules, "test_shop", raising=False)  # a fork imports its own
     return tmp_path
 
 
-def run_python_module(*words):
-    command = [sys.executable, "-m", *map(str, words)]
+def run_pytest(*words):
+    done = run_pytest_in_fork(Path.cwd(), *map(str, words))
+    return done.ret, f"{done.stdout}\n{done.stderr}"
+
+
+def test_a_real_counterexample_replays_until_the_manifests_change(project, wavetank):
+    command = [sys.executable, "-m", "pytest", "--tank-real", require_control_plane()]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout + done.stderr
-
-
-def test_a_real_counterexample_replays_until_the_manifests_change(project):
-    code, output = run_python_module("pytest", "--tank-real", require_control_plane())
-    assert code == 1, output
-    assert "web_is_available is violated" in output
+    assert done.returncode == 1, done
+    assert "web_is_available is violated" in done.stdout
     (trace,) = project.glob("traces/*.json")
-    assert (
-        "still violated"
-        in run_python_module("wavetank", "replay", trace, "--with", "test_shop.py")[1]
-    )
+    assert "still violated" in wavetank("replay", str(trace), "--with", "test_shop.py").stdout
     manifest = project / "k8s/web.yaml"
     manifest.write_text(manifest.read_text().replace("Recreate", "RollingUpdate"))
-    assert "the manifests have changed" in run_python_module("pytest", "traces")[1]
+    assert "the manifests have changed" in run_pytest("traces")[1]
 
 
 def test_pass_reports_real_components_and_coverage(project):
     (project / "test_shop.py").write_text(HELPERS.replace("LAST", "self.wanted"))
-    code, output = run_python_module("pytest", "--tank-real", require_control_plane())
+    code, output = run_pytest("--tank-real", require_control_plane())
     assert code == 0, output
     assert re.search(r"real components of Kubernetes 1\.\d+.* deployment-controller [1-9]", output)
     for name in ("grow", "lose_answer", "uncordon"):
@@ -87,24 +86,22 @@ def test_pass_reports_real_components_and_coverage(project):
     assert "RaftMachine (raft)" in output
 
 
-def test_a_failure_in_teardown_after_waits_replays_without_binaries(project):
+def test_a_failure_in_teardown_after_waits_replays_without_binaries(project, wavetank):
     (project / "test_shop.py").write_text(HELPERS.replace("LAST", "2"))
-    output = run_python_module("pytest", "-k", "Scaling", "--tank-real", require_control_plane())[1]
+    output = run_pytest("-k", "Scaling", "--tank-real", require_control_plane())[1]
     assert "teardown is violated" in output
     (trace,) = project.glob("traces/*.json")
-    assert (
-        "still violated"
-        in run_python_module("wavetank", "replay", trace, "--with", "test_shop.py")[1]
-    )
+    assert "still violated" in wavetank("replay", str(trace), "--with", "test_shop.py").stdout
 
 
-def test_a_counterexample_of_a_machines_own_invariant_is_confirmed(project):
-    output = run_python_module("pytest", "--tank-confirm", require_control_plane())[1]
+@pytest.mark.usefixtures("no_margins")
+def test_a_counterexample_of_a_machines_own_invariant_is_confirmed(project, wavetank):
+    output = run_pytest("--tank-confirm", require_control_plane())[1]
     assert re.search(r"^confirmed on Kubernetes .*\n.*\n.*not in a control run", output, re.M)
     (trace,) = project.glob("traces/*.json")
     options = "--with", "test_shop.py", "--real", require_control_plane(), "--repeats", "1"
-    code, output = run_python_module("wavetank", "confirm", trace, *options)
-    assert (code, "confirmed on Kubernetes" in output) == (1, True), output
+    done = wavetank("confirm", str(trace), *map(str, options))
+    assert (done.returncode, "confirmed on Kubernetes" in done.stdout) == (1, True), done
 
 
 def test_a_machine_without_a_real_request_does_not_pass(monkeypatch):
@@ -119,6 +116,6 @@ def test_a_machine_without_a_real_request_does_not_pass(monkeypatch):
 
 @pytest.mark.parametrize("option", ["--tank-real", "--tank-confirm"])
 def test_a_folder_without_binaries_is_a_usage_error(project, option):
-    code, output = run_python_module("pytest", option, "k8s")
+    code, output = run_pytest(option, "k8s")
     assert code == pytest.ExitCode.USAGE_ERROR
     assert f"{option}: k8s has no kube-controller-manager" in output

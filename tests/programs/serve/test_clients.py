@@ -18,6 +18,12 @@ FILES = (kubectl, python, lightkube, kopf)
 PAGE = ROOT / "docs" / "reference" / "serve.md"
 
 
+@pytest.fixture(autouse=True)
+def longer_quiet_period(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Time passes while a client waits, but not while the next kubectl starts."""
+    monkeypatch.setattr("wavetank.programs.serve.server.CLIENT_QUIET_PERIOD_S", 0.2)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("does", OPERATIONS.values(), ids=map(": ".join, OPERATIONS))
 def test_client_operation_works_against_the_served_cluster(

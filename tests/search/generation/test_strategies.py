@@ -1,7 +1,7 @@
 """The public strategies compose, yield valid clusters and shrink to the simplest one."""
 
 import pytest
-from hypothesis import HealthCheck, find, given, settings
+from hypothesis import HealthCheck, Phase, find, given, settings
 from hypothesis.errors import InvalidArgument
 
 from wavetank import strategies
@@ -10,7 +10,7 @@ from wavetank.model.assembled.kube import KUBE
 FEW = settings(
     max_examples=15, deadline=None, database=None, suppress_health_check=list(HealthCheck)
 )
-SEARCH = settings(FEW, max_examples=300, derandomize=True)
+SEARCH = settings(FEW, max_examples=300, derandomize=True, phases=[Phase.generate, Phase.shrink])
 
 
 @pytest.mark.slow

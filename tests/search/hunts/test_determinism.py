@@ -11,7 +11,7 @@ import sys
 from wavetank.search.hunts.hunt import HuntOptions, hunt
 from wavetank.search.hunts.request import HuntRequest
 
-for model in ("raft", "etcd", "kube", "full"):
+for model in sys.argv[2:]:
     order = HuntRequest.of(model=model, budget="300")
     show = lambda run: print(model, [action.sentence() for action in run.actions])
     options = HuntOptions(order.variants, order.names, order.swarm, on_run=show)
@@ -20,11 +20,13 @@ for model in ("raft", "etcd", "kube", "full"):
 """
 
 
-def hunted_actions(seed, hash_seed):
-    command = [sys.executable, "-c", PRINT_ACTIONS, seed]
+def hunted_actions(seed, hash_seed, models=("raft", "etcd", "kube", "full")):
+    command = [sys.executable, "-c", PRINT_ACTIONS, seed, *models]
     return subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": hash_seed})
 
 
 @pytest.mark.slow
 def test_only_the_seed_decides_the_actions():
-    assert hunted_actions("0", "1") == hunted_actions("0", "2") != hunted_actions("1", "1")
+    actions = hunted_actions("0", "1")
+    assert actions == hunted_actions("0", "2")
+    assert not actions.startswith(hunted_actions("1", "1", ["raft"]))
