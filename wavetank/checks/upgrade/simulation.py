@@ -30,7 +30,7 @@ from wavetank.checks.upgrade.plan import (
 from wavetank.checks.upgrade.releases import with_simulated_objects_only
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.models import OPERATIONS_MODEL, model_named
-from wavetank.core.runs.run import Run
+from wavetank.core.runs.run import Run, initial_state
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
 from wavetank.engine.acceptance.finding_ids import FindingType
@@ -120,7 +120,7 @@ def _simulate_upgrade(
     if not cluster.steps:
         return
     try:
-        model_named(OPERATIONS_MODEL).start(cluster.config)
+        initial_state(model_named(OPERATIONS_MODEL), cluster.config)
     except ValueError as error:
         explanation = (f"the model's API server rejects an old object: {error}",)
         fix = "correct that object, or remove it from the old input"
