@@ -6,6 +6,8 @@ from math import inf
 import pytest
 
 from tests.checks.git_inputs import commit, git, write_files
+from tests.checks.phases import ask_only
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.small_inputs import as_text, budget, container, node, service, workload
 from tests.docs.output import assert_documented
 from wavetank.checks.answer_table import AnswerTable, Cell, ServiceRow
@@ -53,7 +55,7 @@ def gate(tmp_path, monkeypatch, capsys):
     def gate(old, new, *flags):
         commit(as_text(old))
         write_files(as_text(new))
-        quick = ("--steps=1", "--no-save", "--no-timelines", "--no-patch")
+        quick = ("--steps=1", "--jobs=1", "--no-save", "--no-timelines", "--no-patch")
         return main(["check", "k8s", "--base=main", *quick, *flags]), capsys.readouterr().out
 
     return gate
@@ -217,7 +219,8 @@ def test_a_regression_fails_only_a_strict_gate_and_is_accepted_by_question(gate)
 
 
 @pytest.mark.slow
-def test_an_outage_that_becomes_certain_fails_a_strict_gate(gate):
+def test_an_outage_that_becomes_certain_fails_a_strict_gate(gate, monkeypatch):
+    ask_only(monkeypatch, Question.NODE_LOSS)
     code, out = gate(app(replicas=4), app(replicas=1), "--strict", "--format=json")
     cell = json.loads(out)["answers"][0]["node_loss"]
     assert (code, cell["regression"]) == (1, True)
@@ -298,7 +301,10 @@ def test_an_improvement_passes_a_strict_gate(gate):
 @pytest.mark.parametrize(
     ("changed", "asked"), [(app(replicas=1, fields={}), ["web"]), (app(), ["api", "web"])]
 )
-def test_neighbours_on_the_nodes_are_asked_only_if_the_change_takes_room(gate, changed, asked):
+def test_neighbours_on_the_nodes_are_asked_only_if_the_change_takes_room(
+    gate, changed, asked, monkeypatch
+):
+    ask_only(monkeypatch, Question.ROLLOUT)
     others = [node("a"), node("b"), *app("api", 1)]
     out = gate([*others, *app(replicas=1)], [*others, *changed], "--format=json")[1]
     assert [each["service"].rpartition("/")[2] for each in json.loads(out)["answers"]] == asked

@@ -5,6 +5,8 @@ import json
 import pytest
 
 from tests.checks.git_inputs import commit, git, write_files
+from tests.checks.phases import FIX_TRIALS, HUNT, QUESTIONS, ask_only_for_findings, leave_out
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.timeline_inputs import CASES, cron_job, quota, server
 from wavetank.checks.acceptance import Acceptance, accept_findings
 from wavetank.checks.entry_point import check
@@ -25,6 +27,17 @@ def working_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.fixture(autouse=True)
+def only_findings(monkeypatch):
+    leave_out(monkeypatch, FIX_TRIALS)
+    ask_only_for_findings(monkeypatch)
+
+
+@pytest.fixture
+def no_requests_or_faults(monkeypatch):
+    leave_out(monkeypatch, QUESTIONS, HUNT)
+
+
 def checked(documents, **options):
     write_files(documents)
     quick = {"budget": "1", "jobs": 1, "all_traces": False, "questions": False}
@@ -41,6 +54,7 @@ def command(capsys, *flags):
 
 
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_fault_is_reported_with_its_cause(name):
     case = CASES[name]
     (finding,) = timeline_findings(checked(case.manifests(False)))
@@ -57,6 +71,7 @@ def test_corrected_twin_is_silent_after_all_its_timelines(name):
     assert Omission.LIMIT not in dict(result.timelines.omitted)
 
 
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_parallel_rollout_waits_if_the_cluster_has_the_feature_gate():
     with override_feature_gates("MaxUnavailableStatefulSet=true"):
         result = checked(PARALLEL)
@@ -64,6 +79,7 @@ def test_parallel_rollout_waits_if_the_cluster_has_the_feature_gate():
     assert not timeline_findings(result)
 
 
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_saved_trace_replays(capsys, tmp_path):
     write_files(PARALLEL)
     command(capsys, "--save-all", "--save=traces")
@@ -73,12 +89,14 @@ def test_saved_trace_replays(capsys, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["text", "json", "sarif", "junit", "markdown"])
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_every_format_says_what_was_played_and_left_out(capsys, name):
     write_files([*server("web"), *cron_job("0 * * * *", "report"), *quota({"pods": "9"})])
     text = " ".join(command(capsys, "--no-save", f"--format={name}")[1].replace("\\", "").split())
     assert "of operations) for 1 workload; not tried: overlapping runs of CronJob" in text
 
 
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_no_timelines_says_that_none_were_played(capsys):
     write_files(PARALLEL)
     _, text = command(capsys, "--no-save", "--no-timelines")
@@ -86,6 +104,7 @@ def test_no_timelines_says_that_none_were_played(capsys):
     assert "operation timelines: none played; not tried: pairs of operations" in text
 
 
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_limit_names_the_workloads_that_it_left_out(monkeypatch):
     monkeypatch.setattr("wavetank.checks.options.DEFAULT_TIMELINE_STEPS", 300)
     scope = checked(ORDERED).timelines
@@ -121,12 +140,14 @@ def test_base_fails_on_a_cron_job_that_now_fills_the_quota(capsys):
 
 
 @pytest.mark.parametrize(("kind", "replicas"), [("DaemonSet", 0), ("Deployment", 2)])
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_timelines_begin_after_min_ready_seconds(kind, replicas):
     result = checked(server("web", kind, replicas, minReadySeconds=10)[:2])
     assert result.timelines.pairs
     assert not timeline_findings(result)
 
 
+@pytest.mark.usefixtures("no_requests_or_faults")
 def test_accepting_one_pair_of_operations_does_not_hide_another():
     result = checked(PARALLEL)
     for trigger, left in (("rollout then drain", 1), ("drain then rollout", 0), ("", 0)):
