@@ -4,7 +4,7 @@ The blocks of a page run in order, in one temporary project folder.
 
 - A block whose first line is ``# some/file.ext`` is written to that file.
 - Any other ``python`` block is a complete program, and must succeed.
-- In a ``console`` block, each ``$`` command runs in a shell and must print the output shown.
+- In a ``console`` block, each ``$`` command runs and must print the output shown.
   ``...`` matches any lines, or within a line any text. Rates, and durations with a decimal point,
   may differ. Progress lines are ignored.
 - ``sh`` blocks are not run, but their wavetank commands must parse, like those in sentences.
@@ -21,13 +21,14 @@ import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import redirect_stderr
 from io import StringIO
 from pathlib import Path
 
 import pytest
 
+from tests.docs.fork_server import PROGRAMS, SERVER
 from tests.docs.output import is_excerpt, matches_transcript
 from tests.docs.pages import PAGES, Block, blocks, commands, prose
 from tests.support.paths import ROOT
@@ -40,14 +41,23 @@ PROJECT = "/home/you/project"
 VERDICTS = (0, 1, 3)
 """Any other exit code is an error, which ``...`` must not hide."""
 
+NOT_PRELOADED = ("README", "getting-started", "pytest", "control-plane", "machines")
+"""These pages' commands run as a user's do: in new interpreters, with the default workers."""
+
+Runner = Callable[[str, Path], tuple[int, str]]
+
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 
 
-def run(command: str, project: Path) -> tuple[int, str]:
-    """Run a shell command in the project. Return its exit code and all of its output."""
-    if not re.search(r"--(steps|budget|timeout)\b", command):  # the defaults are short
-        command = re.sub(r"wavetank (hunt|feasible|prove) ", r"\g<0>--timeout 10m ", command)
-    environment = {
+def with_long_timeout(command: str) -> str:
+    """Replace a default time limit, which is too short for a busy machine."""
+    if re.search(r"--(steps|budget|timeout)\b", command):
+        return command
+    return re.sub(r"wavetank (hunt|feasible|prove) ", r"\g<0>--timeout 10m ", command)
+
+
+def environment_of(project: Path) -> dict[str, str]:
+    return {
         "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
         "PYTHONPATH": str(project if (project / "wavetank").is_dir() else ROOT),
         "PYTHONUNBUFFERED": "1",
@@ -57,10 +67,14 @@ def run(command: str, project: Path) -> tuple[int, str]:
         "WAVETANK_FIX_SECONDS": "0",
         "WAVETANK_LOG_SECONDS": "0",
     }
+
+
+def run(command: str, project: Path) -> tuple[int, str]:
+    """Run a shell command in the project. Return its exit code and all of its output."""
     done = subprocess.run(
-        ["bash", "-o", "pipefail", "-c", command],
+        ["bash", "-o", "pipefail", "-c", with_long_timeout(command)],
         cwd=project,
-        env=environment,
+        env=environment_of(project),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -68,6 +82,46 @@ def run(command: str, project: Path) -> tuple[int, str]:
         check=False,
     )
     return done.returncode, done.stdout.replace(str(project), PROJECT)
+
+
+def run_preloaded(command: str, project: Path) -> tuple[int, str]:
+    """Like ``run``, but ``pytest`` and ``wavetank`` are already imported, and start no workers.
+
+    This applies to a simple command, also after ``patch ... &&``. The shell runs any other.
+    """
+    first, _, rest = command.partition(" && ")
+    if first.startswith("patch ") and rest:
+        code, printed = run(first, project)
+        if code:
+            return code, printed
+        code, later = run_preloaded(rest, project)
+        return code, printed + later
+    if command.split()[0] not in PROGRAMS or re.search("[|&;<>]", command):
+        return run(command, project)
+    code, expanded = run(f"printf '%s\\n' {command}", project)
+    assert code == 0, expanded
+    words = expanded.replace(PROJECT, str(project)).splitlines()
+    if words[:2] == ["wavetank", "check"]:
+        words.insert(2, "--jobs=1")
+    code, printed = SERVER.run(words, project, environment_of(project) | {"WAVETANK_JOBS": "1"})
+    return code, printed.replace(str(project), PROJECT)
+
+
+def checking_once(runner: Runner) -> Runner:
+    """Reuse the result of a ``check`` while no input changes: a page shows a report in parts."""
+    results = {}
+
+    def run_or_reuse(command: str, project: Path) -> tuple[int, str]:
+        if not command.startswith("wavetank check "):
+            return runner(command, project)
+        files = (each for each in project.rglob("*") if each.is_file())
+        inputs = (each for each in files if each.parent != project / "traces")
+        key = command, frozenset((each, each.read_bytes()) for each in inputs)
+        if key not in results:
+            results[key] = runner(command, project)
+        return results[key]
+
+    return run_or_reuse
 
 
 def copy_named_files(text: str, project: Path) -> None:
@@ -82,7 +136,7 @@ def copy_named_files(text: str, project: Path) -> None:
                 (shutil.copytree if source.is_dir() else shutil.copy)(source, target)
 
 
-def problems_of(block: Block, project: Path) -> Iterator[str]:
+def problems_of(block: Block, project: Path, runner: Runner = run) -> Iterator[str]:
     """Write or run one block, and yield what differs from the page."""
     if block.file_name is not None:
         path = project / block.file_name
@@ -100,7 +154,7 @@ def problems_of(block: Block, project: Path) -> Iterator[str]:
     elif block.language == "console":
         for command, shown in commands(block):
             copy_named_files(command, project)
-            code, printed = run(command, project)
+            code, printed = runner(command, project)
             if not matches_transcript(shown, printed):
                 yield f"{block.place}: $ {command}\nprints something else:\n{printed}"
             elif code not in VERDICTS and not re.search(r"(?im)^wavetank: |error", shown):
@@ -112,7 +166,8 @@ def problems_of(block: Block, project: Path) -> Iterator[str]:
 def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
     project = tmp_path.resolve() / "project"
     project.mkdir()
-    problems = [each for block in blocks(page) for each in problems_of(block, project)]
+    runner = run if page.stem in NOT_PRELOADED else checking_once(run_preloaded)
+    problems = [each for block in blocks(page) for each in problems_of(block, project, runner)]
     if problems:
         pytest.fail("\n".join(problems), pytrace=False)
 

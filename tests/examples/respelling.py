@@ -4,7 +4,7 @@ import ast
 import re
 from itertools import count
 
-from tests.docs.test_code_blocks import run
+from tests.docs.test_code_blocks import run_preloaded
 
 MISLEADING = ("leader", "restarts", "labels", "selection", "pods", "lease", "status", "servers")
 
@@ -52,7 +52,7 @@ def assert_same_cause_when_respelled(path, output):
     command = f"wavetank replay traces/*.json --with {path.name}"
     if "tank_simulation" in source:
         command = f"pytest -q {path.name} --tank-save respelled"
-    code, again = run(command, path.parent)
+    code, again = run_preloaded(command, path.parent)
     path.write_text(source)
     assert code == 1, again
     assert cause_in(again) == cause_in(output)

@@ -6,7 +6,7 @@ import textwrap
 import pytest
 
 from tests.docs.output import assert_documented
-from tests.docs.test_code_blocks import run
+from tests.docs.test_code_blocks import run_preloaded
 from tests.examples.respelling import assert_same_cause_when_respelled
 from tests.support.paths import ROOT
 
@@ -21,7 +21,7 @@ def test_outage_fails_until_it_is_fixed(source, tmp_path):
     for path in source.parent.glob(f"{name}.*"):
         shutil.copy(path, tmp_path)
     test = f"pytest -q {name}.py --hypothesis-profile quick --tank-jobs 1"
-    code, output = run(test, tmp_path)
+    code, output = run_preloaded(test, tmp_path)
     assert code == 1
     cause = textwrap.indent(source.with_suffix(".txt").read_text(), "  ")
     assert cause in output
@@ -30,7 +30,7 @@ def test_outage_fails_until_it_is_fixed(source, tmp_path):
     if name == "two_hosts":
         assert_documented(output)
     assert_same_cause_when_respelled(tmp_path / source.name, output)
-    code, output = run(f"patch -p0 < {name}.diff && {test}", tmp_path)
+    code, output = run_preloaded(f"patch -p0 < {name}.diff && {test}", tmp_path)
     assert code == 0, output
 
 

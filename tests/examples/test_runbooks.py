@@ -8,7 +8,7 @@ from importlib import import_module
 import pytest
 
 from tests.docs.output import assert_documented
-from tests.docs.test_code_blocks import run
+from tests.docs.test_code_blocks import run_preloaded
 from tests.examples.respelling import assert_same_cause_when_respelled
 from tests.support.paths import ROOT
 
@@ -25,12 +25,12 @@ def test_runbook_fails_until_it_is_fixed(source, tmp_path):
     for path in FOLDER.glob(f"{name}.*"):
         shutil.copy(path, tmp_path)
     test = f"pytest -q {name}.py --hypothesis-profile quick --tank-jobs 1"
-    code, output = run(test, tmp_path)
+    code, output = run_preloaded(test, tmp_path)
     assert code == 1
     assert textwrap.indent(source.with_suffix(".txt").read_text(), "  ") in output
 
     assert_same_cause_when_respelled(tmp_path / source.name, output)
-    code, output = run(f"patch -p0 < {name}.diff && {test}", tmp_path)
+    code, output = run_preloaded(f"patch -p0 < {name}.diff && {test}", tmp_path)
     assert code == 0, output
     assert re.search(r"(?m)^  inside rules: all \d+ ", output), output
     assert "Warning" not in output
