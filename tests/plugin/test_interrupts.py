@@ -2,12 +2,12 @@
 
 import os
 import signal
-import subprocess
 import sys
 
 import pytest
 
 from tests.stateful.traffic_apps import app, write
+from tests.support.apart import run_in_fork
 from tests.support.clock import HANG_SECONDS
 from tests.support.paths import ROOT
 from wavetank.core.traces.trace_file import read_trace
@@ -60,16 +60,14 @@ def run(tmp_path):
         values = {"manifests": str(manifests), "target": target, "when": when}
         text = (HEAD + source).format(send=send, seconds=HANG_SECONDS, **values)
         (tmp_path / "test_shop.py").write_text(text)
-        return subprocess.run(
-            [sys.executable, "-m", "pytest", "-q", "--tank-fix-seconds=3600", *arguments],
-            cwd=tmp_path,
-            env=os.environ | {"PYTHONPATH": str(ROOT)},
-            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
-            start_new_session=True,
-            capture_output=True,
-            text=True,
-            timeout=HANG_SECONDS,
-        )
+
+        def session():
+            os.setsid()
+            os.environ["PYTHONPATH"] = str(ROOT)
+            sys.modules.pop("wavetank.plugin.plugin", None)  # as in run_pytest_in_fork
+            return pytest.main(["-q", "--tank-fix-seconds=3600", *arguments])
+
+        return run_in_fork(session, tmp_path)
 
     return run
 

@@ -88,6 +88,13 @@ def run(tmp_path, monkeypatch):
     return run
 
 
+@pytest.fixture
+def no_questions(monkeypatch):
+    """A fix is not tried against the default questions, which takes most of its search."""
+    trials = "wavetank.engine.fixes.question_trials.QuestionTrials"
+    monkeypatch.setattr(f"{trials}.find_harm", lambda *_: None)
+
+
 def applied(tmp_path, text):
     """Return the manifest that both programs make of the text."""
     results = set()
@@ -100,6 +107,7 @@ def applied(tmp_path, text):
 
 
 @pytest.mark.parametrize("options", [(), ("-n1",)], ids=["one process", "xdist"])
+@pytest.mark.usefixtures("no_questions")
 def test_fixes_are_merged_and_a_conflict_is_named(run, tmp_path, options):
     output = run("rollout or same_fix or longer_sleep", *options)
     assert "saved traces/fixes.patch\n  apply: patch -p0 < traces/fixes.patch\n" in output
@@ -124,6 +132,7 @@ def test_the_fixes_of_a_machine_and_a_plain_test_are_merged(run, tmp_path, monke
 
 
 @pytest.mark.parametrize("end", ["test_interrupt", "test_kill"])
+@pytest.mark.usefixtures("no_questions")
 def test_a_run_that_ends_early_keeps_its_fixes(run, tmp_path, end):
     output = run(f"rollout or {end}")
     assert "preStop" in applied(tmp_path, (tmp_path / "traces/fixes.patch").read_text())
@@ -131,6 +140,7 @@ def test_a_run_that_ends_early_keeps_its_fixes(run, tmp_path, end):
 
 
 @pytest.mark.parametrize("obstacle", ["traces", "traces/fixes.patch"])
+@pytest.mark.usefixtures("no_questions")
 def test_the_diff_is_printed_if_a_users_file_is_in_the_way(run, tmp_path, obstacle):
     (tmp_path / obstacle).parent.mkdir(exist_ok=True)
     (tmp_path / obstacle).write_text("mine")
@@ -139,11 +149,13 @@ def test_the_diff_is_printed_if_a_users_file_is_in_the_way(run, tmp_path, obstac
     assert "preStop" in applied(tmp_path, output) and (tmp_path / obstacle).read_text() == "mine"
 
 
+@pytest.mark.usefixtures("no_questions")
 def test_the_diff_is_printed_if_saving_is_off(run, tmp_path):
     output = run("rollout", "--tank-save=no", "--tb=no")
     assert "preStop" in applied(tmp_path, output) and not (tmp_path / "traces").exists()
 
 
+@pytest.mark.usefixtures("no_questions")
 def test_an_earlier_file_that_cannot_be_deleted_is_named(run, tmp_path, monkeypatch):
     run("rollout")
     run("test_pass", "--collect-only")

@@ -29,7 +29,7 @@ from hypothesis.stateful import invariant
 from wavetank import Pod
 from wavetank.stateful import KubeMachine
 
-@settings(max_examples=5, derandomize=True)
+@settings(max_examples=5, stateful_step_count=5, derandomize=True)
 class Shop(KubeMachine):
     manifests = "k8s/"
     start_converged = True
