@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections import Counter
 from pathlib import Path
+from typing import Any
 
 from cli_reference import ROOT, prose, table, write_pages
 
 from wavetank.core.defects.bank import defect_named
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.models import all_models
-from wavetank.core.traces.trace import Trace
-from wavetank.core.traces.trace_file import read_trace
+from wavetank.invariants.renamed import present_name
 
 sys.path.insert(0, str(ROOT))
 
@@ -60,21 +61,22 @@ BROAD_TITLES = ("B21", "M1")
 HEADER = ("Trace", "Kind", "What it shows", "Violated invariant", "Steps")
 
 
-def _row(path: Path, trace: Trace, *, shares_id: bool) -> tuple[str, ...]:
+def _row(path: Path, trace: dict[str, Any], *, shares_id: bool) -> tuple[str, ...]:
     """Return a trace's row. It quotes the evidence if the title alone does not describe it."""
-    defect = defect_named(trace.defect)
+    defect = defect_named(trace["defect"])
     label = defect.id
     if shares_id:
         label += f" ({path.stem.rpartition('-')[2]})"
     summary = prose(defect.title)
-    if shares_id or trace.model != defect.model or defect.id in BROAD_TITLES:
-        summary += f" Here: {prose(trace.evidence[0])}."
+    if shares_id or trace["layer"] != defect.model or defect.id in BROAD_TITLES:
+        summary += f" Here: {prose(trace['evidence'][0])}."
     return (
         f"[{label}]({path.name})",
         "anomaly" if isinstance(defect, Anomaly) else "bug",
         summary,
-        f"`{trace.invariant}`" + ("" if trace.verdict == "violated" else " (liveness)"),
-        str(len(trace.actions)),
+        f"`{present_name(trace['invariant'])}`"
+        + ("" if trace["verdict"] == "violated" else " (liveness)"),
+        str(len(trace["actions"])),
     )
 
 
@@ -89,9 +91,10 @@ def render() -> str:
     parts = [INTRODUCTION]
     for model in all_models():
         paths = sorted(shipped_traces(f"{model.name}-"), key=_natural_order)
-        traces = {path: read_trace(path) for path in paths}
-        counts = Counter(trace.defect for trace in traces.values())
-        rows = [_row(path, t, shares_id=counts[t.defect] > 1) for path, t in traces.items()]
+        # read_trace would also start each cluster.
+        traces = {path: json.loads(path.read_bytes()) for path in paths}
+        counts = Counter(trace["defect"] for trace in traces.values())
+        rows = [_row(path, t, shares_id=counts[t["defect"]] > 1) for path, t in traces.items()]
         if rows:
             parts.append(f"## {model.name}\n")
             if model.name == "full":
