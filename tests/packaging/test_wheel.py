@@ -205,7 +205,15 @@ NAMED = "traces/raft-R3-leader_completeness-cdc549ab.json"
 
 def test_wheel_ships_the_examples_and_traces_named_in_the_docs(site: Path, project: Path) -> None:
     """The examples and the traces, by the names that they have in a clone."""
-    port = ("check", "examples/port", "--budget", "200", "--no-save")
+    port = (
+        "check",
+        "examples/port",
+        "--budget",
+        "200",
+        "--no-save",
+        "--no-questions",
+        "--no-patch",
+    )
     assert "no errors" in installed_python(site, project, "-m", "wavetank", *port).stdout
     own = ("hunt", "--with", "examples/own_invariant.py", "--budget", "5000", "--no-save")
     assert "terms_stay_small" in installed_python(site, project, "-m", "wavetank", *own).stdout
