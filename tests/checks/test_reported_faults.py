@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.checks.phases import FIX_TRIALS, QUESTIONS, ask_only_for_findings, leave_out
+from tests.checks.phases import FIX_TRIALS, ask_only_for_findings, leave_out
 from tests.support.paths import TESTS
 from wavetank.cli import main
 
@@ -75,9 +75,8 @@ def check(capsys, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ERRORS)
-def test_a_certain_failure_is_one_error(check, name, monkeypatch):
-    leave_out(monkeypatch, QUESTIONS)
-    code, found = check(name, "--quick", "--no-timelines")  # no error may need the table or faults
+def test_a_certain_failure_is_one_error(check, name):
+    code, found = check(name, "--quick", "--no-questions")  # no error may need the table or faults
     assert (code, found["wrong"]) == (1, [ERRORS[name]])
 
 

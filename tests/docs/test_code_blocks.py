@@ -28,9 +28,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.fork_server import PROGRAMS, SERVER
 from tests.docs.output import is_excerpt, matches_transcript
 from tests.docs.pages import PAGES, Block, blocks, commands, prose
+from tests.support.fork_server import PROGRAMS, SERVER
 from tests.support.paths import ROOT
 from wavetank.cli import COMMANDS, _parse_arguments
 from wavetank.core.support.errors import BadInput

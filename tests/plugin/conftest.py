@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.docs.fork_server import preload
+from tests.support.fork_server import preload
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -22,6 +22,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.fork_server import SERVER
 from tests.support.paths import ROOT
 
 DURATIONS = Path("tests/support/durations.txt")
@@ -110,9 +111,10 @@ class Recorder:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item):
-        before = os.times()
+        before = SERVER.cpu_seconds, *os.times()
         result = yield
-        *cpu, wall = (end - start for start, end in zip(before, os.times(), strict=True))
+        after = SERVER.cpu_seconds, *os.times()
+        *cpu, wall = (end - start for start, end in zip(before, after, strict=True))
         seconds = duration(sum(cpu), wall, os.getloadavg()[0] / os.cpu_count())
         if item.nodeid not in self.incomplete:
             with self.log.open("a", encoding="utf-8") as log:
