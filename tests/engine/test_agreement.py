@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.checks.phases import FIX_TRIALS, HUNT, leave_out
 from tests.checks.small_inputs import as_text, workload
 from tests.docs.pages import PAGES, blocks
 from tests.support.paths import ROOT
@@ -56,12 +57,21 @@ PASSING = ("survives", "pods Pending")
 """A drain that leaves a replacement Pending is complete, and the Service still answers."""
 
 
-def fails(machine):
+class PlacementsFirst(SearchOrder):
+    """The same turns, in the order that soonest reaches a failure which needs a placement."""
+
+    def _main_assumptions(self):
+        return sorted(super()._main_assumptions(), key=lambda each: not each.placement)
+
+
+def fails(machine, answer):
+    needs_placement = answer.counterexample and answer.counterexample.placement
+    order = PlacementsFirst if needs_placement else SearchOrder
     wanted = machine.TestCase.settings
 
     def search():
         client = MachineClient(new_template_machine(machine), wanted)
-        outcomes = (play_search(client, each) for each in SearchOrder(client).singles())
+        outcomes = (play_search(client, each) for each in order(client).singles())
         outcome = next((each for each in outcomes if each.failing_timeline), None)
         assert outcome is None or outcome.bad_input is None
         return outcome is not None
@@ -73,6 +83,7 @@ def fails(machine):
 
 @pytest.fixture
 def checked(tmp_path, monkeypatch):
+    leave_out(monkeypatch, FIX_TRIALS, HUNT)
     monkeypatch.chdir(tmp_path)
 
     def checked(text):
@@ -101,7 +112,8 @@ def test_check_and_machines_agree(name, checked):
         answers = [each for each in row.answers[:-1] if each.undecided != NO_ZONES]
         machines = [written[each.question.value.title().replace(" ", "")] for each in answers]
         found = {
-            each.question: fails(machine) for each, machine in zip(answers, machines, strict=True)
+            each.question: fails(machine, each)
+            for each, machine in zip(answers, machines, strict=True)
         }
         assert found == {each.question: str(each) not in PASSING for each in answers}, row.name
 

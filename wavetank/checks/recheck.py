@@ -240,7 +240,7 @@ def _simulate(
         found = (
             each
             for check in collect_rule_declarations("TRAFFIC_CHECKS")
-            for each in check(manifests, config)
+            for each in check(manifests, config, needs_trace=lambda finding: False)
         )
     else:
         result = simulate_operations(
