@@ -117,10 +117,9 @@ class _OptionSearch:
 
     def with_safe_fix(self, unread: UnreadInput) -> UnreadInput:
         """Return it without the advice to exclude it, if a workload would go with it."""
-        safe = unread.without_exclusion()
-        if safe is unread or self._safe_patterns_for(unread):
+        if unread.advice is None or self._safe_patterns_for(unread):
             return unread
-        return safe
+        return unread.with_fix(unread.advice.repair)
 
     @cached_property
     def _workloads(self) -> list[tuple[str, SourceLocation]]:

@@ -34,17 +34,15 @@ class UnreadReason(Enum):
     INVALID = "invalid"
 
 
-class _FixWithExclusion(str):
-    """The text of a fix that offers ``--exclude`` as an alternative to its ``repair``."""
+@frozen
+class RepairOrExclude:
+    """The advice to make a ``repair``, or else to exclude ``what`` was not read."""
 
     repair: str
+    what: str = "it"
 
-
-def or_exclude(repair: str, what: str = "it") -> str:
-    """Return a fix with the advice to exclude the input, which ``without_exclusion`` withdraws."""
-    fix = _FixWithExclusion(f"{repair}, or --exclude {what}")
-    fix.repair = repair
-    return fix
+    def __str__(self) -> str:
+        return f"{self.repair}, or --exclude {self.what}"
 
 
 @frozen
@@ -63,6 +61,7 @@ class UnreadInput:
     - ``document``: the object as it is written or, if it does not parse, its kind and names.
     - ``part``: the file of a release that can be excluded alone, if that is what was not read.
     - ``absent_file``: a file of an external Secret, without which Flux or Argo CD cannot build.
+    - ``advice``: the parts of ``fix``, if that offers an exclusion. ``with_fix`` sets both.
     """
 
     title: str
@@ -80,6 +79,7 @@ class UnreadInput:
     document: Document | None = field(default=None, kw_only=True, eq=False, repr=False)
     part: str = field(default="", kw_only=True, repr=False)
     absent_file: str = field(default="", kw_only=True, repr=False)
+    advice: RepairOrExclude | None = field(default=None, kw_only=True, eq=False, repr=False)
 
     @classmethod
     def of_path(cls, noun: str, path: str, reason: str, fix: str = "", **more: Any) -> UnreadInput:
@@ -127,11 +127,9 @@ class UnreadInput:
         named = (each for each in nouns if self.title.startswith(f"{each} "))
         return next(named, "object" if self.is_invalid else "release")
 
-    def without_exclusion(self) -> UnreadInput:
-        """Return it without the advice that :func:`or_exclude` has added to its fix, if any."""
-        if isinstance(self.fix, _FixWithExclusion):
-            return evolve(self, fix=self.fix.repair)
-        return self
+    def with_fix(self, fix: str | RepairOrExclude) -> UnreadInput:
+        """Return it with another ``fix``, and the ``advice`` that agrees with that."""
+        return evolve(self, fix=str(fix), advice=None if isinstance(fix, str) else fix)
 
     def describe(self) -> str:
         """Return its location, its title unless that repeats the file, and the reason."""

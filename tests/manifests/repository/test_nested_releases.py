@@ -67,6 +67,7 @@ def test_a_fully_encrypted_file_is_skipped_without_its_ciphertext():
     (found,) = prepare_manifests(*read(as_files({"web/a.yaml": [locked]})).environments).unread
     assert found.describe() == "web/a.yaml: it is encrypted with SOPS"
     assert found.fix == "decrypt it, or --exclude it"
+    assert type(found.fix) is str
 
 
 @pytest.mark.slow

@@ -72,7 +72,7 @@ def classify_changed_unread(
     message = f"{where}: the change breaks {unread.title}: {unread.reason}"
     if unread.fix and " --" not in unread.fix:  # no option repairs the release
         message += f"; {unread.fix}"
-    return evolve(unread, obstacle=UnreadReason.INVALID, message=message, fix="")
+    return evolve(unread, obstacle=UnreadReason.INVALID, message=message).with_fix("")
 
 
 def _titles_read_in_base(pair: EnvironmentPair) -> set[str]:

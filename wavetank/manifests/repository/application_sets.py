@@ -51,7 +51,7 @@ from wavetank.manifests.repository.workspace import (
     merge_values,
     parse_mapping,
 )
-from wavetank.manifests.unread import UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 from wavetank.model.api.selectors import Requirement, matches_requirement
 
 MAX_APPLICATIONS = 2_000
@@ -125,7 +125,7 @@ def _require_at_most(limit: int, count: int, noun: str) -> None:
     if count > limit:
         raise NotRendered(
             f"it generates {count:,} {noun}, and the limit is {limit:,}",
-            or_exclude("split the ApplicationSet"),
+            RepairOrExclude("split the ApplicationSet"),
             UnreadReason.UNAVAILABLE,
         )
 

@@ -25,7 +25,7 @@ from wavetank.manifests.located_yaml import (
 from wavetank.manifests.read import Manifests, read_documents
 from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE, OPERATOR_PSEUDO_KIND
 from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
-from wavetank.manifests.unread import UnreadInput, UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadInput, UnreadReason
 
 KUSTOMIZATION_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 
@@ -345,10 +345,9 @@ def _encrypted_object_record(document: Document) -> UnreadInput:
         f"file {location.file}",
         "it is encrypted with SOPS",
         location,
-        or_exclude("decrypt it"),
         digest=digest_of(document.text),
         kinds=("Secret", "ConfigMap") if SOPS_ENCRYPTED_PREFIX in kind else (kind,),
-    )
+    ).with_fix(RepairOrExclude("decrypt it"))
 
 
 @frozen

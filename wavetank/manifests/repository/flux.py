@@ -42,7 +42,7 @@ from wavetank.manifests.repository.substitution import (
 )
 from wavetank.manifests.repository.workspace import ReleaseDraft, is_within, merge_values
 from wavetank.manifests.secret_values import hide_variables
-from wavetank.manifests.unread import UnreadInput, UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadInput, UnreadReason
 
 _NOT_LOCAL_PATH = re.compile(r"(?i)/|git::|gh:|ssh://|https?://|git@|github\.com[:/]|file:///")
 _SUBSTITUTE_DISABLED_MARKER = re.compile(
@@ -453,7 +453,7 @@ def _resolve_release_chart(
         if workspace.tree.is_file(file := workspace.within(root, path)) and path.endswith(".tgz"):
             draft.take(file)
             draft.require_included(file)
-            fix = or_exclude("unpack it")
+            fix = RepairOrExclude("unpack it")
             raise NotRendered(f"its chart {path} is packaged", fix, UnreadReason.UNAVAILABLE)
         folder = require_checkout_directory(draft, root, path)
     paths = [workspace.within(root, _within_source(str(e))) for e in spec.get("valuesFiles", [])]

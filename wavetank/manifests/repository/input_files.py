@@ -37,7 +37,7 @@ from wavetank.manifests.repository.setup_steps import (
     objects_created_by_script,
 )
 from wavetank.manifests.repository.workspace import Workspace
-from wavetank.manifests.unread import UnreadInput, UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadInput, UnreadReason
 
 _UNAPPLIED_PATH = re.compile(
     r"(^|/)(tests|testdata|e2e|fixtures|[._]templates?"
@@ -122,14 +122,16 @@ class InputFiles:
                 if self.is_project and not (
                     path.endswith(MANIFEST_SUFFIXES) or os.path.exists(path)
                 ):
-                    fix = or_exclude("create the link's target")  # such as a build's output
-                    unread = evolve(unread, obstacle=UnreadReason.FAILED, fix=fix)
+                    fix = RepairOrExclude("create the link's target")  # such as a build's output
+                    unread = evolve(unread, obstacle=UnreadReason.FAILED).with_fix(fix)
                 self.unread.append(unread)
             elif not self.add_marker(path):
                 (self.other_tool_files if is_foreign else self.space.files).append(path)
         for path in filter(self.includes, empty_submodules(self.space, top)):
-            fix = or_exclude("run `git submodule update --init`")
-            self.unread.append(UnreadInput.of_path("submodule", path, "it is not checked out", fix))
+            fix = RepairOrExclude("run `git submodule update --init`")
+            self.unread.append(
+                UnreadInput.of_path("submodule", path, "it is not checked out").with_fix(fix)
+            )
 
     def _add_archive(self, path: str, charts: Sequence[str]) -> None:
         name = packaged_chart_name(self.content(path))
@@ -140,8 +142,8 @@ class InputFiles:
         elif self._is_published(path):
             self.leave_out(path, "it is a package that a Helm repository publishes")
         else:
-            fix = or_exclude("unpack it")
-            self.unread.append(UnreadInput.of_path("chart", path, "it is packaged", fix))
+            fix = RepairOrExclude("unpack it")
+            self.unread.append(UnreadInput.of_path("chart", path, "it is packaged").with_fix(fix))
 
     def _is_published(self, archive: str) -> bool:
         """Return whether an index.yaml beside an archive, or one directory up, lists it."""

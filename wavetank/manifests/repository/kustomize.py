@@ -44,7 +44,7 @@ from wavetank.manifests.repository.plain_files import (
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.substitution import substitute_known_variables
 from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, parse_mapping
-from wavetank.manifests.unread import UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 
 _ORIGIN_ANNOTATION = "config.kubernetes.io/origin"
 _ORIGIN_PATH = re.compile(rf"(?m)^    {_ORIGIN_ANNOTATION}: \|\n      path: (.*)\n(?!      )")
@@ -347,7 +347,7 @@ class KustomizeBuild:
         if locked := detect_encrypted_or_lfs(name, self.files[path]):
             obstacle = UnreadReason.EXCLUDED if self.space.excludes(path) else locked.obstacle
             self.left_out.append(
-                NotRendered(f"{name}: {locked.reason}", locked.fix, obstacle, name)
+                NotRendered(f"{name}: {locked.reason}", locked.advice or locked.fix, obstacle, name)
             )
         return bool(locked)
 
@@ -385,7 +385,7 @@ class KustomizeBuild:
             return kept | {"literals": [f"{_EXTERNAL_KEY}={digest_of(generator)}"]}
         path = missing[0]
         obstacle = UnreadReason.EXCLUDED if self.space.excludes(path) else UnreadReason.FAILED
-        fix = or_exclude("create the file with placeholder values")
+        fix = RepairOrExclude("create the file with placeholder values")
         self.left_out.append(NotRendered(f"{path} does not exist", fix, obstacle, path))
         return None
 

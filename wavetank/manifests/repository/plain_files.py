@@ -16,7 +16,7 @@ from wavetank.manifests.located_yaml import InputErrorType
 from wavetank.manifests.repository.contents import RENDER_FIX_HINT, Release
 from wavetank.manifests.repository.substitution import substitute_known_variables
 from wavetank.manifests.repository.workspace import Workspace
-from wavetank.manifests.unread import UnreadInput, UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadInput, UnreadReason
 
 UNRENDERED_TEMPLATE = "an unrendered template, not a manifest"
 
@@ -92,7 +92,7 @@ def detect_encrypted_or_lfs(name: str, content: bytes) -> UnreadInput | None:
     else:
         return None
     found = unrendered_file_release(name, reason, content).unread[0]
-    return evolve(found, fix=or_exclude(fix), kinds=kinds)
+    return evolve(found, kinds=kinds).with_fix(RepairOrExclude(fix))
 
 
 def unrendered_file_release(

@@ -21,7 +21,7 @@ from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.manifests.confinement import git_variables
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.gated_fields import override_feature_gates
-from wavetank.manifests.unread import UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 
 TOOL_TIMEOUT_SECONDS = 300
 MAX_REASON_LENGTH = 300
@@ -152,7 +152,7 @@ class NotRendered(Exception):
     def __init__(
         self,
         reason: str,
-        fix: str = "",
+        fix: str | RepairOrExclude = "",
         obstacle: UnreadReason = UnreadReason.FAILED,
         part: str = "",
     ) -> None:
@@ -243,7 +243,9 @@ class Renderer:
                 for command in commands:
                     self.run(command, folder)
             except NotRendered as error:
-                fix = error.fix or or_exclude("check its address and your login", "the release")
+                fix = error.fix or RepairOrExclude(
+                    "check its address and your login", "the release"
+                )
                 reason = f"{what} was not downloaded: {error.reason}"
                 raise NotRendered(reason, fix, UnreadReason.UNAVAILABLE) from None
             return folder

@@ -25,7 +25,7 @@ from wavetank.manifests.located_yaml import (
 )
 from wavetank.manifests.repository.contents import Release
 from wavetank.manifests.repository.renderer import Deployer, NotRendered, Renderer, Rendering
-from wavetank.manifests.unread import UnreadInput, UnreadReason, or_exclude
+from wavetank.manifests.unread import RepairOrExclude, UnreadInput, UnreadReason
 
 
 @frozen
@@ -201,12 +201,17 @@ class ReleaseDraft:
 
     def skip(self, why: NotRendered) -> None:
         """Record that the release, or a part of it, is not rendered."""
-        fix = why.fix or or_exclude("correct it")
+        fix = why.fix or RepairOrExclude("correct it")
         place = evolve(self.place, release=self.name)
         found = UnreadInput(
-            self.name, why.reason, place, fix, self.namespace, obstacle=why.obstacle, part=why.part
+            self.name,
+            why.reason,
+            place,
+            namespace=self.namespace,
+            obstacle=why.obstacle,
+            part=why.part,
         )
-        self.unread.append(found)
+        self.unread.append(found.with_fix(fix))
 
     def assume_external(self, title: str, reason: str, definition: str, **fields: Any) -> None:
         """Record that Secrets come from outside Git. Only a new ``definition`` is a change."""
