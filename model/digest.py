@@ -34,22 +34,36 @@ DIGEST_AS_FUNCTION_NAME = "function name"
 """The ``digest`` metadata of a required field that holds ``module:function``."""
 
 _CACHE_CUTOFF_BYTES = 4096
-"""Encodings of this many bytes or more are not cached: they change whenever any part does."""
+"""Encodings of this many bytes or more stay in parts, so that no enclosing value copies them."""
 
 _MAX_CACHED = 50_000
 """The maximum number of cached encodings, about ten megabytes."""
 
+_MAX_CACHED_PARTS = 500_000
+"""The maximum number of parts in the long ones among them. Most parts are shared."""
 
-class _EncodingCache(dict[int, tuple[Any, bytes]]):
+_Encoding = bytes | list["_Encoding"]
+"""A value's bytes, or their parts in order."""
+
+
+class _EncodingCache(dict[int, tuple[Any, _Encoding]]):
     """Cached encodings by object identity. Each entry holds its object, so the id stays unique.
 
     ``function_name``: returns the text to encode for a ``module:function`` field.
     """
 
-    __slots__ = ("function_name",)
+    __slots__ = ("function_name", "part_count")
 
     def __init__(self, function_name: Callable[[str], str]) -> None:
         self.function_name = function_name
+        self.part_count = 0
+
+    def join(self, parts: list[Any]) -> _Encoding:
+        """Return the concatenation of encodings."""
+        if list not in map(type, parts) and len(joined := b"".join(parts)) < _CACHE_CUTOFF_BYTES:
+            return joined
+        self.part_count += len(parts)
+        return parts
 
 
 def digest(value: Any) -> str:
@@ -72,21 +86,30 @@ def make_caching_digest(
     encodings = _EncodingCache(function_name)
 
     def digest_of(value: Any) -> str:
-        if len(encodings) > _MAX_CACHED:
+        if len(encodings) > _MAX_CACHED or encodings.part_count > _MAX_CACHED_PARTS:
             encodings.clear()
+            encodings.part_count = 0
         return _hash_value(value, encodings)
 
     return digest_of
 
 
 def _hash_value(value: Any, encodings: _EncodingCache) -> str:
-    return blake2b(
-        _encoder_for(value.__class__)(value, encodings), digest_size=DIGEST_BYTES
-    ).hexdigest()
+    hashed = blake2b(digest_size=DIGEST_BYTES)
+    _write_parts([_encoder_for(value.__class__)(value, encodings)], hashed.update)
+    return hashed.hexdigest()
+
+
+def _write_parts(parts: list[Any], write: Callable[[bytes], None]) -> None:
+    for part in parts:
+        if type(part) is list:
+            _write_parts(part, write)
+        else:
+            write(part)
 
 
 @cache
-def _encoder_for(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
+def _encoder_for(kind: Any) -> Callable[[Any, _EncodingCache], _Encoding]:
     """Return the function that encodes instances of a class."""
     for base, encode in _ENCODERS.items():
         if issubclass(kind, base):
@@ -97,17 +120,16 @@ def _encoder_for(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
 
 
 def _caching_encoder(
-    encode: Callable[[Any, _EncodingCache], bytes],
-) -> Callable[[Any, _EncodingCache], bytes]:
+    encode: Callable[[Any, _EncodingCache], _Encoding],
+) -> Callable[[Any, _EncodingCache], _Encoding]:
     """Wrap an encoder so that it caches its result for each object."""
 
-    def encode_cached(value: Any, encodings: _EncodingCache) -> bytes:
+    def encode_cached(value: Any, encodings: _EncodingCache) -> _Encoding:
         cached = encodings.get(id(value))
         if cached is not None:
             return cached[1]
         encoded = encode(value, encodings)
-        if len(encoded) < _CACHE_CUTOFF_BYTES:
-            encodings[id(value)] = value, encoded
+        encodings[id(value)] = value, encoded
         return encoded
 
     return encode_cached
@@ -140,10 +162,9 @@ def _encode_class(value: Any, encodings: _EncodingCache) -> bytes:
 
 
 @_caching_encoder
-def _encode_sequence(value: Any, encodings: _EncodingCache) -> bytes:
-    return b"(%d:" % len(value) + b"".join(
-        [_encoder_for(item.__class__)(item, encodings) for item in value]
-    )
+def _encode_sequence(value: Any, encodings: _EncodingCache) -> _Encoding:
+    parts = [_encoder_for(item.__class__)(item, encodings) for item in value]
+    return encodings.join([b"(%d:" % len(value), *parts])
 
 
 @_caching_encoder
@@ -153,14 +174,14 @@ def _encode_set(value: Any, encodings: _EncodingCache) -> bytes:
 
 
 @_caching_encoder
-def _encode_mapping(value: Any, encodings: _EncodingCache) -> bytes:
+def _encode_mapping(value: Any, encodings: _EncodingCache) -> _Encoding:
     parts = [
         _encoder_for(part.__class__)(part, encodings) for item in value.items() for part in item
     ]
-    return b"M%d:" % len(value) + b"".join(parts)
+    return encodings.join([b"M%d:" % len(value), *parts])
 
 
-_ENCODERS: dict[type, Callable[[Any, _EncodingCache], bytes]] = {
+_ENCODERS: dict[type, Callable[[Any, _EncodingCache], _Encoding]] = {
     type(None): _encode_none_or_bool,
     bool: _encode_none_or_bool,
     Enum: _encode_enum,
@@ -187,7 +208,7 @@ def _digested_fields(kind: Any) -> list[Any]:
     return sorted(fields, key=place_of)
 
 
-def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
+def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], _Encoding]:
     """Return the encoder of an attrs class.
 
     It writes the class name, the required fields in order, and then the name and value of each
@@ -209,18 +230,18 @@ def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
     name = stored_qualified_name(kind).encode()
     header = b"C%d:%b" % (len(name), name)
 
-    def encode(value: Any, encodings: _EncodingCache) -> bytes:
+    def encode(value: Any, encodings: _EncodingCache) -> _Encoding:
         parts = [getattr(value, name) for name in required_names]
         for index in function_indexes:
             parts[index] = encodings.function_name(parts[index])
-        encoded = header + b"".join(
-            [_encoder_for(part.__class__)(part, encodings) for part in parts]
-        )
+        encoded: list[_Encoding] = [header]
+        for part in parts:
+            encoded.append(_encoder_for(part.__class__)(part, encodings))
         for name, default, label in optional:
             part = getattr(value, name)
             if part is not default and part != default:
-                encoded += label + _encoder_for(part.__class__)(part, encodings)
-        return encoded
+                encoded += label, _encoder_for(part.__class__)(part, encodings)
+        return encodings.join(encoded)
 
     return encode
 
