@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import gc
 import sys
 from math import inf
 from pathlib import Path
@@ -309,7 +308,6 @@ def _hunt_model(options: argparse.Namespace) -> int:
     if request.coverage:  # rejects unknown components before the hunt
         report_coverage(request.model, ReachedCoverageGoals(), components)
     early_saves = ProvisionalTraces(folder)
-    gc.freeze()  # the modules stay until the end, so the collector need not traverse them
     with hunt_progress_line(request.name) as show:
 
         def on_progress(now: HuntProgress) -> None:

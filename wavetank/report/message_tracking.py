@@ -40,6 +40,7 @@ class MessageTracker:
         self._in_flight = in_flight
         self._links: dict[Link, list[TrackedMessage]] = {}
         self._all: list[TrackedMessage] = []
+        self._synced: list[Arrow] | None = None
         self._sync_in_flight(0, state)
 
     def __iter__(self) -> Iterator[TrackedMessage]:
@@ -73,6 +74,7 @@ class MessageTracker:
         for tracked in queue:
             if tracked.arrow.message == moved.message:
                 queue.remove(tracked)
+                self._synced = None
                 tracked.ended, tracked.fate = step, moved.fate
                 return tracked
         self._all.append(TrackedMessage(moved, step, step, moved.fate))
@@ -84,9 +86,11 @@ class MessageTracker:
         If a link's queue no longer starts with its tracked messages, all of them count as lost.
         """
         lost: list[TrackedMessage] = []
-        arrows_by_link = group_by(
-            self._in_flight(state), lambda arrow: (arrow.source, arrow.target)
-        )
+        in_flight = list(self._in_flight(state))
+        if in_flight == self._synced:
+            return lost
+        self._synced = in_flight
+        arrows_by_link = group_by(in_flight, lambda arrow: (arrow.source, arrow.target))
         for link in sorted({*arrows_by_link, *self._links}):
             known, arrows = self._links.get(link, []), arrows_by_link.get(link, [])
             if [tracked.arrow for tracked in known] != arrows[: len(known)]:

@@ -28,6 +28,18 @@ from wavetank.model.interface import Model
 
 _NON_DEFECT_MODULES = ("bank", "confirmations", "defect", "former_text", "source_edit")
 
+_TABLE_MODULES = frozenset(
+    {
+        "wavetank.invariants.renamed",
+        "wavetank.model.api.codec",
+        "wavetank.model.api.schema.openapi",
+        "wavetank.model.digest",
+        "wavetank.model.type_structure",
+        "wavetank.model.values",
+    }
+)
+"""They describe classes and data files. No built-in defect changes what they have cached."""
+
 _user_defects: dict[str, tuple[Defect, str]] = {}
 """User-defined defects by id, each with the source location that added it."""
 
@@ -116,15 +128,17 @@ def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
     return [m for name, m in sys.modules.copy().items() if m and f"{name}.".startswith(prefixes)]
 
 
-def _clear_caches() -> None:
+def _clear_caches(defect: Defect) -> None:
+    kept = () if is_user_defect(defect) else _TABLE_MODULES
     clear_initial_state_cache()
     for module in _modules_in(
         ("wavetank.model.", "wavetank.invariants.", "wavetank.search.walks.", "wavetank.stateful.")
     ):
         namespace = vars(module)
         for name in _cached_function_names(module, len(namespace)):
-            clear = getattr(namespace.get(name), "cache_clear", None)
-            if clear is not None:
+            function = namespace.get(name)
+            clear = getattr(function, "cache_clear", None)
+            if clear is not None and function.__module__ not in kept:
                 clear()
 
 
@@ -182,10 +196,10 @@ def put_back(defect: Defect | None) -> Iterator[None]:
     pairs = [(_original_function(r), r.by) for r in defect.replaces]
     replacements = {id(original): by for original, by in pairs}
     already_imported = set(_model_modules())
-    _clear_caches()  # first, because a replaced function's cache can no longer be found
+    _clear_caches(defect)  # first, because a replaced function's cache can no longer be found
     with ExitStack() as undo:
         if defect.replaces or defect.edits:
-            undo.callback(_clear_caches)
+            undo.callback(_clear_caches, defect)
             undo.callback(_restore_late_imports, pairs, already_imported)
         for module, name, original in _globals_among(already_imported, replacements.keys()):
             by = replacements[id(original)]

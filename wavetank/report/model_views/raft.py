@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 
 from wavetank.core.scene import Arrow, Card, Event, Fact, Fate, Lane, Note, Scene, Standing
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
@@ -24,6 +26,7 @@ from wavetank.model.raft.node import Node, PersistentState, Role
 NETWORK_LANE = Lane("network", "network")
 
 
+@cache
 def member_lane(number: int) -> Lane:
     """Return the lane for a member."""
     return Lane(f"member/{number}", f"member {number}", (f"server {number}", f"leader {number}"), 5)
@@ -41,6 +44,7 @@ def raft_cards(group: RaftGroup) -> tuple[Card, ...]:
     return (*members, Card(NETWORK_LANE, facts, drawn=False))
 
 
+@memoize_recent_calls(16)
 def member_card(number: int, member: Member) -> Card:
     """Return a member's card, showing its volatile and persistent state."""
     lane = member_lane(number)
@@ -129,6 +133,7 @@ def raft_in_flight_arrows(group: RaftGroup) -> Iterator[Arrow]:
         yield _message_arrow(source, target, message, Fate.FLYING)
 
 
+@memoize_recent_calls(1024)
 def _message_arrow(source: int, target: int, message: Message, fate: Fate) -> Arrow:
     return Arrow(
         member_lane(source).identity,
