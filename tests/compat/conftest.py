@@ -4,6 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
+
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:

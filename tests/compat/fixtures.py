@@ -2,9 +2,11 @@
 
 import json
 import os
+from functools import cache
 from pathlib import Path
 
 from tests.compat.release_store import STORE, Release, group_by_content
+from wavetank.core.traces.trace_file import read_trace
 
 FIRST = Release("07ac9cd9")
 SECOND = Release("c07ea808")
@@ -24,6 +26,12 @@ EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 def frozen(release, name):
     """Return the content of one of a release's JSON files."""
     return json.loads(release.index[f"{name}.json"].read_text())
+
+
+@cache
+def stored_trace(file):
+    """Open a stored trace that needs no code of a user, once for all tests."""
+    return read_trace(file)
 
 
 def distinct_files(releases, pattern):

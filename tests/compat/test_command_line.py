@@ -12,6 +12,7 @@ from tests.compat.observe import key_paths
 from tests.compat.release_store import group_by_content
 from wavetank import cli
 from wavetank.plugin import plugin
+from wavetank.selftest.mutants.campaign import MODELS_BY_PATH
 
 SLOW = ("bench mutants", "hunt --operator", "conform etcd --requests", "check examples/broken")
 
@@ -88,6 +89,7 @@ def folder_of(tmp_path_factory):
 @pytest.mark.slow
 @pytest.mark.parametrize("releases, arguments", list(distinct_commands()))
 def test_a_json_output_has_all_its_keys(releases, arguments, folder_of, monkeypatch, capsys):
+    monkeypatch.setitem(MODELS_BY_PATH, "model/raft/", ())  # a mutant's trials add no key
     latest = releases[-1]
     monkeypatch.chdir(folder_of(latest))
     codes = {OUTPUTS[release][arguments]["exit_code"] for release in releases}

@@ -4,6 +4,7 @@ With ``--rewrite-drift``, these tests update that table and the traces in ``trac
 """
 
 import json
+from contextlib import chdir
 from pathlib import Path
 
 import pytest
@@ -16,9 +17,11 @@ from tests.compat.expected_drift import (
     rewrite_row,
     summarize_drift,
 )
-from tests.compat.fixtures import EXHAUSTIVE, RELEASES
+from tests.compat.fixtures import EXHAUSTIVE, RELEASES, stored_trace
 from tests.compat.release_store import STORE
+from tests.support.apart import ProcessResult
 from tests.support.shipped_traces import shipped_traces
+from wavetank.cli import main
 from wavetank.core.defects.bank import put_back
 from wavetank.core.runs.run import state_digests
 from wavetank.core.traces.record import describe_provenance
@@ -48,6 +51,14 @@ STORED = {
 }
 SAMPLE = slice(None, None, 1 if EXHAUSTIVE else 12)
 
+RESULTS_BY_CONTENT = {}
+"""A shipped trace has the bytes of a stored one, until a correction rewrites it."""
+
+
+def path_in_release(name):
+    """In this order, the traces of one machine follow each other, and share its warm-up."""
+    return name.partition("/")[2]
+
 
 def saved_outcome(fields):
     if fields.get("machine", {}).get("test"):
@@ -55,12 +66,32 @@ def saved_outcome(fields):
     return "holds" if fields["verdict"] == "held" else "same"
 
 
-def replay_stored(name, fields, wavetank, folder):
+def replay_once(path, read):
+    content = path.read_bytes()
+    if content not in RESULTS_BY_CONTENT:
+        RESULTS_BY_CONTENT[content] = replay(read(path))
+    return RESULTS_BY_CONTENT[content]
+
+
+@pytest.fixture
+def in_process(tmp_path, capsys):
+    """Like ``wavetank``, but in this process, whose imports and caches last."""
+
+    def run(*arguments):
+        with chdir(tmp_path):
+            return ProcessResult(main(arguments), *capsys.readouterr())
+
+    return run
+
+
+def replay_stored(name, fields, request):
     release, code = STORED[name]
     if not code:
-        now = replay(read_trace(STORE / name))
+        now = replay_once(STORE / name, stored_trace)
         return Row(now.outcome, summarize_drift(now.drifted, now.skipped, now.is_extended))
-    release.unpack(folder, code)
+    release.unpack(request.getfixturevalue("tmp_path"), code)
+    # An old extension may import ``model``, which adapts the model's classes for good.
+    wavetank = request.getfixturevalue("wavetank" if code == "examples" else "in_process")
     file = fields["machine"]["file"] if "machine" in fields else fields["made_by"]["extensions"]
     done = wavetank("replay", str(STORE / name), "--json", "--with", Path(file).name)
     assert done.stdout, done.stderr
@@ -69,10 +100,11 @@ def replay_stored(name, fields, wavetank, folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(STORED)[SAMPLE])
-def test_a_stored_trace_keeps_its_verdict(name, wavetank, tmp_path, pytestconfig):
+@pytest.mark.parametrize("name", sorted(sorted(STORED)[SAMPLE], key=path_in_release))
+@pytest.mark.usefixtures("shared_starts")
+def test_a_stored_trace_keeps_its_verdict(name, request, pytestconfig):
     fields = json.loads((STORE / name).read_text())
-    found = replay_stored(name, fields, wavetank, tmp_path)
+    found = replay_stored(name, fields, request)
     assert_expected(name, found, Row(saved_outcome(fields)), pytestconfig)
 
 
@@ -102,10 +134,9 @@ def is_exact(result):
 @pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(shipped_traces())[SAMPLE], ids=lambda path: path.stem)
 def test_a_shipped_trace_replays_exactly(path, pytestconfig):
-    trace = read_trace(path)
-    result = replay(trace)
+    result = replay_once(path, read_trace)
     if pytestconfig.getoption("rewrite_drift") and not is_exact(result):
-        refresh_trace_digests(with_present_states(trace, result), path)
+        refresh_trace_digests(with_present_states(read_trace(path), result), path)
         result = replay(read_trace(path))
     assert is_exact(result), "if the change is intended, run `make drift`"
 

@@ -20,7 +20,7 @@ from tests.compat.fixtures import (
 )
 from wavetank.stateful.runner import run_machine_test
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_margins", "shared_starts")]
 
 LOADED_FILES = [
     f"example_database/{each}" for each in ("*.py", "*.yaml", "keys.json", "examples/*")
@@ -69,11 +69,13 @@ def only_reuse(database):
 
 
 @pytest.mark.parametrize("release, name", STORED)
-def test_a_stored_failure_is_repeated_without_a_search(stored, release, name):
+def test_a_stored_failure_is_repeated_without_a_search(stored, release, name, monkeypatch):
+    if name == "RandomRun":  # shrinking it takes five times as long as repeating it
+        monkeypatch.setattr("wavetank.stateful.phases.shrinking.MAX_SHRINK_STEPS", 0)
     machine, database = stored(release, name)
     wanted = only_reuse(ReadOnlyDatabase(database))
     with pytest.raises((AssertionError, SkipTest)) as failure:  # the second, if none is found
-        if name in ("WithoutRunner", "SlowStart"):  # the margin of the second takes long
+        if name in ("WithoutRunner", "SlowStart"):
             run_state_machine_as_test(machine, settings=wanted)
         else:
             run_machine_test(machine, wanted)

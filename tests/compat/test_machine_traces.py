@@ -19,11 +19,13 @@ def test_an_old_trace_replays_on_its_machine_with_its_own_configuration(wavetank
 
 
 @pytest.mark.skipif(not EXHAUSTIVE, reason="runs eight incidents")
-def test_the_plain_tests_of_the_incidents_still_miss_their_deadlines(tmp_path):
+def test_the_plain_tests_of_the_incidents_still_miss_their_deadlines(tmp_path, monkeypatch):
     """Only these tests can check the verdicts of their traces."""
+    monkeypatch.setattr("wavetank.plugin.items.format_counterexample", lambda _: ())
+    monkeypatch.setattr("wavetank.stateful.traces.machine_traces.sampled_digests", lambda *_: ())
     EIGHTH.unpack(tmp_path, "examples/incidents")
     EIGHTH.unpack(tmp_path, "incident_traces")
-    run_pytest_in_fork(tmp_path, "plain_incidents.py", "--tank-fix-seconds=0")
+    run_pytest_in_fork(tmp_path, "plain_incidents.py", "--tank-fix-seconds=0", "--tb=line")
 
     def failed_claims(folder):
         traces = (json.loads(each.read_text()) for each in folder.glob("*.json"))

@@ -208,5 +208,6 @@ assert renamed.name == "the_scheduler_binds_where_the_pod_fits"
 
 
 @pytest.mark.slow
-def test_functions_of_the_first_release_accept_their_calls(run):
+def test_functions_of_the_first_release_accept_their_calls(run, monkeypatch):
+    monkeypatch.setattr("wavetank.cli.check.offer_patch", lambda *_: None)
     assert any("episodes(seed) is deprecated" in line for line in run(OLD_FUNCTIONS))

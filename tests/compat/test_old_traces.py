@@ -11,6 +11,7 @@ from tests.compat.fixtures import (
     SECOND,
     distinct_files,
     frozen,
+    stored_trace,
 )
 from tests.support.shipped_traces import shipped_traces
 from wavetank.core.support.errors import BadInput
@@ -38,7 +39,7 @@ def test_every_shipped_trace_opens():
     of_second = set(SECOND.index.values())
     named_alike = 0
     for path in SHIPPED:
-        trace = read_trace(path)
+        trace = stored_trace(path)
         if path not in of_first:
             assert len(trace.digests) == len(trace.actions) + 1, path
             stem = path.stem.replace(released_name(trace.invariant), trace.invariant)

@@ -72,7 +72,10 @@ def test_traces_replay_and_are_saved_alike_only_with_the_rows_of_a_rename(tmp_pa
 def test_each_stored_name_belongs_to_only_one_class_or_program():
     # A defect's replacement of a program has that program's name, and shares its row.
     texts = (text for file, text in TEXTS.items() if "/defects/" not in file)
-    nodes = (node for text in texts for node in ast.parse(text).body)
+    names = {*STORED_NAMES, *STORED_FIELDS}
+    definition = re.compile(r"^(?:class|def) (\w+)", re.MULTILINE)
+    relevant = (text for text in texts if names.intersection(definition.findall(text)))
+    nodes = (node for text in relevant for node in ast.parse(text).body)
     defined = Counter(
         node.name
         for node in nodes

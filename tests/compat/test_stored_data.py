@@ -16,6 +16,7 @@ from tests.compat.fixtures import (
     frozen,
     label,
 )
+from tests.compat.release_store import group_by_content
 from wavetank.cli import main
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks.corpus import (
@@ -162,6 +163,16 @@ def test_a_served_session_is_served_again_with_its_fault(wavetank, tmp_path):
     assert (done.returncode, done.stdout.split()[:4]) == (0, ["POST", "504", "GET", "200"])
 
 
+@pytest.fixture(scope="module")
+def operator_folders(tmp_path_factory):
+    """Each release's operators. Equal ones share a folder, and so the process that imports them."""
+    folders = {}
+    for group in group_by_content(RELEASES[1:], "examples/operator/*"):
+        folder = group[0].unpack(tmp_path_factory.mktemp("operator"), "examples/operator")
+        folders |= dict.fromkeys(group, folder)
+    return folders
+
+
 @pytest.mark.slow
 @pytest.mark.skipif(not EXHAUSTIVE, reason="runs a real operator")
 @pytest.mark.parametrize(
@@ -169,10 +180,10 @@ def test_a_served_session_is_served_again_with_its_fault(wavetank, tmp_path):
     distinct_releases(RELEASES[1:], "recordings/served-*", "examples/operator/*"),
     ids=label,
 )
-def test_the_trace_of_an_operator_hunt_replays(release, wavetank, tmp_path):
+def test_the_trace_of_an_operator_hunt_replays(release, operator_folders, monkeypatch):
     traces = release.glob("recordings/served-*").values()
-    operator = release.unpack(tmp_path / "operator", "examples/operator") / "forgetful.py"
-    codes = {wavetank("replay", str(e), "--operator", str(operator)).returncode for e in traces}
+    monkeypatch.chdir(operator_folders[release])
+    codes = {main(["replay", str(each), "--operator", "forgetful.py"]) for each in traces}
     assert codes == {1}
 
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.report.browser import WINDOW, chromium
 from tests.support.shipped_traces import shipped_traces
 from wavetank.core.traces.trace_file import read_trace
@@ -39,3 +40,9 @@ def opened(tab, tmp_path):
         return tab
 
     return open_page
+
+
+@pytest.fixture
+def no_digests(monkeypatch):
+    """The trace of a failed test has no digests, which take another run and show in no report."""
+    monkeypatch.setattr("wavetank.stateful.traces.machine_traces.sampled_digests", lambda *_: ())

@@ -184,25 +184,22 @@ def test_boundary_min_max_and_size_goals_are_recorded(sample):
 def test_existing_functions_of_every_kind_are_swapped_and_restored(sample):
     sample.cached(1)
     gc.freeze()
-    try:
-        with record() as probes:
-            assert [sample.cached(1), sample.Box().full, sample.CLOSURE(0)] == [True, False, False]
-            sample.LAMBDAS[1](3)
-            assert recorded_outcomes(probes) == {
-                "x == 1: true",
-                "self is None: false",
-                "x == limit: false",
-                "x == 3: true",
-            }
-            sample.cached(1)
-            assert not probes.take()
-            probes.clear_caches()
-            sample.cached(1)
-            assert recorded_outcomes(probes) == {"x == 1: true"}
-            late = sample.closing(1)
-            probes.take()
-    finally:
-        gc.unfreeze()
+    with record() as probes:
+        assert [sample.cached(1), sample.Box().full, sample.CLOSURE(0)] == [True, False, False]
+        sample.LAMBDAS[1](3)
+        assert recorded_outcomes(probes) == {
+            "x == 1: true",
+            "self is None: false",
+            "x == limit: false",
+            "x == 3: true",
+        }
+        sample.cached(1)
+        assert not probes.take()
+        probes.clear_caches()
+        sample.cached(1)
+        assert recorded_outcomes(probes) == {"x == 1: true"}
+        late = sample.closing(1)
+        probes.take()
     assert late(1)
     assert sample.CLOSURE(1)
     assert not probes.take()

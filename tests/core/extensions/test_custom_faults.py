@@ -1,12 +1,10 @@
 """A user's own Kubernetes fault, with its own name and limit, and the spelling of fault names."""
 
 import json
-import re
-import subprocess
-import sys
 
 import pytest
 
+from tests.support.apart import run_pytest_in_fork
 from wavetank import BadInput, CrashNode, FrozenMap, KubeConfig, RaftConfig, model_named
 from wavetank.core.extensions import load_extensions
 from wavetank.core.models import all_models, built_in_faults
@@ -218,11 +216,10 @@ TestDrawn, TestInjected = Drawn.TestCase, Injected.TestCase
 def test_machines_inject_a_custom_fault_and_their_traces_replay(tmp_path):
     (tmp_path / "test_racks.py").write_text(RACKS + MACHINES)
     for arguments in (["test_racks.py", "--hypothesis-seed=1"], ["traces"]):
-        command = [sys.executable, "-m", "pytest", "-q", *arguments]
-        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
-        assert re.search(r"\b2 failed", done.stdout), done.stdout + done.stderr
-        assert "two_serve" in done.stdout
-        assert "unknown" not in done.stdout
+        done = run_pytest_in_fork(tmp_path, "-q", *arguments)
+        done.assert_outcomes(failed=2)
+        assert "two_serve" in done.stdout.str()
+        assert "unknown" not in done.stdout.str()
 
 
 def test_the_list_of_built_in_faults_is_complete():

@@ -56,6 +56,8 @@ class App(KubeMachine):
     user_operations = []
 """
 RELEASE = """
+    vary = ()
+
     @rule()
     def release(self):
         self.kubectl.set_image("web", "registry.example.com/team/web:v2")
@@ -65,6 +67,8 @@ RELEASE = """
         assert self.state.ready_pods("web")
 """
 RESIZE = """
+    vary = ()
+
     @rule(plan=st.builds(Plan, st.integers(5, 9), st.sampled_from(Track)))
     def resize(self, plan):
         self.kubectl.scale("web", plan.replicas)

@@ -10,6 +10,7 @@ from textwrap import dedent
 import pytest
 import yaml
 
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
 from wavetank.core.runs.run import state_digests
@@ -19,7 +20,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
 from wavetank.model.api.meta import key_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_margins", "shared_starts")]
 
 APP = """
 apiVersion: v1

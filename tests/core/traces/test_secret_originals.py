@@ -11,6 +11,7 @@ from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import invariant, rule
 
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.report.explanation.scenarios import resource, service, workload
 from tests.stateful.apps import run_test
 from wavetank import ControlPlaneConfig
@@ -97,6 +98,7 @@ def strings_in(data):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("machine", [LostZone, LostHost, LostZoneInsideRule, Rollout, DrawnPod])
+@pytest.mark.usefixtures("no_margins", "shared_starts")
 def test_a_trace_replays_whichever_strings_a_secret_repeats(machine, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     objects = [workload("web", 2, {"args": ["--queue=orders-queue"]}), service("web")]

@@ -55,7 +55,7 @@ def start(simulate, *objects, behaviours=None, options=None, **settings):
     Path("app.yaml").write_text(yaml.safe_dump_all(objects))
     config = load_manifest_model(["app.yaml"]).config
     config = evolve(config, behaviours=FrozenMap(behaviours or {}), **settings)
-    return simulate(config=config, **(options or {}))
+    return simulate(config=config, check_model=False, **(options or {}))
 
 
 def explain(cluster, check):

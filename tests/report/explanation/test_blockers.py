@@ -60,7 +60,7 @@ def needing(name, replicas, needed, **options):
 
 def simulate(tank_simulation, *objects, **options):
     Path("app.yaml").write_text(yaml.safe_dump_all(objects))
-    return tank_simulation("app.yaml", **options)
+    return tank_simulation("app.yaml", check_model=False, **options)
 
 
 def details(cluster):
@@ -235,7 +235,7 @@ def test_an_own_invariant_is_explained_by_an_outage_only_if_it_read_what_that_af
     tank_simulation,
 ):
     Path("app.yaml").write_text(yaml.safe_dump_all([workload("web", 2), service("web")]))
-    cluster = tank_simulation("app.yaml", machine=FullMachine)
+    cluster = tank_simulation("app.yaml", machine=FullMachine, check_model=False)
     assert cluster.inject("crash", 2) and cluster.inject("crash", 3)
     cluster.run_for(10)
 

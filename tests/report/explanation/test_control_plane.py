@@ -21,7 +21,7 @@ from wavetank.report.explanation.causes import CauseKind
 from wavetank.report.explanation.failures import explain_failure, explain_trace, with_cause
 from wavetank.stateful import FullMachine, controllers_reconcile, writes_succeed
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_starts")]
 
 LEASES = {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"]}
 BINDINGS = {"apiGroups": [""], "resources": ["pods/binding"]}
@@ -53,7 +53,7 @@ def start(tank_simulation, tmp_path, monkeypatch):
         Path("app.yaml").write_text(
             yaml.safe_dump_all([workload("web", 2), service("web"), *objects])
         )
-        return tank_simulation("app.yaml", **options)
+        return tank_simulation("app.yaml", check_model=False, **options)
 
     return start_cluster
 
@@ -332,7 +332,7 @@ def test_a_restore_is_the_cause_if_it_left_stale_caches_or_lost_the_object(start
 
 
 def test_a_restore_with_a_small_bump_undoes_a_scaling(start):
-    cluster = start(machine=FullMachine, check_model=False)
+    cluster = start(machine=FullMachine)
     snapshot = cluster.etcdctl.snapshot_save()
     assert cluster.kubectl.scale("web", 3)
     cluster.run_for(1)
@@ -348,7 +348,7 @@ def test_a_restore_with_a_small_bump_undoes_a_scaling(start):
 
 
 def test_a_restore_of_the_atomic_store(start):
-    cluster = start(check_model=False)
+    cluster = start()
     cluster.kubectl.scale("web", 3)
     cluster.run_for(1)
     assert cluster.inject("restore_etcd", 8)
@@ -372,7 +372,7 @@ def test_an_injected_bug_that_loses_an_object():
 
 
 def test_an_availability_guarantee(start):
-    cluster = start(machine=FullMachine, check_model=False)
+    cluster = start(machine=FullMachine)
     edit = SourceEdit(
         "wavetank.model.etcd.ticks", "_follower_needs_ticks", "not is_promotable(node)", "node"
     )
@@ -424,10 +424,11 @@ def test_no_query(tank_simulation):
 """
 
 
-def test_pytest_reports_the_cause_first_and_tries_no_fix(tmp_path, monkeypatch):
+def test_pytest_reports_the_cause_first_and_tries_no_fix(tmp_path, monkeypatch, no_digests):
     monkeypatch.chdir(tmp_path)
     Path("app.yaml").write_text(yaml.safe_dump_all([workload("web", 2), service("web")]))
     Path("test_plane.py").write_text(PLAIN_TESTS)
+    monkeypatch.setattr(FullMachine, "check_model", False)
     output = run_pytest_in_fork(tmp_path, "-q", "--tank-fix-seconds=60").stdout.str()
     reports = re.split(r"_+ test_\w+ _+\n", output)[1:]
     causes = (
@@ -499,7 +500,7 @@ def test_without_standbys(tank_simulation):
 """
 
 
-def test_crashed_standbys_are_the_reason_that_nobody_takes_the_lease(tmp_path):
+def test_crashed_standbys_are_the_reason_that_nobody_takes_the_lease(tmp_path, no_digests):
     (tmp_path / "test_plane.py").write_text(WITHOUT_STANDBYS)
     report = run_pytest_in_fork(tmp_path, "-q").stdout.str()
     assert "because a crash has stopped scheduler#2 and scheduler#3" in report

@@ -30,7 +30,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:.*endpoint changes take no time"
 
 
 @pytest.fixture
-def start(tank_simulation, tmp_path, monkeypatch):
+def start(tank_simulation, shared_starts, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     def start_cluster(replicas=1, strategy="RollingUpdate", topology=None, **options):
@@ -278,7 +278,9 @@ def test_a_webhook_without_pods_is_divided_by_their_recovery(tank_simulation, tm
     path = tmp_path / "app.yaml"
     path.write_text(yaml.safe_dump_all([workload("web", 1), service("web"), guard]))
     hosts = ControlPlaneConfig(hosts=1)
-    cluster = tank_simulation(str(path), machine=FullMachine, control_plane=hosts)
+    cluster = tank_simulation(
+        str(path), machine=FullMachine, control_plane=hosts, check_model=False
+    )
     cluster.claim(writes_succeed(within=90))
     cluster.inject("crash_node", node_of_web(cluster))
     cause, (detection, eviction) = explain(cluster, "writes_succeed", lambda: cluster.run_for(100))
@@ -419,7 +421,8 @@ def test_two_faults(tank_simulation):
 
 
 @pytest.mark.slow
-def test_the_report_and_the_saved_trace_have_the_parts(tmp_path):
+def test_the_report_and_the_saved_trace_have_the_parts(tmp_path, monkeypatch, no_digests):
+    monkeypatch.setattr(FullMachine, "check_model", False)
     (tmp_path / "app.yaml").write_text(yaml.safe_dump_all([workload("web", 1), service("web")]))
     (tmp_path / "test_web.py").write_text(PLAIN_TEST)
     output = run_pytest_in_fork(tmp_path, "-q", "--tank-fix-seconds=0").stdout.str()

@@ -98,7 +98,7 @@ def test_pytest_junit_replay_and_page_agree(project, capsys, source):
 def test_check_reports_the_cause_of_a_users_invariant(project):
     Path("checks.py").write_text(INVARIANT)
     options = ["--with=checks.py", "--format=junit", "--summary=summary.md", "--steps=3000"]
-    done = run_in_fork(lambda: main(["check", "app.yaml", *options]), project)
+    done = run_in_fork(lambda: main(["check", "app.yaml", "--no-questions", *options]), project)
     (path,) = Path("traces").glob("*web_keeps_serving*.json")
     (section,) = json.loads(path.read_text())["explanation"]
     for line in section["lines"]:

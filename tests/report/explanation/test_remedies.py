@@ -14,7 +14,7 @@ SPLIT = {"hosts": 2, "etcd": "external", "etcd_hosts": 3}
 
 
 @pytest.fixture
-def start(tank_simulation):
+def start(tank_simulation, shared_starts):
     def start_cluster(**topology):
         config = ControlPlaneConfig(**topology)
         return tank_simulation(machine=FullMachine, control_plane=config, check_model=False)

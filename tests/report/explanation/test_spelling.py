@@ -85,7 +85,7 @@ def assert_always_explained(cluster, value, headline):
 def start_two(tank_simulation, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     objects = workload("web", 1), workload("db", 1)
-    return lambda **more: start(tank_simulation, *objects, options={"check_model": False, **more})
+    return lambda **more: start(tank_simulation, *objects, options=more)
 
 
 def test_a_restart_is_explained_in_every_spelling(start_two):

@@ -278,7 +278,7 @@ TestShop = Shop.TestCase
 @pytest.mark.slow
 def test_built_in_convergence_invariant_gets_the_cause_of_its_workload(tank_simulation):
     Path("app.yaml").write_text(yaml.safe_dump_all([node("n1"), *gate()]))
-    cluster = tank_simulation("app.yaml")
+    cluster = tank_simulation("app.yaml", check_model=False)
     cluster.kubectl.scale("gate", 0)
     cluster.run_for(40)
     cluster.kubectl.scale("gate", 1)

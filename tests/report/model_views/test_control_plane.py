@@ -20,6 +20,7 @@ def test_a_failover_is_visible_and_routine_steps_are_folded(tank_simulation):
         str(ROOT / "tests/stateful/control_plane/web.yaml"),
         machine=FullMachine,
         control_plane=ControlPlaneConfig(hosts=3),
+        check_model=False,
     )
     snapshot = cluster.etcdctl.snapshot_save()
     assert cluster.api_client("cp2").create("probe") and cluster.etcdctl.compact()

@@ -1,7 +1,14 @@
 import pytest
 
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.stateful.apps import deployment
+from wavetank.engine.client import TimelineOutcome
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+
+
+@pytest.fixture(autouse=True)
+def shares_starts(shared_starts):  # noqa: F811
+    """No test in this folder patches the model."""
 
 
 @pytest.fixture
@@ -9,6 +16,7 @@ def base(app, whole_search, monkeypatch):
     """Three replicas on three nodes. The search has only single disturbances and injections."""
     monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
     monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
+    monkeypatch.setattr("wavetank.engine.search.climb", lambda *_: TimelineOutcome())
 
     class Base(app(deployment(replicas=3))):
         vary = ()
