@@ -89,7 +89,7 @@ def folder_of(tmp_path_factory):
 @pytest.mark.slow
 @pytest.mark.parametrize("releases, arguments", list(distinct_commands()))
 def test_a_json_output_has_all_its_keys(releases, arguments, folder_of, monkeypatch, capsys):
-    monkeypatch.setitem(MODELS_BY_PATH, "model/raft/", ())  # a mutant's trials add no key
+    monkeypatch.setitem(MODELS_BY_PATH, "model/raft/", ("raft",))  # trials in etcd add no key
     latest = releases[-1]
     monkeypatch.chdir(folder_of(latest))
     codes = {OUTPUTS[release][arguments]["exit_code"] for release in releases}
