@@ -128,8 +128,14 @@ def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
     return [m for name, m in sys.modules.copy().items() if m and f"{name}.".startswith(prefixes)]
 
 
+def _is_built_in(defect: Defect) -> bool:
+    """Return whether it is in the catalogue. This imports nothing, as it may run under a defect."""
+    is_loaded = _builtin_defects.cache_info().currsize > 0
+    return is_loaded and any(each is defect for each in _builtin_defects())
+
+
 def _clear_caches(defect: Defect) -> None:
-    kept = () if is_user_defect(defect) else _TABLE_MODULES
+    kept = _TABLE_MODULES if _is_built_in(defect) else ()
     clear_initial_state_cache()
     for module in _modules_in(
         ("wavetank.model.", "wavetank.invariants.", "wavetank.search.walks.", "wavetank.stateful.")

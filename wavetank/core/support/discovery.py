@@ -32,7 +32,6 @@ def invariant_modules(name: str) -> tuple[str, ...]:
     return tuple(each for each in (name, *modules_below(name), *mirrored) if each not in added)
 
 
-@cache
 def modules_below(name: str) -> tuple[str, ...]:
     """Return every module below the package ``name``, sorted. Subfolders need no ``__init__``."""
     modules = []
