@@ -41,9 +41,6 @@ PROJECT = "/home/you/project"
 VERDICTS = (0, 1, 3)
 """Any other exit code is an error, which ``...`` must not hide."""
 
-NOT_PRELOADED = ("README", "getting-started", "pytest", "control-plane", "machines")
-"""These pages' commands run as a user's do: in new interpreters, with the default workers."""
-
 Runner = Callable[[str, Path], tuple[int, str]]
 
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
@@ -166,7 +163,8 @@ def problems_of(block: Block, project: Path, runner: Runner = run) -> Iterator[s
 def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
     project = tmp_path.resolve() / "project"
     project.mkdir()
-    runner = run if page.stem in NOT_PRELOADED else checking_once(run_preloaded)
+    # The README's commands run as a user's do: in new interpreters, with the default workers.
+    runner = run if page.stem == "README" else checking_once(run_preloaded)
     problems = [each for block in blocks(page) for each in problems_of(block, project, runner)]
     if problems:
         pytest.fail("\n".join(problems), pytrace=False)
