@@ -73,7 +73,7 @@ def new_timeline_search(
         search.lower_limit(SearchStage.PAIRS, CLIMB_SHARE * steps)
     if assumptions.leaders:
         search.lower_limit(SearchStage.VARIATIONS, inf)
-    if not only_singles:
+    if not only_singles and (client.budget.inside_steps or client.budget.has_procedure):
         _set_limits_inside_rules(client, search, scale)
     return search
 

@@ -119,7 +119,7 @@ class MachineClient:
         share = 1.0 if has_own_code else SHARE_WITHOUT_USER_CODE
         steps = int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
         scale = 1 if control_plane_of(machine.state).etcd is None else ETCD_SCALE
-        inside_steps = INSIDE_RULE_SHARE * steps
+        inside_steps = INSIDE_RULE_SHARE * steps if execution.definitions.rules else 0.0
         if execution.definitions.has_procedure:
             inside_steps = INSIDE_PROCEDURE_SHARE * scale * max(steps, MIN_PROCEDURE_UNIT)
         repair_share = 1 if execution.setup.fault_seconds else LASTING_FAULT_REPAIR_SHARE

@@ -10,13 +10,15 @@ import gc
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from random import Random
 from time import perf_counter
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.support.garbage_collection import GC_THRESHOLD
 
+_CORE_MODULE = "hypothesis.core"
 _PROVIDERS_MODULE = "hypothesis.internal.conjecture.providers"
 _TIMING_MODULE = "hypothesis.internal.conjecture.junkdrawer"
 _STATISTICS_MODULE = "hypothesis.statistics"
@@ -52,6 +54,16 @@ def skip_wavetank_constant_scan() -> None:
     if isinstance(seen, set):
         modules = sys.modules.copy().items()
         seen.update(id(module) for name, module in modules if name.startswith("wavetank."))
+
+
+def skip_random_registration() -> None:
+    """Keep Hypothesis from collecting all garbage at the first test of a new thread.
+
+    It does that to register the thread's source of seeds, which a seeded test does not use.
+    """
+    local: Any = getattr(sys.modules.get(_CORE_MODULE), "threadlocal", None)
+    if hasattr(local, "_hypothesis_global_random"):
+        local._hypothesis_global_random = Random(0)
 
 
 @contextmanager

@@ -21,7 +21,7 @@ from datetime import date, time, timedelta, tzinfo
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
-from functools import partial
+from functools import lru_cache, partial
 from inspect import isroutine
 from itertools import pairwise
 from operator import is_
@@ -214,7 +214,7 @@ class SharedState:
         )
         receiver = function.__code__.co_varnames[:1] if is_method else ()
         bases = [each for each in self._classes if not self._is_users(each.__module__)]
-        operations = (each for each in dis.get_instructions(code) if each.opname != "COPY")
+        operations = (each for each in _instructions(code) if each.opname != "COPY")
         for previous, operation in pairwise(operations):
             name = operation.argval
             if operation.opname == "LOAD_GLOBAL":
@@ -285,9 +285,14 @@ def _is_transparent(cls: type) -> bool:
     return cls in _TRANSPARENT or not is_native or _package(cls.__module__) == "typing"
 
 
+@lru_cache(maxsize=512)
+def _instructions(code: CodeType) -> tuple[dis.Instruction, ...]:
+    return tuple(dis.get_instructions(code))
+
+
 def _picks_items(code: CodeType) -> bool:
     """From Python 3.14, a subscript is a binary operation with the argument ``[]``."""
-    operations = dis.get_instructions(code)
+    operations = _instructions(code)
     return any(each.opname in _PICKING_OPERATIONS or each.argrepr == "[]" for each in operations)
 
 

@@ -19,7 +19,7 @@ from hypothesis.control import current_build_context
 from hypothesis.errors import HypothesisException
 
 from wavetank.model.identity_cache import IdentityKey
-from wavetank.stateful.support.overhead import skip_wavetank_constant_scan
+from wavetank.stateful.support.overhead import skip_random_registration, skip_wavetank_constant_scan
 
 MAX_EXAMPLES = 12
 """Most examples of a strategy that does not list its values."""
@@ -89,6 +89,7 @@ def simplest_value(
 
     def search() -> list[Any]:
         try:
+            skip_random_registration()
             return [find(strategy, ask, settings=_find_settings(attempts), random=Random(0))]
         except (HypothesisException, KeyboardInterrupt):
             return []
