@@ -1,9 +1,13 @@
 """Small applications and runners for the tests of users' own machines."""
 
+from contextlib import contextmanager
+
 import pytest
 from hypothesis import seed, settings
 
-from wavetank.stateful import KubeMachine
+from wavetank.engine.client import TimelineOutcome
+from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.stateful import KubeMachine, runner
 from wavetank.stateful.statistics import pop_totals
 
 
@@ -91,11 +95,49 @@ def whole_search(monkeypatch):
     monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 84_000)
 
 
+@contextmanager
+def playing_only_singles():
+    """Leave out other timings, pairs and the climb. The singles still run under all assumptions."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
+        patch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
+        patch.setattr("wavetank.engine.search.climb", lambda *_: TimelineOutcome())
+        yield
+
+
+@pytest.fixture
+def only_singles():
+    """For a test that asserts nothing about the breadth of the search."""
+    with playing_only_singles():
+        yield
+
+
+@pytest.fixture
+def no_questions(monkeypatch):
+    """A fix is not tried against the default questions, which takes most of its search."""
+    trials = "wavetank.engine.fixes.question_trials.QuestionTrials"
+    monkeypatch.setattr(f"{trials}.find_harm", lambda *_: None)
+
+
 def counterexample(machine, **more):
     """Return the trace with which the machine's test fails."""
     with pytest.raises(AssertionError) as caught:
         run_test(machine, **more)
     return caught.value.wavetank_trace
+
+
+def brief_counterexample(machine, **more):
+    """Return that trace without the sections Margin, Warning, Recovery and All failures.
+
+    A machine with ``fix_seconds`` keeps the last, because its fix starts from that list.
+    """
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("wavetank.stateful.phases.margins.failure_thresholds", lambda *_, **__: [])
+        patch.setattr("wavetank.stateful.phases.report.add_model_violation", lambda *_: None)
+        patch.setattr("wavetank.stateful.traces.machine_traces.describe_recovery", lambda _: ())
+        if not getattr(machine, "fix_seconds", 0):
+            patch.setitem(runner._FURTHER_SECTIONS, "listing all failures", lambda *_: None)
+        return counterexample(machine, **more)
 
 
 def action_type_names(trace):

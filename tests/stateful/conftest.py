@@ -1,1 +1,8 @@
-from tests.stateful.apps import app, in_tmp_path, simulate_documents, whole_search  # noqa: F401
+from tests.stateful.apps import (  # noqa: F401
+    app,
+    in_tmp_path,
+    no_questions,
+    only_singles,
+    simulate_documents,
+    whole_search,
+)

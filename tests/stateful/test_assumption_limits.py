@@ -6,7 +6,7 @@ import pytest
 from attrs import evolve
 
 from tests.stateful.apps import counterexample, deployment, run_test
-from tests.stateful.test_assumptions import PROBE, cron_job, released, web
+from tests.stateful.test_assumptions import PROBE, cron_job, one_pod, released, web
 from tests.stateful.test_margins import SERVICE, pre_stop, sections
 from wavetank import Behaviour, KubeConfig, load_manifest_model
 from wavetank.core.support.errors import BadInput
@@ -79,8 +79,8 @@ def test_apply_merges_alike_under_all_assumptions(app):
 @pytest.mark.usefixtures("no_margins")
 def test_the_image_after_one_with_a_behaviour_has_durations(app):
     options = {"behaviours": {"web:v1": Behaviour(memory="10Mi")}, "vary": ["durations"]}
-    assert counterexample(released(app(web()), **options)).machine.assumptions
-    summary = run_test(released(app(web(PROBE)), **options))
+    assert counterexample(released(app(one_pod()), **options)).machine.assumptions
+    summary = run_test(released(app(one_pod(PROBE)), **options))
     assert "start-up 0 to 30 s" in summary
     assert "except that" not in summary
 
@@ -106,7 +106,7 @@ def test_a_lag_beyond_the_limit_is_refused(tank_simulation, app):
 @pytest.mark.slow
 def test_the_lag_of_a_configuration_has_a_threshold(app):
     options = {"ok": requests_succeed("web"), "config": KubeConfig(endpoint_lag=9), "vary": ()}
-    trace = counterexample(released(app(web(pre_stop(4)), SERVICE), margins=True, **options))
+    trace = counterexample(released(app(one_pod(pre_stop(4)), SERVICE), margins=True, **options))
     assert "reach the proxies in under 4 s" in sections(trace)["Margin"][0]
 
 
@@ -119,6 +119,7 @@ def test_a_trace_stays_packed_if_its_placement_is_renamed(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_the_summary_says_what_the_search_for_placements_left_out(app, monkeypatch):
     monkeypatch.setattr("wavetank.search.assumptions.placement.MAX_CLASSES", 0)
     summary = run_test(released(app(web(PROBE)), vary=["placement"]))

@@ -4,7 +4,14 @@ import pytest
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule
 
-from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
+from tests.stateful.apps import (
+    action_type_names,
+    brief_counterexample,
+    counterexample,
+    deployment,
+    node,
+    run_test,
+)
 from wavetank import Behaviour, FrozenMap, Pod, evolve, load_manifest_model
 from wavetank.core.support.errors import BadInput
 from wavetank.search.assumptions.assumptions import Assumptions
@@ -21,6 +28,11 @@ def web(fields="", **options):
     return deployment(**options).replace(
         '"web:v1"', f'"web:v1", {fields}' if fields else '"web:v1"'
     )
+
+
+def one_pod(fields="", **options):
+    """Return a cluster with one node and one pod of web, for tests of durations."""
+    return f"{web(fields, replicas=1, **options)}---{node('n1')}"
 
 
 def cron_job(job="", policy="Allow"):
@@ -65,11 +77,12 @@ def never_overlapping(base, **options):
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_margins")
 def test_a_rollout_needs_a_readiness_probe(app):
-    assert counterexample(released(app(web()))).machine.assumptions == ("startup=longest",)
+    assert counterexample(released(app(one_pod()))).machine.assumptions == ("startup=longest",)
     assert "with slow start-up" in run_test(released(app(web(PROBE))))
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_the_former_assumptions_pass_and_say_so(app):
     summary = run_test(released(app(web()), vary=()))
     assert "not tried: other durations; other placements" in summary
@@ -77,6 +90,7 @@ def test_the_former_assumptions_pass_and_say_so(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_a_pass_states_its_ranges_and_placements(app):
     summary = run_test(released(app(web(PROBE)), durations={"web": {"startup": (5, 60)}}))
     assert "assumed: start-up 5 to 60 s, shutdown 0 to 30 s" in summary
@@ -92,7 +106,10 @@ def test_a_test_without_timelines_says_that_nothing_was_varied(app):
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_margins")
 def test_the_outage_of_recreate_is_shutdown_and_startup(app):
-    base, durations = app(web(PROBE, strategy="Recreate")), {"startup": (0, 10), "shutdown": (0, 8)}
+    base, durations = (
+        app(one_pod(PROBE, strategy="Recreate")),
+        {"startup": (0, 10), "shutdown": (0, 8)},
+    )
     trace = counterexample(released(base, outage=15, durations=durations))
     assert trace.machine.assumptions == ("startup=longest", "shutdown=longest")
     run_test(released(base, outage=24, durations=durations))
@@ -101,7 +118,7 @@ def test_the_outage_of_recreate_is_shutdown_and_startup(app):
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_margins")
 def test_the_default_startup_is_one_that_the_liveness_probe_allows(app):
-    base = app(web(f"{PROBE}, {LIVENESS}", strategy="Recreate"))
+    base = app(one_pod(f"{PROBE}, {LIVENESS}", strategy="Recreate"))
     assert "start-up 0 to 12 s" in run_test(released(base, outage=60))
     assert counterexample(released(base, outage=600, durations={"web": {"startup": 40}}))
 
@@ -121,25 +138,23 @@ def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
 
 @pytest.mark.slow
 def test_unconstrained_replicas_share_a_node(app):
-    trace = counterexample(released(app(web(PROBE, replicas=3)), faults={"crash_node": 1}))
+    trace = brief_counterexample(released(app(web(PROBE, replicas=3)), faults={"crash_node": 1}))
     assert trace.machine.assumptions == ("placement=packed on node n1",)
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("no_margins")
 def test_a_trace_replays_under_its_assumptions_with_the_present_options(app):
-    machine = released(app(web()))
-    trace = counterexample(machine)
+    machine = released(app(one_pod()))
+    trace = brief_counterexample(machine)
     assert machine.replay_trace(trace).outcome == "same"
-    assert released(app(web(PROBE))).replay_trace(trace).outcome == "holds"
+    assert released(app(one_pod(PROBE))).replay_trace(trace).outcome == "holds"
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("no_margins")
 def test_the_example_database_keeps_the_assumptions(app):
-    machine, database = released(app(web())), InMemoryExampleDatabase()
-    first = counterexample(machine, database=database)
-    again = counterexample(machine, database=database, phases=["reuse"])
+    machine, database = released(app(one_pod())), InMemoryExampleDatabase()
+    first = brief_counterexample(machine, database=database)
+    again = brief_counterexample(machine, database=database, phases=["reuse"])
     assert again.actions == first.actions
 
 
@@ -217,4 +232,4 @@ def test_a_fault_is_placed_in_the_last_second_of_a_startup(app):
 
         was_ready = False
 
-    assert "CrashNode" in action_type_names(counterexample(Starting))
+    assert "CrashNode" in action_type_names(brief_counterexample(Starting))

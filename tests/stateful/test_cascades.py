@@ -4,7 +4,7 @@ import pytest
 from hypothesis.stateful import invariant, rule
 
 from tests.docs.output import assert_documented
-from tests.stateful.apps import counterexample, run_test
+from tests.stateful.apps import brief_counterexample, counterexample, run_test
 from tests.stateful.cascade_apps import HTTP, TCP, autoscaler, node, server
 from tests.stateful.test_margins import sections
 from tests.stateful.traffic_apps import manifest, write
@@ -34,9 +34,13 @@ def machine(tmp_path, whole_search):
     return build
 
 
-def report(failing):
-    found = sections(counterexample(failing))
+def report(failing, find=counterexample):
+    found = sections(find(failing))
     return "".join(f"  {title}:\n" + "".join(f"    {e}\n" for e in found[title]) for title in found)
+
+
+def brief_report(failing):
+    return report(failing, brief_counterexample)
 
 
 def peak(cpu):
@@ -53,6 +57,7 @@ def test_one_crash_overloads_the_other_pods_for_good(machine):
     run_test(machine(server(replicas=4, livenessProbe=probe), **options))
 
 
+@pytest.mark.usefixtures("only_singles")
 def test_a_low_limit_does_not_carry_the_peak(machine):
     text = report(machine(server(limit="250m"), fix_seconds=60, **peak("1200m")))
     assert "needs 400m of CPU (1200m over 3 Ready pods), but its limit is 250m" in text
@@ -65,6 +70,7 @@ def quota(**hard):
     return manifest("v1", "ResourceQuota", "quota", {"hard": hard})
 
 
+@pytest.mark.usefixtures("only_singles")
 def test_a_pod_on_a_busy_node_gets_a_cpu_request(machine):
     small, large = ({"requests": {"cpu": each}} for each in ("100m", "500m"))
     documents = [
@@ -74,19 +80,21 @@ def test_a_pod_on_a_busy_node_gets_a_cpu_request(machine):
     ]
     loads = {"cpu_load": {"api": "100m", "other": "3"}, **peak("700m")}
     documents[2]["spec"]["template"]["spec"]["containers"][0]["readinessProbe"] = TCP
-    assert "a CPU request of 1050m" in report(machine(documents, fix_seconds=3600, **loads))
+    assert "a CPU request of 1050m" in brief_report(machine(documents, fix_seconds=3600, **loads))
 
 
 @pytest.mark.parametrize(
     ("limits", "fix"),
     [({}, "5 replicas"), ({"pods": "4"}, "a longer probe timeout (timeoutSeconds: 8)")],
 )
+@pytest.mark.usefixtures("only_singles")
 def test_pods_that_may_not_have_more_cpu_get_other_remedies(machine, limits, fix):
     most = {"limits": [{"type": "Container", "max": {"cpu": "500m"}}]}
     documents = [*server(replicas=2), manifest("v1", "LimitRange", "most", most), quota(**limits)]
-    assert fix in report(machine(documents, fix_seconds=3600, **peak("2100m")))
+    assert fix in brief_report(machine(documents, fix_seconds=3600, **peak("2100m")))
 
 
+@pytest.mark.usefixtures("only_singles")
 def test_set_load_warns_if_only_an_autoscaler_notices_an_overload(machine):
     documents = [*server(replicas=1), autoscaler(2)]
     with pytest.warns(UserWarning, match="only their autoscaler notices; declare cpu_load"):
@@ -102,7 +110,7 @@ def test_a_claim_about_every_request_fails_without_any_probe(machine):
     strict = {"answers": requests_succeed("api", within=10), "cpu_load": {"api": "1200m"}}
     options = {"faults": {}, "user_operations": ["delete_pod"], "max_user_operations": 1}
     documents = server(readinessProbe={"tcpSocket": {"port": 8080}})
-    text = report(machine(documents, durations={"startup": 30}, **strict, **options))
+    text = brief_report(machine(documents, durations={"startup": 30}, **strict, **options))
     assert "was overloaded: it needs 600m of CPU" in text
     assert "triggered by: a user deletes" in text
 
@@ -111,7 +119,9 @@ def test_a_cache_takes_down_its_clients_and_theirs(machine):
     documents = [*server("web", 2), *server("api", 2, livenessProbe=HTTP), *server("cache", 1)]
     options = {"durations": {"cache": {"startup": 100}}}
     needs = {"web": "api", "api": {"readiness": "cache"}}
-    cause = sections(counterexample(machine(documents, probe_needs=needs, **options)))["Cause"]
+    cause = sections(brief_counterexample(machine(documents, probe_needs=needs, **options)))[
+        "Cause"
+    ]
     assert "fails its readiness probe, which needs api" in cause[1]
     assert "fails its readiness probe, which needs cache" in cause[2]
     assert cause[3].startswith("cache-1-1 exited")
@@ -122,7 +132,7 @@ def test_a_slice_of_a_large_cluster_has_the_cache(machine):
     others = [each for n in range(8) for each in server(f"other{n}", 2, limit=None)]
     documents = [*server("web", 2), *others, *server("cache", 1)]
     options = {"durations": {"cache": {"startup": 100}}, "probe_needs": {"web": "cache"}}
-    assert "which needs cache" in report(machine(documents, **options))
+    assert "which needs cache" in brief_report(machine(documents, **options))
 
 
 def test_two_starts_wait_for_each_other(machine):
@@ -141,6 +151,7 @@ def test_two_starts_wait_for_each_other(machine):
     assert "does not recover within 15 minutes" in text
 
 
+@pytest.mark.usefixtures("only_singles")
 def test_a_pass_reports_the_highest_load_for_each_disturbance(machine):
     def a_pod_serves(self):
         assert self.state.serving_pods("api")

@@ -147,6 +147,7 @@ class TestFailuresInCorners:
         assert "start-up 0 s (web/proxy 30 s)" in section(trace, "Assumed")
         assert Mesh.replay_trace(trace).outcome == "same"
 
+    @pytest.mark.usefixtures("only_singles")
     def test_three_crashes_with_a_slow_start(self, app):
         class Crashes(app(probed(replicas=3))):
             faults, vary = {"container_crashes": 3}, ["durations"]

@@ -36,6 +36,7 @@ class Quiet(KubeMachine):
     user_operations = ()
     vary = ()
     fix_seconds = 0
+    check_model = False
 
 
 def fails(cluster, step, wait=WAIT):
@@ -91,9 +92,9 @@ def with_precondition(holds, limit):
     return Timed
 
 
-@pytest.fixture
-def start(tank_simulation):
-    return tank_simulation(machine=Quiet).state.clock
+@pytest.fixture(scope="module")
+def start():
+    return Quiet().state.clock
 
 
 @pytest.mark.parametrize("declare", [with_method, with_function])

@@ -1,6 +1,5 @@
 """Fixes for rollouts, drains and schedules that never go on. Each printed diff is applied."""
 
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -8,7 +7,7 @@ import yaml
 from hypothesis.stateful import rule
 
 from tests.report.explanation.scenarios import PROBE, budget, node, resource, template, workload
-from tests.stateful.apps import counterexample, run_test
+from tests.stateful.test_fixes import applied_fix, fix_of
 from wavetank import Behaviour
 from wavetank.stateful import KubeMachine
 
@@ -27,21 +26,9 @@ def machine(scenario, *objects, **options):
         manifests, start_converged = str(Path("app.yaml").resolve()), True
         faults, user_operations, vary = {}, [], ()
         fix_seconds, max_disturbances = 3600, 1
+        check_model = False
 
     return type("App", (App,), {"scenario": rule()(scenario), **options})
-
-
-def fix_of(tested):
-    return next(each.lines for each in counterexample(tested).explanation if each.title == "Fix")
-
-
-def applied_fix(tested):
-    """Apply the diff, run the test again, and return the description of the fix."""
-    lines = fix_of(tested)
-    assert "--- ./app.yaml" in lines, lines
-    subprocess.run(["patch", "-p0"], input="\n".join([*lines, ""]), text=True, check=True)
-    run_test(tested)
-    return lines[0]
 
 
 def release(self):
@@ -74,7 +61,7 @@ ONE_AT_A_TIME = "maxUnavailable: 1 and maxSurge: 0"
     ids=["quota", "anti-affinity", "volume"],
 )
 def test_a_surge_pod_that_cannot_start(objects, expected):
-    assert applied_fix(machine(release, *objects)) == f"Deployment web: {expected}"
+    assert applied_fix(machine(release, *objects))[0] == f"Deployment web: {expected}"
 
 
 @pytest.mark.slow
@@ -88,7 +75,7 @@ def test_an_unready_pod_that_blocks_a_drain():
 
     objects = workload("web", 2, {"readinessProbe": PROBE}), budget("web", maxUnavailable=1)
     tested = machine(drain, *objects, behaviours={"web:v1": Behaviour()})
-    assert "unhealthyPodEvictionPolicy: AlwaysAllow" in applied_fix(tested)
+    assert "unhealthyPodEvictionPolicy: AlwaysAllow" in applied_fix(tested)[0]
 
 
 def schedule_goes_on(self):
@@ -105,12 +92,12 @@ def cron_job():
 
 @pytest.mark.slow
 def test_a_job_that_hangs(monkeypatch):
-    # Each timeline simulates 21 minutes, and the fixed manifest is searched twice.
+    # Each timeline simulates 21 minutes.
     monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 8_000)
     tested = machine(
         schedule_goes_on, cron_job(), behaviours={"sync:v1": Behaviour(ends_after=86_400)}
     )
-    assert applied_fix(tested) == "CronJob sync: activeDeadlineSeconds: 600"
+    assert applied_fix(tested)[0] == "CronJob sync: activeDeadlineSeconds: 600"
 
 
 @pytest.mark.slow

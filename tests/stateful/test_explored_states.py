@@ -220,6 +220,7 @@ def test_nodes_differ_for_a_stateful_set_and_for_a_pod_that_selects_one(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_a_claim_that_names_a_node_gets_every_target_in_every_corner(app, visits):
     def crashed_in_corners(machine):
         visits.clear()

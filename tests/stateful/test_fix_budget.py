@@ -65,7 +65,7 @@ def no_time_for_shortcuts(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("no_time_for_shortcuts")
+@pytest.mark.usefixtures("no_time_for_shortcuts", "no_questions")
 def test_a_fix_for_all_needed_workloads_is_verified_before_it_is_minimised(app):
     lines = interrupted_at("minimising", shop(app))
     assert list(lines[:4]) == [f"Deployment {name}: {SLEEP}" for name in NAMES]
@@ -74,7 +74,7 @@ def test_a_fix_for_all_needed_workloads_is_verified_before_it_is_minimised(app):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("no_time_for_shortcuts")
+@pytest.mark.usefixtures("no_time_for_shortcuts", "no_questions")
 def test_the_time_that_is_left_makes_a_verified_fix_smaller(app, monkeypatch):
     results, verify = [], _MachineTrials.verify
     monkeypatch.setattr(
@@ -87,6 +87,7 @@ def test_the_time_that_is_left_makes_a_verified_fix_smaller(app, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_questions", "only_singles")
 def test_an_interrupted_search_reports_the_failure_without_a_diff(app):
     lines = interrupted_at("running the whole test", recreated(app))
     assert list(lines) == [
@@ -97,6 +98,7 @@ def test_an_interrupted_search_reports_the_failure_without_a_diff(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_questions", "only_singles")
 def test_a_limit_that_ends_a_random_run_does_not_refute_the_candidate(app, monkeypatch):
     note_case, cases = MachineTest.note_case, []
 
@@ -132,6 +134,7 @@ def test_a_share_of_the_time_does_not_hide_the_limit():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_progress_has_the_time_used_and_the_stage(app, monkeypatch):
     monkeypatch.setattr("wavetank.engine.cpu_limit.process_time", lambda: 0.0)
     machine, shown = recreated(app), []

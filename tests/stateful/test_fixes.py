@@ -8,7 +8,13 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule
 
 from tests.docs.output import assert_documented
-from tests.stateful.apps import BUDGET, counterexample, deployment, run_test
+from tests.stateful.apps import (
+    BUDGET,
+    brief_counterexample,
+    deployment,
+    playing_only_singles,
+    run_test,
+)
 from tests.support.apart import run_pytest_in_fork
 from wavetank import Behaviour
 from wavetank.core.support.errors import BadInput
@@ -60,12 +66,24 @@ def with_claim(base, **options):
 
 
 def fix_of(tested, **settings):
-    sections = {each.title: each.lines for each in counterexample(tested, **settings).explanation}
+    sections = {
+        each.title: each.lines for each in brief_counterexample(tested, **settings).explanation
+    }
     return sections.get("Fix", ())
 
 
 def apply(lines):
     subprocess.run(["patch", "-p0"], input="\n".join([*lines, ""]), text=True, check=True)
+
+
+def applied_fix(tested):
+    """Return the lines of a fix, once the whole search has passed on the patched files."""
+    with playing_only_singles():  # or the fix would get the same search twice
+        lines = fix_of(tested)
+    assert "--- ./app.yaml" in lines, lines
+    apply(lines)
+    run_test(tested)
+    return lines
 
 
 def recreated(app, **options):
@@ -94,13 +112,12 @@ def test_remedies_are_combined_for_several_workloads(app):
 @pytest.mark.slow
 def test_placements_are_found_again_for_the_fix(app):
     tested = with_claim(app(deployment()), faults={"crash_node": 1}, vary=("placement",))
-    lines = fix_of(tested)
+    lines = applied_fix(tested)
     assert lines[0] == "Deployment web: a spread over nodes"
-    apply(lines)
-    run_test(tested)
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_questions")
 def test_a_file_that_a_rule_applies_is_fixed_too(app, tmp_path):
     (tmp_path / "next.yaml").write_text(deployment(strategy="Recreate").replace(":v1", ":v2"))
 
@@ -108,10 +125,8 @@ def test_a_file_that_a_rule_applies_is_fixed_too(app, tmp_path):
         self.kubectl.apply("next.yaml")
 
     tested = recreated(app, release=rule()(release))
-    lines = fix_of(tested)
+    lines = applied_fix(tested)
     assert {"--- ./app.yaml", "--- ./next.yaml"} <= set(lines)
-    apply(lines)
-    run_test(tested)
 
 
 @pytest.mark.slow
@@ -136,6 +151,7 @@ def test_a_remedy_that_leaves_a_pod_unschedulable_is_rejected(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_questions")
 def test_a_candidate_that_fails_only_the_whole_test_is_not_printed(app):
     def teardown(self):
         assert self.state.get("Deployment", "web").spec.strategy.type == "Recreate"
@@ -147,6 +163,7 @@ def test_a_candidate_that_fails_only_the_whole_test_is_not_printed(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
     """Each look at the clock takes a second, so the limits end the search at every stage."""
     monkeypatch.setattr("wavetank.engine.fixes.search.SHORTCUT_SHARE", 1)
@@ -166,6 +183,7 @@ def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_trials_leave_no_trace(app, tmp_path, capsys):
     def outcome(seconds):
         database, tested = InMemoryExampleDatabase(), recreated(app, fix_seconds=seconds)
@@ -269,6 +287,7 @@ def test_a_database_gets_no_second_replica(app):
     ],
     ids=["pattern", "two claims", "needs"],
 )
+@pytest.mark.usefixtures("only_singles")
 def test_a_database_does_not_end_the_repair_of_the_others(app, claims):
     store = deployment("db", replicas=1).replace("db:v1", "postgres:16")
     base = app(deployment(replicas=1), service(), store, service("db"))
@@ -279,6 +298,7 @@ def test_a_database_does_not_end_the_repair_of_the_others(app, claims):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_questions", "only_singles")
 def test_a_limit_covers_the_largest_demand_of_set_behaviour(app):
     base = app(deployment().replace(':v1"', f':v1", {LIMIT}'))
     tested = with_claim(base, vary=(), behaviours={"web:v1": Behaviour()})
@@ -310,7 +330,7 @@ import pytest
 
 @pytest.mark.parametrize("seconds", [60])
 def test_drain(tank_simulation, seconds):
-    cluster = tank_simulation("app.yaml", fix_seconds=3600)
+    cluster = tank_simulation("app.yaml", fix_seconds=3600, check_model=False)
     node = cluster.state.ready_pods("web")[0].spec.node_name
     cluster.kubectl.drain(node)
     cluster.run_for(seconds)
@@ -324,6 +344,7 @@ def test_with_another_fixture(tank_simulation, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_questions")
 def test_a_plain_test_is_fixed_by_applying_its_report(app, tmp_path, monkeypatch):
     monkeypatch.setenv("CI", "true")  # pytest's short summary then repeats each report
     app(deployment(), BUDGET)
@@ -343,7 +364,7 @@ def test_a_plain_test_is_fixed_by_applying_its_report(app, tmp_path, monkeypatch
 
 UNFIXABLE_TESTS = """
 def test_drains(tank_simulation):
-    cluster = tank_simulation("app.yaml", fix_seconds=3600)
+    cluster = tank_simulation("app.yaml", fix_seconds=3600, check_model=False)
     cluster.kubectl.cordon("n2")
     cluster.kubectl.drain("n1")
     cluster.kubectl.drain("n2")

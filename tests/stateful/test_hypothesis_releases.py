@@ -77,6 +77,7 @@ def test_an_outage_is_found_and_its_trace_replays(tmp_path):
 def test_the_fixed_manifest_passes(tmp_path):
     machine = shop_machine(tmp_path, "RollingUpdate")
     machine.max_disturbances = 1  # tests of the search play pairs; this one is about Hypothesis
+    machine.vary = ()
     run(machine, 5)
     assert any(machine.releases)
 

@@ -5,8 +5,15 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant
 
 from tests.docs.output import assert_documented
-from tests.stateful.apps import counterexample, deployment, run_test
-from tests.stateful.test_assumptions import PROBE, released, web
+from tests.stateful.apps import (
+    brief_counterexample,
+    counterexample,
+    deployment,
+    node,
+    playing_only_singles,
+    run_test,
+)
+from tests.stateful.test_assumptions import PROBE, one_pod, released, web
 from wavetank.report.terminal import format_explanation
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import requests_succeed, within_seconds
@@ -32,30 +39,31 @@ def sections(trace):
 @pytest.mark.slow
 @pytest.mark.parametrize("fields", ["", PROBE])
 def test_the_threshold_of_a_startup_is_exact(app, fields):
-    def machine(margins=False, **durations):
-        base = app(web(fields, strategy="Recreate"))
+    def machine(cluster=one_pod, margins=False, **durations):
+        base = app(cluster(fields, strategy="Recreate"))
         options = {"vary": ["durations"], "durations": {"shutdown": 0, **durations}}
         return released(base, outage=20, margins=margins, **options)
 
     if fields:
-        assert_documented("\n".join(format_explanation(counterexample(machine()))))
+        assert_documented("\n".join(format_explanation(counterexample(machine(web)))))
     margin = sections(counterexample(machine(margins=True)))["Margin"]
     assert margin == ("holds if web starts in under 17 s; this run assumes 30 s",)
     run_test(machine(startup=(0, 16)))
-    assert counterexample(machine(startup=(0, 17)))
+    assert brief_counterexample(machine(startup=(0, 17)))
 
 
 @pytest.mark.slow
 def test_a_stored_failure_has_its_margin_too(app):
-    machine, database = released(app(web()), vary=["durations"]), InMemoryExampleDatabase()
+    machine, database = released(app(one_pod()), vary=["durations"]), InMemoryExampleDatabase()
     first = sections(counterexample(machine, database=database))
     assert first["Margin"][0].startswith("this timeline passes if web starts in under 1 s;")
     assert sections(counterexample(machine, database=database, phases=["reuse"])) == first
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
-    machine = released(app(web(replicas=3)), faults={"crash_node": 1}, margins=True)
+    machine = released(app(web()), faults={"crash_node": 1}, margins=True)
     (margin,) = sections(counterexample(machine))["Margin"]
     assert margin == "this timeline passes if web starts in under 1 s, but another one still fails"
 
@@ -63,7 +71,9 @@ def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
 @pytest.mark.slow
 def test_the_lag_is_compared_with_the_pre_stop_hook(app):
     options = {"ok": requests_succeed("web"), "durations": {"endpoints": (0, 9)}, "margins": True}
-    trace = counterexample(released(app(web(pre_stop(4)), SERVICE), vary=["durations"], **options))
+    trace = counterexample(
+        released(app(one_pod(pre_stop(4)), SERVICE), vary=["durations"], **options)
+    )
     assert "reach the proxies in under 4 s; this run assumes 9 s" in sections(trace)["Margin"][0]
 
 
@@ -82,13 +92,14 @@ def test_a_failure_that_needs_no_assumption_has_no_margin(app):
 @pytest.mark.slow
 def test_a_pass_reports_its_margins_on_request(app):
     options = {"margins": True, "vary": ["durations"], "durations": {"shutdown": 0, "startup": 9}}
-    base = app(web(pre_stop(4)), SERVICE)
+    base = app(web(pre_stop(4)), SERVICE, node("n1"))
     summary = run_test(released(base, ok=requests_succeed("web"), **options))
     assert "margin: Deployment web: at least 2 serving pods" in summary
     assert "margin: Service web: no outage" in summary
     assert "margin: holds if endpoint changes propagate within 3 s, and fails at 4 s" in summary
     assert_documented(summary)
-    summary = run_test(released(app(web(PROBE, strategy="Recreate")), outage=60, **options))
+    with playing_only_singles():
+        summary = run_test(released(app(one_pod(PROBE, strategy="Recreate")), outage=60, **options))
     assert "margin: Deployment web: 0 serving pods; longest outage 13 s" in summary
 
 

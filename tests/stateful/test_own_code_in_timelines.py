@@ -1,5 +1,7 @@
 """Timelines run a user's code as Hypothesis would: no false alarm, and no search that is lost."""
 
+import gc
+
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
@@ -13,11 +15,16 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
+from tests.stateful.apps import (
+    action_type_names,
+    brief_counterexample,
+    deployment,
+    run_test,
+)
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import within_seconds
 from wavetank.stateful.execution.scripts import MachineScript
-from wavetank.stateful.support.strategy_values import choose_example
+from wavetank.stateful.support.strategy_values import choose_example, simplest_value
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
@@ -57,6 +64,8 @@ def test_a_factory_makes_the_instance_of_each_timeline(app):
 def test_each_timeline_gets_new_arguments(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1
+        vary = ()
+        check_model = False
 
         @rule(ledger=LEDGERS, random=st.randoms())
         def book(self, ledger, random):
@@ -100,6 +109,13 @@ def test_example_is_redrawn_without_the_choices_of_the_test_case(strategy):
         assert not current_build_context().data.choices
 
     check()
+
+
+def test_the_search_for_a_value_forces_no_garbage_collection(monkeypatch):
+    collections = []
+    monkeypatch.setattr(gc, "collect", lambda: collections.append("full"))
+    assert simplest_value(st.integers(0, 9), lambda number: number > 4) == [5]
+    assert not collections
 
 
 @pytest.mark.slow
@@ -146,7 +162,7 @@ def test_an_initializer_that_rejects_its_first_arguments_gets_others(app):
         def no_pod_is_replaced(self):
             assert len(self.state.pods_of("web")) == 2
 
-    assert "CrashNode" in action_type_names(counterexample(Shop))
+    assert "CrashNode" in action_type_names(brief_counterexample(Shop))
 
 
 @pytest.mark.slow
@@ -154,6 +170,7 @@ def test_an_assumption_in_teardown_does_not_end_the_search(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1
         is_scaled = False
+        vary = ()
 
         @rule()
         def scale(self):
@@ -181,6 +198,8 @@ def test_the_summary_says_if_no_timeline_could_begin(app):
 def test_the_summary_names_the_rules_that_only_random_runs_called(app):
     class Shop(app(deployment(replicas=1))):
         sizes = Bundle("sizes")
+        vary = ()
+        check_model = False
 
         @initialize(target=sizes)
         def prepare(self):
@@ -210,7 +229,7 @@ def test_a_rule_that_changes_an_attribute_from_before_init_is_paired(app):
         def no_pod_is_replaced_in_a_sale(self):
             assert not self.is_sale or len(self.state.pods_of("web")) == 1
 
-    assert "CrashNode" in action_type_names(counterexample(Shop))
+    assert "CrashNode" in action_type_names(brief_counterexample(Shop))
 
 
 def test_a_failure_on_the_way_to_teardown_replays(app):
@@ -247,6 +266,8 @@ def test_without_a_recovery_phase_the_checker_stays_until_teardown(app):
 def test_bad_input_in_a_precondition_is_not_lost(app):
     class Shop(app(deployment(replicas=1))):
         faults = {"crash_node": 1}
+        vary = ()
+        check_model = False
 
         @precondition(lambda self: self.state.ready_pods("web") or self.kubectl.scale("wbe", 2))
         @rule()

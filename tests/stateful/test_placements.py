@@ -4,7 +4,7 @@ import pytest
 from hypothesis.stateful import invariant
 
 from tests.stateful.apps import counterexample, deployment, run_test
-from tests.stateful.test_fixes import apply
+from tests.stateful.test_fixes import applied_fix
 from tests.stateful.test_reduction import IDLE, machine, names, nodes, plan_for_web, workload
 from wavetank.stateful import within_seconds
 
@@ -41,12 +41,10 @@ def test_the_spread_over_two_nodes_has_min_domains_and_names_its_price(
 ):
     monkeypatch.chdir(tmp_path)
     tested = machine(app(*nodes(2), deployment("web", 2, pod=pod)), fix_seconds=3600, **CRASH)
-    lines = sections(counterexample(tested))["Fix"]
+    lines = applied_fix(tested)
     assert lines[0] == f"Deployment web: a {'stricter ' * bool(pod)}spread over nodes"
     assert lines[2].endswith("except as noted")
     assert "with minDomains, a pod stays Pending" in lines[3]
-    apply(lines)
-    run_test(tested)
 
 
 @pytest.mark.slow

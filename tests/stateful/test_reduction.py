@@ -6,7 +6,13 @@ from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import invariant, rule
 
 from tests.docs.output import assert_documented
-from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
+from tests.stateful.apps import (
+    action_type_names,
+    brief_counterexample,
+    counterexample,
+    deployment,
+    run_test,
+)
 from wavetank.engine.slices import ReducedSetups, Reduction, Scope
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.reduction.contention import Contention, Room
@@ -206,6 +212,7 @@ def cordon_many(self):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("change", [scale_up, cordon_many])
+@pytest.mark.usefixtures("only_singles")
 def test_what_a_rule_adds_or_takes_away_counts_against_the_room(app, change):
     others = [workload(f"other{n}", cpu="1") for n in range(8)]
     base = app(*nodes(6), workload("web", cpu="1"), *others)
@@ -334,6 +341,7 @@ volumeBindingMode: WaitForFirstConsumer
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_stateful_set_with_volumes_is_sliced(app):
     summary = run_test(machine(app(*nodes(), *IDLE, DATABASE), faults={"lose_readiness": 1}))
     assert "a slice with 1 of 4 workloads (web)" in summary
@@ -405,6 +413,7 @@ def test_pass_says_what_was_left(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_option_turns_the_reduction_off(app):
     summary = run_test(machine(app(*nodes(), workload("web", 2), *IDLE), reduce=False, **DELETES))
     assert "timelines: all 10 single disturbances" in summary
@@ -488,6 +497,7 @@ def test_margin_counts_the_timelines_that_leave_the_slice_of_the_failure(app, re
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_summary_says_that_margins_need_all_workloads(app):
     base = app(*nodes(), workload("web", 2), workload("other"), *IDLE)
     summary = run_test(machine(base, margins=True, faults={"crash_node": 1}))
@@ -548,7 +558,9 @@ def test_pair_at_a_later_time_is_moved_to_a_contended_cluster(app, monkeypatch):
     base = app(*nodes(4), workload("web", 2), *idle)
     monkeypatch.setattr(reduction, "play_search", lambda *_: pytest.fail("searched again"))
     monkeypatch.setattr(Room, "contention", lambda *_: Contention(("a reason",)))
-    trace = counterexample(machine(base, has_both, faults={"crash_node": 2}, max_disturbances=2))
+    trace = brief_counterexample(
+        machine(base, has_both, faults={"crash_node": 2}, max_disturbances=2)
+    )
     assert action_type_names(trace).count("CrashNode") == 2
     assert len(trace.config.objects) == 4
 
@@ -574,6 +586,7 @@ def test_slice_is_widened_by_a_read_that_comes_later(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_slice_is_widened_by_a_rule(app):
     def grow(self):
         self.kubectl.scale("other", 2)
@@ -584,6 +597,7 @@ def test_slice_is_widened_by_a_rule(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_asserted_convergence_needs_the_whole_cluster(app):
     def grow(self):
         self.kubectl.scale("web", 2)
@@ -596,6 +610,7 @@ def test_asserted_convergence_needs_the_whole_cluster(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_request_claim_has_the_services_that_it_needs(app):
     services = map(service, ("web", "cart", "idle0"))
     base = app(*nodes(), workload("web", 2), workload("cart", 2), *services, *IDLE)
@@ -616,7 +631,7 @@ def test_failure_through_displaced_neighbours_is_found(app):
     base = app(*nodes(cpu=2), workload("web", cpu="500m"), *others)
     options = {"faults": {"crash_node": 1}}
     for reduce in (False, True):
-        trace = counterexample(machine(base, is_ready, reduce=reduce, **options))
+        trace = brief_counterexample(machine(base, is_ready, reduce=reduce, **options))
         assert "CrashNode" in action_type_names(trace)
 
 
@@ -637,7 +652,7 @@ def test_operations_of_one_service_ignore_the_rollouts_of_others(app):
 @pytest.mark.slow
 def test_operations_of_one_service_include_its_own_rollout(app):
     base = app(*nodes(), workload("web", 3, pod=avoids("web")), service("web"), *IDLE)
-    trace = counterexample(finishing(base, "rollout_restart"))
+    trace = brief_counterexample(finishing(base, "rollout_restart"))
     assert "the rollout of Deployment default/web has not finished" in " ".join(trace.evidence)
 
 
@@ -663,5 +678,5 @@ def test_seconds_in_place_of_a_service_are_refused():
 def test_drain_for_one_service_is_blocked_by_the_budget_of_another(app):
     blocking = workload("other"), budget("other", "minAvailable: 1")
     base = app(workload("web", 2), budget("web"), service("web"), *blocking, *IDLE)
-    trace = counterexample(finishing(base, "drain"))
+    trace = brief_counterexample(finishing(base, "drain"))
     assert "PodDisruptionBudget default/other" in " ".join(trace.evidence)

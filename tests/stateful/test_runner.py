@@ -100,6 +100,7 @@ def test_a_stored_timeline_fails_again_without_the_search(fragile, monkeypatch, 
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_the_search_follows_a_stored_failure_that_is_fixed(fragile, tmp_path):
     database = InMemoryExampleDatabase()
     failure_of(with_runner, fragile, database=database)

@@ -65,6 +65,7 @@ def test_a_rule_may_update_its_records_after_a_request(app):
     class Shadow(app(deployment())):
         max_disturbances = 1
         expected = 2
+        vary = ()
 
         @rule()
         def scale_twice(self):
@@ -91,6 +92,7 @@ def test_a_rejected_request_is_false_and_shows_the_message(app, machine):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_a_machine_whose_requests_are_all_rejected_fails(app):
     class Rejected(app(deployment())):
         max_disturbances = 1
@@ -179,6 +181,7 @@ def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_a_pass_names_unused_rules_and_missed_targets(app):
     @sometimes("kube")
     def web_has_ninety_pods(cluster):
@@ -238,6 +241,7 @@ def test_machine_that_fails_at_once_does_not_report_nothing_tested(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_a_pass_names_the_secret_that_it_has_assumed(app):
     class Shop(app(web("envFrom: [{secretRef: {name: db}}]"))):
         vary = ()

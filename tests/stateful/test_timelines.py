@@ -8,7 +8,13 @@ from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import Bundle, consumes, initialize, invariant, rule
 
-from tests.stateful.apps import BUDGET, action_type_names, counterexample, deployment, run_test
+from tests.stateful.apps import (
+    BUDGET,
+    action_type_names,
+    brief_counterexample,
+    deployment,
+    run_test,
+)
 from wavetank import Deployment, Node, Pod
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
@@ -41,7 +47,7 @@ def test_a_node_crash_stays_until_its_pods_are_unready(app):
         def two_are_ready(self):
             assert len(self.state.ready_pods("web")) >= 2
 
-    trace = counterexample(Crash)
+    trace = brief_counterexample(Crash)
     assert action_type_names(trace)[0] == "CrashNode"
     assert replay(load_trace(dump_trace(trace), "trace.json")).outcome == "same"
 
@@ -56,7 +62,7 @@ def test_the_other_cluster_models_have_timelines(app, machine):
         def no_pod_is_replaced(self):
             assert len(self.state.pods_of("web")) == 2
 
-    assert "CrashNode" in action_type_names(counterexample(Crash))
+    assert "CrashNode" in action_type_names(brief_counterexample(Crash))
 
 
 @pytest.mark.slow
@@ -73,7 +79,7 @@ def test_history_in_python_sees_a_replaced_pod(app):
             self.seen |= {pod.metadata.uid for pod in self.state.objects(Pod)}
             assert len(self.seen) == 2
 
-    assert action_type_names(counterexample(History))[0] == "CutNode"
+    assert action_type_names(brief_counterexample(History))[0] == "CutNode"
 
 
 @pytest.mark.slow
@@ -88,14 +94,15 @@ def test_a_drain_and_a_crash_are_paired(app):
         def two_are_ready(self):
             assert len(self.state.ready_pods("web")) >= 2
 
-    assert {"Drain", "CrashNode"} <= set(action_type_names(counterexample(Budget)))
+    assert {"Drain", "CrashNode"} <= set(action_type_names(brief_counterexample(Budget)))
 
 
 @pytest.mark.slow
 def test_a_rule_is_called_just_before_a_timer(app):
     class LastMoment(app(deployment())):
         faults = {"crash_node": 1}
-        late_calls = 0
+        vary = ()
+        check_model = False
 
         @rule()
         def release(self):
@@ -106,7 +113,7 @@ def test_a_rule_is_called_just_before_a_timer(app):
             is_noticed = any(node.status.ready != "True" for node in self.state.objects(Node))
             assert is_noticed or silent_for < 50
 
-    assert action_type_names(counterexample(LastMoment))[-1] == "RollOut"
+    assert action_type_names(brief_counterexample(LastMoment))[-1] == "RollOut"
 
 
 @pytest.mark.slow
@@ -116,26 +123,28 @@ def test_a_short_crash_is_aimed_at_the_process_whose_timer_is_due(app, monkeypat
     class Reports(app(CRON_JOB)):
         faults = {"crash_process": 1}
         fault_seconds = {"crash_process": 40}
+        vary = ()
 
         @invariant()
         def no_run_is_skipped(self):
             begun = [job.metadata.creation_timestamp for job in self.state.objects("Job")]
             assert self.state.clock - max(begun, default=0) < 400
 
-    assert Crash("cronjob-controller") in counterexample(Reports).actions
+    assert Crash("cronjob-controller") in brief_counterexample(Reports).actions
 
 
 @pytest.mark.slow
 def test_a_fault_is_healed_at_each_stage(app):
     class ShortOutage(app(deployment(replicas=3))):
         faults = {"crash_node": 1}
+        vary = ()
 
         @invariant()
         def no_container_restarts(self):
             for pod in self.state.ready_pods("web"):
                 assert not any(each.restart_count for each in pod.status.container_statuses)
 
-    assert "Restart" in action_type_names(counterexample(ShortOutage))
+    assert "Restart" in action_type_names(brief_counterexample(ShortOutage))
 
 
 @pytest.mark.slow
@@ -151,13 +160,15 @@ def test_a_request_fault_hits_a_request_that_a_rule_causes(app):
         def no_surplus_pod(self):
             assert len(self.state.objects(Pod)) <= 2
 
-    assert "LoseAnswer" in action_type_names(counterexample(LostAnswer))
+    assert "LoseAnswer" in action_type_names(brief_counterexample(LostAnswer))
 
 
 @pytest.mark.slow
 def test_draws_bundles_and_initializers_are_enumerated(app):
     class Choices(app(deployment(replicas=3))):
         names = Bundle("names")
+        vary = ()
+        check_model = False
 
         @initialize(target=names, index=st.sampled_from([0, 1]))
         def remember(self, index):
@@ -170,7 +181,7 @@ def test_draws_bundles_and_initializers_are_enumerated(app):
             self.kubectl.delete(pod)
             assert (name, pod.metadata.name) != ("web-0-2", "web-0-3")
 
-    assert counterexample(Choices).invariant == "delete_another"
+    assert brief_counterexample(Choices).invariant == "delete_another"
 
 
 @pytest.mark.slow
@@ -207,9 +218,9 @@ def test_the_example_database_replays_a_timeline_without_the_search(app, monkeyp
             assert len(self.state.ready_pods("web")) >= 2
 
     stored = {"database": InMemoryExampleDatabase(), "derandomize": False}
-    first = counterexample(Crash, **stored)
+    first = brief_counterexample(Crash, **stored)
     monkeypatch.setattr("wavetank.engine.timelines.TimelineSearch", None)
-    assert counterexample(Crash, **stored).actions == first.actions
+    assert brief_counterexample(Crash, **stored).actions == first.actions
 
 
 @pytest.mark.slow
@@ -251,18 +262,24 @@ def test_bad_input_in_a_timeline_is_reported_as_such(app):
 @pytest.mark.slow
 def test_arguments_and_draws_shrink_to_the_boundary(app):
     class Grows(app(deployment())):
+        vary = ()
+        check_model = False
+
         @rule(replicas=st.integers(1, 40), tag=st.text("abc", min_size=1), data=st.data())
         def change(self, replicas, tag, data):
             assert replicas <= 7 or data.draw(st.integers(0, 1000)) < 50
 
-    (call,) = counterexample(Grows, examples=30).machine.calls
+    (call,) = brief_counterexample(Grows, examples=30).machine.calls
     assert call.text == "change(data=[50], replicas=8, tag='a')"
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_pass_reports_which_arguments_were_only_sampled(app):
     class Sampled(app(deployment())):
         max_disturbances = 1
+        vary = ()
+        check_model = False
 
         @rule(number=st.integers())
         def wide(self, number): ...
