@@ -9,6 +9,7 @@ import pytest
 from tests.real_control_plane.suite import SCENARIOS, recordings_of
 from tests.stateful.apps import deployment
 from tests.stateful.apps import simulate_documents as simulate_documents
+from tests.stateful.control_plane.warm_ups import shared_warm_ups  # noqa: F401
 from tools.real_control_plane import steps
 from tools.real_control_plane.comparison import LONG_OUTAGE_SECONDS, is_racy
 from tools.real_control_plane.recording import Gap

@@ -84,7 +84,7 @@ class SimulatedProbes:
         return self.now % _SPARSE_PERIOD_SECONDS == 0
 
     def _probe(self) -> None:
-        watched = {host: set(client.watched()) for host, client in self.clients.items()}
+        watched_before = self._watched()
         writes = {host: f"w{self.now}-{host}" for host in self.clients}
         for host, client in self.clients.items():
             if self._is_due(probe := f"write@{host}", client):
@@ -92,18 +92,22 @@ class SimulatedProbes:
             if self._is_due(probe := f"cached-list@{host}", client):
                 self._add(probe, client.list(cached=True, wait=False))
         self._cluster.run_for(0)
-        for host, client in self.clients.items():
-            if set(client.watched()) != watched[host]:
+        watched = self._watched()
+        for host in self.clients:
+            if watched[host] != watched_before[host]:
                 self._succeed(f"watch@{host}")
         is_working = True
         for component, before in self._holders.items():
             holder = self._holders[component] = self.holder(component)
             if before and holder != before:
                 self.note(f"{component}{before} exits")
-            if not holder or writes[holder] not in self.clients[holder].watched():
+            if not holder or writes[holder] not in watched[holder]:
                 is_working = False
             if is_working:
                 self._succeed(_WORK[component])
+
+    def _watched(self) -> dict[int, set[str]]:
+        return {host: set(client.watched()) for host, client in self.clients.items()}
 
     def _note_rotation(self) -> None:
         for host, client in self.clients.items():

@@ -1,5 +1,6 @@
 import pytest
 
+from tests.stateful.control_plane.warm_ups import shared_warm_ups  # noqa: F401
 from wavetank import ControlPlaneConfig
 from wavetank.stateful import FullMachine
 

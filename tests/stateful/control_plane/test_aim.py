@@ -39,7 +39,8 @@ class TwoCrashes(Plane):
 
 def test_disturbances_rank_by_the_roles_that_they_hit(tank_simulation):
     topology = ControlPlaneConfig(hosts=3, etcd_leader="cp2", lease_holder="cp3")
-    rank = leader_rank(tank_simulation(machine=FullMachine, control_plane=topology).state.plane)
+    cluster = tank_simulation(machine=FullMachine, control_plane=topology, check_model=False)
+    rank = leader_rank(cluster.state.plane)
     hits = (
         CrashHost("cp2"),
         CrashHost("cp3"),
@@ -52,6 +53,7 @@ def test_disturbances_rank_by_the_roles_that_they_hit(tank_simulation):
     assert set(map(rank, misses)) == {0}
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_second_crash_hits_the_new_leader_among_the_first_pairs(played, whole_search):
     trace = counterexample(TwoCrashes)
     assert sum(isinstance(each, CrashHost) for each in trace.actions) == 2
@@ -59,7 +61,7 @@ def test_a_second_crash_hits_the_new_leader_among_the_first_pairs(played, whole_
     assert all(stage is not SearchStage.VARIATIONS for stage, _ in played)
 
 
-@pytest.mark.usefixtures("only_climb", "whole_search")
+@pytest.mark.usefixtures("no_margins", "only_climb", "whole_search")
 def test_the_climb_prolongs_an_election():
     trace = counterexample(TwoCrashes)
     assert sum(isinstance(each, CrashHost) for each in trace.actions) == 2

@@ -37,6 +37,7 @@ class WaitingReboot(SleepingReboot):
         assert self.hosts.wait_until_ready(host)
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_fixed_sleep_is_refuted_by_a_slow_boot():
     cause = cause_of(counterexample(SleepingReboot))
     assert "member 1 on cp1 in zone-a is down while its host is booting" in cause
@@ -93,6 +94,7 @@ def test_an_unforeseen_boot_warns():
         run_test(Indirect)
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_crash_during_a_reboot_loses_the_quorum():
     class WithCrash(ThreeHosts):
         faults = {"crash_host": 1}
@@ -107,6 +109,7 @@ def test_a_crash_during_a_reboot_loses_the_quorum():
     assert "is booting" in cause and "has no power" in cause
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_failed_wait_has_a_cause():
     class Impatient(ThreeHosts):
         vary = ()
@@ -120,6 +123,7 @@ def test_a_failed_wait_has_a_cause():
     assert "after 60 s, host cp1 is booting" in cause and "which takes 180 s" in cause
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_fault_of_your_own_can_crash_hosts():
     @frozen
     class RackOutage(Action):

@@ -167,7 +167,7 @@ def test_a_host_of_a_dump_takes_its_node_with_it(tank_simulation):
 def test_replace_node_warns_of_a_host(tank_simulation):
     with pytest.warns(UserWarning, match=r"host \(m1, m2, m3\)"):
         cluster = tank_simulation(
-            "dump.yaml", machine=FullMachine, user_operations=["replace_node"]
+            "dump.yaml", machine=FullMachine, user_operations=["replace_node"], check_model=False
         )
     with pytest.warns(UserWarning, match=r"host \(m1\) by a plain node.*hosts.add") as warned:
         assert cluster.kubectl.replace_node("w1", wait=False)

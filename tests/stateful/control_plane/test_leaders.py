@@ -166,6 +166,7 @@ def rebooting(hosts, **members):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hosts", ["abc", "cab"])
+@pytest.mark.usefixtures("no_margins")
 def test_a_failure_names_the_holder_that_it_needs_and_replays(hosts):
     machine = rebooting(list(hosts))
     trace = counterexample(machine, stateful_step_count=50)
@@ -186,6 +187,7 @@ def test_without_variation_the_start_is_stated_and_the_same_in_any_order(hosts):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_a_trace_of_format_9_starts_at_the_first_host():
     trace = counterexample(rebooting(list("cde")), stateful_step_count=50)
     assert not trace.machine.assumptions
@@ -251,6 +253,7 @@ def add_rack_fault():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_a_custom_fault_hits_the_leader_too():
     add_rack_fault()
 

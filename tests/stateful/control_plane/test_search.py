@@ -97,6 +97,7 @@ def test_spare_members_and_equal_crashes_are_no_targets(tank_simulation):
     class Everything(ThreeHosts):
         faults = dict.fromkeys(["crash", "cut", "pause_member", "slow_disk", "cut_host"], 1)
         user_operations = list(ETCD_OPERATIONS)
+        check_model = False
 
     cluster = tank_simulation(machine=Everything)
 
@@ -115,6 +116,7 @@ def test_spare_members_and_equal_crashes_are_no_targets(tank_simulation):
     assert targets()["Crash"] == 5
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_zone_with_two_hosts_is_found(whole_search):
     class TwoZones(ThreeHosts):
         control_plane = ControlPlaneConfig(hosts={"a": "zone-a", "b": "zone-b", "c": "zone-b"})
@@ -126,6 +128,7 @@ def test_a_zone_with_two_hosts_is_found(whole_search):
     assert LoseZone("zone-b") in raised.value.wavetank_trace.actions
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_pair_of_different_faults_is_found(whole_search):
     class Pair(ThreeHosts):
         faults = {"crash_host": 1, "pause_member": 1}
@@ -134,6 +137,7 @@ def test_a_pair_of_different_faults_is_found(whole_search):
     assert {"CrashHost", "PauseMember"} <= set(action_type_names(counterexample(Pair)))
 
 
+@pytest.mark.usefixtures("no_margins")
 def test_a_restore_is_tried_after_later_writes(whole_search):
     class Restores(ThreeHosts):
         user_operations = ["snapshot_save", "snapshot_restore"]
@@ -168,6 +172,7 @@ def test_the_claims_need_no_manifests_and_no_hosts():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_margins")
 def test_a_second_fault_begins_in_the_second_in_which_the_first_ends():
     class BackToBack(FullMachine):
         control_plane = ControlPlaneConfig(
