@@ -10,7 +10,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import all_repairs, control_plane_of, uid_of_pod
+from wavetank.invariants.deadlines.repairs import (
+    all_repairs,
+    control_plane_of,
+    may_change_repairs,
+    uid_of_pod,
+)
 from wavetank.invariants.deadlines.timers import (
     has_cluster_changed,
     seconds_until_all_polled,
@@ -48,7 +53,7 @@ class FairTimeTracker:
         rule = model.rule_of(action)
         withheld, unready, polls_in = self.held, self.unready, self.polls_in
         is_fault = rule is not None and bool(rule.fault)
-        if is_fault or withheld:
+        if is_fault or (withheld and may_change_repairs(old_plane, plane)):
             repairs = frozenset(all_repairs(model, after))
             new_repairs = (
                 repairs.difference(all_repairs(model, before)) if is_fault else frozenset()
@@ -74,8 +79,9 @@ class FairTimeTracker:
             polls_in = max(
                 self._seconds_until_polled(old_plane) - (plane.clock - old_plane.clock), 0
             )
-        updated = evolve(self, held=withheld, unready=unready, polls_in=polls_in)
-        return self if updated == self else updated
+        if (withheld, unready, polls_in) == (self.held, self.unready, self.polls_in):
+            return self
+        return evolve(self, held=withheld, unready=unready, polls_in=polls_in)
 
     def fair_seconds(self, model: Model[Any], before: Any, after: Any) -> int:
         """Return how many of the seconds that pass in one small step are fair."""

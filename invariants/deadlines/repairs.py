@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import attrgetter, is_
 from typing import Any
 
 from wavetank.model.cluster.cluster import ControlPlane
@@ -13,7 +14,13 @@ from wavetank.model.cluster.node_supply import RestoreCapacity
 from wavetank.model.cluster.process_actions import Restart, is_stopped_by_user
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model
+
+_outage_fields = attrgetter(
+    "infrastructure", "cut", "stalled", "pools_out_of_capacity", "worker_stops", "connections"
+)
+_etcd_outage_fields = attrgetter("network.cut", "broken", "stopped")
 
 
 def control_plane_of(state: Any) -> ControlPlane:
@@ -40,7 +47,10 @@ def control_plane_repairs(plane: ControlPlane) -> list[Action]:
 
 
 def all_repairs(model: Model[Any], state: Any) -> Iterator[Action]:
-    """Yield the repairs of a replicated etcd, if there is one, and then the control plane's."""
+    """Yield the repairs of a replicated etcd, if there is one, and then the control plane's.
+
+    :func:`may_change_repairs` must know each input. ``tests/invariants/test_repairs.py`` checks it.
+    """
     plane = control_plane_of(state)
     if plane.etcd is not None:
         from wavetank.model.raft.group import rules as raft  # slow to import
@@ -54,6 +64,32 @@ def all_repairs(model: Model[Any], state: Any) -> Iterator[Action]:
             if is_down and not planned_stop_of(plane, plane.host_of(member)):
                 yield raft.Restart(member)
     yield from control_plane_repairs(plane)
+
+
+def may_change_repairs(before: ControlPlane, after: ControlPlane) -> bool:
+    """Return False if a step has changed nothing that :func:`all_repairs` depends on."""
+    if not all(map(is_, _outage_fields(before), _outage_fields(after))):
+        return True
+    if before.etcd is not None and after.etcd is not None:
+        old = before.etcd.group
+        new = after.etcd.group
+        if _etcd_outage_fields(old) != _etcd_outage_fields(new):
+            return True
+        if _has_started_or_stopped(old.members, new.members, "memory"):
+            return True
+    if _has_started_or_stopped(before.servers, after.servers, "cache"):
+        return True
+    return _has_started_or_stopped(before.processes, after.processes, "up")
+
+
+def _has_started_or_stopped(
+    before: FrozenMap[Any, Any], after: FrozenMap[Any, Any], field: str
+) -> bool:
+    """Compare two maps of components, whose ``field`` is true while they run."""
+    return before is not after and any(
+        old is None or new is None or bool(getattr(old, field)) != bool(getattr(new, field))
+        for _, old, new in after.changes_from(before)
+    )
 
 
 def uid_of_pod(plane: ControlPlane, key: str) -> str:

@@ -55,6 +55,7 @@ class DeadlineTracker:
         self._model, self._view = model, view
         self._components = {each.name: each.of for each in model.components}
         self._limits = {inv: inv.within_seconds or 0 for inv in invariants}
+        self._names = [inv.name for inv in invariants]
 
     def start(
         self, monitors: NamedValues, ghosts: NamedValues, state: Any, evidence: EvidenceList
@@ -83,6 +84,8 @@ class DeadlineTracker:
             tracker = FairTimeTracker()
         if (updated := tracker.after(self._model, before, action, after)) is not tracker:
             monitors = monitors.set(_FAIR_TIME_KEY, updated)
+        if not evidence and monitors.keys().isdisjoint(self._names):  # nothing to time
+            return monitors
         fair_seconds = partial(tracker.fair_seconds, self._model, before, after)
         timed = self._update(monitors, ghosts, after, evidence, fair_seconds)
         if control_plane_of(after).clock > control_plane_of(before).clock:

@@ -26,7 +26,7 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.raft_adapter import committed_backend_of, server_of_member
 from wavetank.model.etcd.requests import Refused, Reply
-from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action
 
 
@@ -102,7 +102,7 @@ def etcd_store_matches_atomic_specification(
                 yield f"at applied index {index}, {label} {server_id} {difference}"
 
 
-@memoize_last_call
+@memoize_recent_calls(16)
 def _describe_difference(store: Store, expected: KeySpace) -> str:
     """Describe how a store differs from the expected state, or return "" if it does not."""
     if store.revision != expected.revision or store.keys != expected.keys:

@@ -122,7 +122,8 @@ def apply_with_changes(
         return *_apply_compaction(state, request.revision), ()
     if not isinstance(request, SPECIFIED_REQUESTS):
         return state, EmptyReply(), ()
-    keys, changes = dict(state.keys), list[KeyChange]()
+    keys = dict(state.keys.items())  # a large map is slow to copy key by key
+    changes: list[KeyChange] = []
     if isinstance(request, AnyLeaseRequest):
         leases, reply = _apply_lease_request(state, keys, changes, request)
         return _next_key_space(state, keys, changes, leases), reply, tuple(changes)
@@ -147,7 +148,10 @@ def _next_key_space(
         if leases is state.leases:
             return state
         return KeySpace(state.revision, state.keys, state.compact_revision, state.past, leases)
-    new_keys, revision = FrozenMap(keys), state.revision + 1
+    new_keys = state.keys
+    for key in (kv.key for _, kv, _ in changes):
+        new_keys = new_keys.set(key, keys[key]) if key in keys else new_keys.discard(key)
+    revision = state.revision + 1
     past = state.past.set(state.revision, state.keys).set(revision, new_keys)
     return KeySpace(revision, new_keys, state.compact_revision, past, leases)
 

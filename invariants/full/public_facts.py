@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import combinations, permutations
+from itertools import combinations, permutations, starmap
 
 from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.visibility import mark_as_public
@@ -38,7 +38,7 @@ def are_connected(group: RaftGroup, *members: MemberId) -> bool:
     network = group.network
     if not network.cut and not network.isolated:
         return True
-    return not any(network.is_cut(*link) for link in permutations(set(members), 2))
+    return not any(starmap(network.is_cut, permutations(set(members), 2)))
 
 
 def _voters(state: FullState) -> tuple[MemberId, ...]:
@@ -123,7 +123,7 @@ def depends_on_unusable_member(state: FullState) -> bool:
         return False
     if not group.slow_disks.keys().isdisjoint(leaders):
         return True
-    members = [known_members(state, server) for server in healthy_api_servers(state)]
+    members = (known_members(state, server) for server in healthy_api_servers(state))
     return all(any(map(is_unusable, known)) for known in members)
 
 

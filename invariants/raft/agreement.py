@@ -82,9 +82,10 @@ def leader_completeness(
         for leader in committed.leaders.values():
             for entry in new_entries:
                 yield from _check_leader_has_entry(leader, entry, seen.term)
+        first_seen = {e.index: e for e in new_entries if e.index not in committed.entries}
         return evolve(
             committed,
-            entries=FrozenMap({**{e.index: e for e in new_entries}, **committed.entries}),
+            entries=committed.entries.update(first_seen),
             known_in=known_in.update({e.index: seen.term for e in new_entries}),
         )
     for index, entry in committed.entries.items():

@@ -12,7 +12,8 @@ action. A ``why_not`` function returns the reason why an action is not enabled, 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from operator import attrgetter
 
 from attrs import evolve
 
@@ -149,17 +150,9 @@ RAFT_ACTION_WEIGHTS = {
     raft.Crash: 1,
 }
 
-
-def _get_raft_group(state: FullState) -> RaftGroup:
-    return state.etcd.group
-
-
-def _get_etcd_state(state: FullState) -> EtcdState:
-    return state.etcd
-
-
-def _get_control_plane(state: FullState) -> ControlPlane:
-    return state.plane
+_get_raft_group: Callable[[FullState], RaftGroup] = attrgetter("plane.etcd.group")
+_get_etcd_state: Callable[[FullState], EtcdState] = attrgetter("plane.etcd")
+_get_control_plane: Callable[[FullState], ControlPlane] = attrgetter("plane")
 
 
 def _why_not_start_member(state: FullState, action: OfMember) -> str | None:
@@ -417,9 +410,10 @@ def _timed_recovery_round(state: FullState) -> tuple[Action, ...]:
         run_etcd,
         *background_actions(state.etcd),
     ]
+    gives_etcd_work = PassTime, RestartServer
     for action in recovery_round(state.plane):
         actions.append(WorkOff(action.process) if isinstance(action, CatchUp) else action)
-        if isinstance(action, PassTime | RestartServer):
+        if isinstance(action, gives_etcd_work):
             actions.append(run_etcd)
     return (*actions, run_etcd)
 

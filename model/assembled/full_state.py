@@ -22,7 +22,6 @@ from wavetank.model.cluster.replicated_etcd import (
     ETCD_WATCH_ID,
     apply_etcd_transition,
     connect_api_servers,
-    replicated_etcd_of,
 )
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, apply_raft_transition, start_etcd
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
@@ -79,7 +78,8 @@ class FullState(ClusterQueries):
     @property
     def etcd(self) -> EtcdState:
         """The state of the underlying etcd."""
-        return replicated_etcd_of(self.plane)
+        assert self.plane.etcd is not None
+        return self.plane.etcd
 
     def _short_repr(self) -> str:
         return f"<FullState of {self.plane!r}>"
@@ -190,4 +190,5 @@ def lift_etcd_transition(state: FullState, moved: Transition[EtcdState]) -> Full
 
 def lift_raft_transition(state: FullState, moved: Transition[RaftGroup]) -> FullTransition:
     """Apply a transition of etcd's Raft group to the full state."""
-    return lift_etcd_transition(state, apply_raft_transition(state.etcd, moved))
+    done = apply_etcd_transition(state.plane, apply_raft_transition(state.etcd, moved))
+    return Transition(FullState(state.config, done.state), done.observed)

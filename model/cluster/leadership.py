@@ -27,6 +27,7 @@ from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Observation, Rule, Transition
 from wavetank.model.values import frozen
 
@@ -79,6 +80,7 @@ def election_candidates(plane: ControlPlane) -> Iterator[ElectionState]:
                 yield process.candidacy
 
 
+@memoize_last_call
 def leaders(plane: ControlPlane) -> tuple[ElectionState, ...]:
     """Return the candidacies of the processes that believe they are the leader."""
     return tuple(each for each in election_candidates(plane) if each.leads)

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 from functools import lru_cache
+from typing import TYPE_CHECKING
 
 from wavetank.model.apiserver.api_server import (
     ETCD_WATCH_ID,
@@ -43,9 +44,13 @@ from wavetank.model.cluster.subjects import OfProcess
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
+
+if TYPE_CHECKING:
+    from wavetank.model.etcd.cluster import EtcdState
 
 COMPACTION_THRESHOLD = 64
 """Number of events that etcd keeps before it may be compacted. A real API server uses a timer."""
@@ -136,16 +141,16 @@ def can_receive_etcd_event(plane: ControlPlane, server: str) -> bool:
         return False
     if plane.etcd.next_response(server, ETCD_WATCH_ID) is None:
         return False
-    from wavetank.model.cluster.etcd_endpoints import is_open
+    import wavetank.model.cluster.etcd_endpoints as endpoints  # `from` is slow in a guard
 
-    return not is_timed(plane) or is_open(plane, server, plane.servers[server].member)
+    return not is_timed(plane) or endpoints.is_open(plane, server, plane.servers[server].member)
 
 
 def _receive_etcd_event(plane: ControlPlane, action: ServerReceives) -> ClusterTransition:
     if plane.etcd is not None:
-        from wavetank.model.cluster.replicated_etcd import receive_etcd_events
+        import wavetank.model.cluster.replicated_etcd as replicated  # `from` is slow in a step
 
-        return receive_etcd_events(plane, action.server)
+        return replicated.receive_etcd_events(plane, action.server)
     server = plane.servers[action.server]
     return Transition(
         plane.with_api_server(advance_watch_cache(server, plane.store, plane.config.watch_window))
@@ -160,7 +165,7 @@ def etcd_catch_up_actions(
 ) -> Generator[Action, ControlPlane, ControlPlane]:
     """Yield the actions with which an API server receives all pending events from etcd."""
     while True:
-        filling = None if plane.etcd is None else _watch_fill_action(plane, server)
+        filling = None if plane.etcd is None else _watch_fill_action(plane.etcd, server)
         if filling is not None:
             plane = yield filling
         elif can_receive_etcd_event(plane, server):
@@ -169,18 +174,18 @@ def etcd_catch_up_actions(
             return plane
 
 
-def _watch_fill_action(plane: ControlPlane, server: str) -> Action | None:
+@memoize_recent_calls(16)
+def _watch_fill_action(etcd: EtcdState, server: str) -> Action | None:
     """Return the action that fills the API server's etcd watch stream, or None if none applies."""
     import wavetank.model.etcd.watch_actions as watches  # `from` is slow in a guard
 
-    assert plane.etcd is not None
     action = watches.FillStream(server, ETCD_WATCH_ID)
-    return action if watches.why_not_fill_stream(plane.etcd, action) is None else None
+    return action if watches.why_not_fill_stream(etcd, action) is None else None
 
 
 def can_catch_up_with_etcd(plane: ControlPlane, server: str) -> bool:
     """Return whether :func:`etcd_catch_up_actions` has any action to yield."""
-    if plane.etcd is not None and _watch_fill_action(plane, server) is not None:
+    if plane.etcd is not None and _watch_fill_action(plane.etcd, server) is not None:
         return plane.servers[server].cache is not None
     return can_receive_etcd_event(plane, server)
 

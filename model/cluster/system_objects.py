@@ -19,6 +19,7 @@ def without_system_objects(config: KubeConfig, objects: tuple[Any, ...]) -> tupl
     assumed = {key_of(each) for each in config.assumed_objects if each.kind == kind}
     if not assumed:
         return objects
-    assumed.update(key_of(e) for e in objects if e.metadata.name == _IN_EVERY_NAMESPACE.get(kind))
+    common_name = _IN_EVERY_NAMESPACE.get(kind)
+    assumed.update(key_of(each) for each in objects if each.metadata.name == common_name)
     assumed -= {key_of(each) for each in (*config.objects, *config.edits) if each.kind == kind}
     return tuple(each for each in objects if key_of(each) not in assumed)

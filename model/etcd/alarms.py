@@ -6,6 +6,7 @@ from wavetank.model.etcd.errors import CORRUPT_CLUSTER, NO_SPACE
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke
 from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE, Alarm, AlarmReply, Alarms
 from wavetank.model.etcd.requests import Compact, DeleteRange, Operation, Put, Range, Request, Txn
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.semantic_types import Revision
 
 KEY_OVERHEAD, LEASE_OVERHEAD = 256, 64
@@ -31,6 +32,7 @@ def alarm_reply(revision: Revision, alarms: Alarms) -> AlarmReply:
     return AlarmReply(revision, alarms)
 
 
+@memoize_recent_calls(64)
 def value_size(value: object) -> int:
     """Return the bytes of a value. An API object counts as its text."""
     return len(str(value).encode())

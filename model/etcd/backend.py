@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from wavetank.model.etcd.alarms import value_size
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.records import backend_records
+from wavetank.model.etcd.records import backend_records, event_record_size, key_record_size
 from wavetank.model.etcd.requests import KeyValue, Range, prefix_range
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_recent_calls
@@ -54,15 +54,24 @@ def _stored_records(store: Store) -> list[bytes]:
 
 
 @memoize_recent_calls(8)
+def _keys_at_compaction(store: Store) -> tuple[KeyValue, ...]:
+    return store.find(Range(*prefix_range(""), revision=store.compact_revision or 1))
+
+
+@memoize_recent_calls(8)
 def _record_bytes(store: Store) -> int:
-    return sum(map(len, _stored_records(store)))
+    """Return the size of the stored records, without building them."""
+    compacted = store.compact_revision
+    older = (kv for kv in _keys_at_compaction(store) if kv.mod_revision <= compacted)
+    events = store.events_after(compacted, store.revision)
+    return sum(map(key_record_size, older)) + sum(map(event_record_size, events))
 
 
 @memoize_recent_calls(8)
 def _object_bytes(store: Store) -> int:
     """Return the size of the stored API objects, of which a record has only the digest."""
     written = [each for each in store.events_after(store.compact_revision) if each.kind == "put"]
-    older = store.find(Range(*prefix_range(""), revision=store.compact_revision or 1))
+    older = _keys_at_compaction(store)
     return sum(map(_object_size, (*older, *(each.current for each in written))))
 
 
@@ -83,7 +92,7 @@ def db_size(store: Store, file: DbFile) -> int:
 
 def schedule_compaction(file: DbFile, before: Store, after: Store) -> DbFile:
     """Schedule the deletion of the records that compacting ``before`` into ``after`` dropped."""
-    kept = _stored_records(after)
+    kept = set(_stored_records(after))
     dropped_sizes = [len(each) for each in _stored_records(before) if each not in kept]
     return evolve(file, garbage=(*file.garbage, *dropped_sizes))
 

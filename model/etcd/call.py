@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 
+from wavetank.model.etcd.alarms import value_size
 from wavetank.model.etcd.requests import (
     DeleteRange,
     Put,
@@ -64,8 +65,7 @@ def _cached_request_size(call: IdentityKey[InFlightCall]) -> int:
 def _request_size(request: Request) -> int:
     match request:
         case Put():
-            value = request.value
-            return len(request.key.encode()) + len(str(value).encode())
+            return len(request.key.encode()) + value_size(request.value)
         case Txn():
             operations = (*request.success, *request.failure)
             # A compared value, like a request without keys below, counts as 8 bytes.

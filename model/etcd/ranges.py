@@ -54,12 +54,13 @@ def keys_before_events(
     """
     versions = {kv.key: kv for kv in now}
     for event in reversed(since):
-        if not is_key_in_range(event.key, request.key, request.range_end):
+        key = event.key
+        if not is_key_in_range(key, request.key, request.range_end):
             continue
         if event.previous is None:
-            versions.pop(event.key, None)
+            versions.pop(key, None)
         else:
-            versions[event.key] = event.previous
+            versions[key] = event.previous
     return tuple([versions[key] for key in sorted(versions)])
 
 

@@ -9,10 +9,12 @@ from __future__ import annotations
 from wavetank.model.digest import digest
 from wavetank.model.etcd.errors import FUTURE_REVISION, REVISION_COMPACTED
 from wavetank.model.etcd.maintenance_requests import HashKVReply
-from wavetank.model.etcd.mvcc import NEVER_COMPACTED, Store, with_sub_revisions
+from wavetank.model.etcd.mvcc import NEVER_COMPACTED, Event, Store, with_sub_revisions
 from wavetank.model.etcd.requests import KeyValue, Range, Refused, prefix_range
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.semantic_types import Revision
+
+_REVISION_KEY_BYTES = 17
 
 
 def _encode_varint(number: int) -> bytes:
@@ -49,6 +51,23 @@ def _revision_to_bytes(revision: Revision, sub: int) -> bytes:
     return revision.to_bytes(8) + b"_" + sub.to_bytes(8)
 
 
+def _encode_event(event: Event) -> bytes:
+    if event.kind == "put":
+        return encode_key_value(event.current)
+    return b"t" + encode_protobuf(event.key.encode())
+
+
+@memoize_recent_calls(16_384)
+def event_record_size(event: Event) -> int:
+    """Return the bytes of the record that an event adds to the database."""
+    return _REVISION_KEY_BYTES + len(_encode_event(event))
+
+
+def key_record_size(kv: KeyValue) -> int:
+    """Return the bytes of the record that holds this version of a key."""
+    return _REVISION_KEY_BYTES + len(encode_key_value(kv))
+
+
 def backend_records(store: Store, upto: Revision, alive_at: Revision) -> list[bytes]:
     """Return the store's records in database order, each as its revision key plus its content.
 
@@ -60,9 +79,7 @@ def backend_records(store: Store, upto: Revision, alive_at: Revision) -> list[by
         if event.revision <= compacted:
             sub_revisions[event.key] = sub
         elif event.revision <= upto:
-            tombstone = b"t" + encode_protobuf(event.key.encode())
-            content = encode_key_value(event.current) if event.kind == "put" else tombstone
-            records.append(_revision_to_bytes(event.revision, sub) + content)
+            records.append(_revision_to_bytes(event.revision, sub) + _encode_event(event))
     older = (kv for kv in _keys_at_revision(store, alive_at) if kv.mod_revision <= compacted)
     records += [
         _revision_to_bytes(kv.mod_revision, sub_revisions.get(kv.key, 0)) + encode_key_value(kv)

@@ -123,6 +123,7 @@ class SimulationFactory(ExitStack):
         if subclass.defect is not None:
             self.enter_context(put_back(defect_named(subclass.defect)))
         instance: ModelMachine[Any] = subclass()
+        instance._wavetank.setup.known.is_frozen = True  # no second run repeats its steps
         self.callback(instance._wavetank.clean_up)
         self.machines.append(instance)
         checks = {self._name, CLAIM_CODE_NAME, OPERATIONS_CODE_NAME, *instance.own_names()}

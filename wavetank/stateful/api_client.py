@@ -69,22 +69,26 @@ class ApiCall:
     @property
     def code(self) -> int | None:
         """The HTTP status, or None while the request is pending."""
-        return self._received.response.code if self._received else None
+        received = self._received
+        return received.response.code if received else None
 
     @property
     def message(self) -> str:
         """The text of an error, or ""."""
-        return self._received.response.message if self._received else ""
+        received = self._received
+        return received.response.message if received else ""
 
     @property
     def seconds(self) -> int | None:
         """How long the response took, or None while the request is pending."""
-        return self._received.at - self.sent if self._received else None
+        received = self._received
+        return received.at - self.sent if received else None
 
     @property
     def names(self) -> tuple[str, ...]:
         """The names of the ConfigMaps that a list has returned."""
-        items = self._received.response.obj if self._received else None
+        received = self._received
+        items = received.response.obj if received else None
         return _names_of(self._execution, [e.value for e in items]) if type(items) is tuple else ()
 
     @rule_call
@@ -95,7 +99,8 @@ class ApiCall:
         return self
 
     def __bool__(self) -> bool:
-        return self._received is not None and self._received.response.ok
+        received = self._received
+        return received is not None and received.response.ok
 
     def __repr__(self) -> str:
         if self._received is None:

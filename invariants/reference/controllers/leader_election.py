@@ -48,8 +48,10 @@ MAX_SAFE_RESPONSE_DELAY = LEASE_DURATION - RENEW_DEADLINE - RETRY_PERIOD
 
 def _concurrent_leaders(plane: ControlPlane) -> Iterator[tuple[ElectionState, ...]]:
     """Yield the leaders of each component that has more than one."""
-    by_component = group_by(leaders(plane), lambda leader: leader.component)
-    return (tuple(each) for each in by_component.values() if len(each) > 1)
+    found = leaders(plane)
+    if len({each.component for each in found}) < len(found):
+        by_component = group_by(found, lambda leader: leader.component)
+        yield from (tuple(each) for each in by_component.values() if len(each) > 1)
 
 
 def _join_leader_names(rivals: tuple[ElectionState, ...]) -> str:

@@ -34,6 +34,30 @@ def stored_objects(keys: FrozenMap[str, KeyValue]) -> FrozenMap[str, tuple[Any, 
     return FrozenMap({key: (kv.value, kv.mod_revision) for key, kv in keys.items()})
 
 
+_EMPTY: FrozenMap[str, Any] = FrozenMap()
+
+_last_matches: dict[str, tuple[FrozenMap[str, Any], FrozenMap[str, KeyValue]]] = {}
+"""By API server, the cached objects and the keys that last matched. No result depends on them."""
+
+
+def _cache_matches(server: ApiServer, keys: FrozenMap[str, KeyValue]) -> bool:
+    """Return whether a watch cache has exactly these keys. Equal changes preserve a match."""
+    assert server.cache is not None
+    old_objects, old_keys = _last_matches.get(server.name, (_EMPTY, _EMPTY))
+    cache_changes = {
+        store_key(kind, key): cached and (cached.obj, cached.resource_version)
+        for kind, old, new in server.cache.objects.changes_from(old_objects)
+        for key, _, cached in (new or _EMPTY).changes_from(old or _EMPTY)
+    }
+    store_changes = {
+        key: kv and (kv.value, kv.mod_revision) for key, _, kv in keys.changes_from(old_keys)
+    }
+    if cache_changes != store_changes and cached_objects(server) != stored_objects(keys):
+        return False
+    _last_matches[server.name] = server.cache.objects, keys
+    return True
+
+
 _servers_and_store = attrgetter("plane.servers", "plane.store")
 
 
@@ -54,8 +78,9 @@ def watch_cache_matches_etcd_at_same_revision(
     for name, server in plane.servers.items():
         if server.cache is None or server.cache.revision != plane.store.revision:
             continue
-        in_cache, in_etcd = cached_objects(server), stored_objects(plane.store.keys)
-        if in_cache != in_etcd:
+        if not _cache_matches(server, plane.store.keys):
+            in_cache = cached_objects(server)
+            in_etcd = stored_objects(plane.store.keys)
             yield (
                 f"the watch cache of {name} differs from etcd at revision {plane.store.revision} "
                 "(resourceVersion in the cache and in etcd, 0 if absent): "

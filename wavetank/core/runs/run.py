@@ -50,7 +50,7 @@ MAX_CACHED_INITIAL_STATES = 32
 MAX_FULLY_DIGESTED_ACTIONS = 300
 SAMPLED_DIGESTS = 20
 
-_passed_warm_ups: deque[tuple[object, Run[Any], int]] = deque(maxlen=8)
+_passed_warm_ups: deque[tuple[object, Run[Any], int]] = deque(maxlen=MAX_CACHED_INITIAL_STATES)
 _last_started = deque[tuple[object, object]](maxlen=MAX_CACHED_INITIAL_STATES)
 
 

@@ -187,8 +187,13 @@ class Reads:
 
     def record(self, query: Query, caller: FrameType) -> None:
         """Keep a query if the function made it, and not the simulator that the function drives."""
-        frames: list[FrameType] = []
         frame: FrameType | None = caller
+        while frame and frame.f_code.co_name != self._function:
+            frame = frame.f_back
+        if frame is None:  # most listeners wait for a function that is not running
+            return
+        frames: list[FrameType] = []
+        frame = caller
         while frame and not frame.f_globals.get("__name__", "").startswith(_SIMULATOR_MODULES):
             frames.insert(0, frame)
             frame = None if frame is self._call else frame.f_back

@@ -54,7 +54,7 @@ class SelectedInvariants:
     @cached_property
     def checker(self) -> Checker[Any]:
         """A checker of the built-in invariants and the user's."""
-        return Checker.of(self._model, (e for e in self.all if not _is_built_in_target(e)))
+        return Checker.of(self._model, (e for e in self.all if not is_built_in_target(e)))
 
     @cached_property
     def safety(self) -> Checker[Any]:
@@ -71,7 +71,8 @@ class SelectedInvariants:
         return Checker.of(self._model, chosen)
 
 
-def _is_built_in_target(invariant: Invariant) -> bool:
+def is_built_in_target(invariant: Invariant) -> bool:
+    """Return whether an invariant is one of wavetank's own coverage targets."""
     return invariant.kind is Kind.SOMETIMES and not is_user_declared(invariant)
 
 

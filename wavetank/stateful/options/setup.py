@@ -60,6 +60,7 @@ from wavetank.stateful.options.behaviours import with_behaviours, with_declarati
 from wavetank.stateful.options.built_in_invariants import (
     SelectedInvariants,
     defers_built_in_invariants,
+    is_built_in_target,
     is_control_plane_test,
 )
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
@@ -198,6 +199,8 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
     is_fixed = space is not None and own.kind is MachineKind.CLUSTER
     defers = defers_built_in_invariants(machine, selected, has_fixed_simulated_cluster=is_fixed)
     invariants = list(selected.users if defers else selected.all)
+    if is_plain_test(machine):  # it reports no coverage
+        invariants = [each for each in invariants if not is_built_in_target(each)]
     if machine.refine:
         invariants += refinement_invariants(model)
     start = Run(model, config, Checker.of(model, invariants))
