@@ -97,14 +97,16 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
 def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Memoize up to ``size`` calls of a pure function, comparing the arguments by identity.
 
-    Arguments must be positional. The cache keeps them alive, and is emptied when it is full.
+    The cache keeps them alive, and is emptied when it is full. A call with keywords is not cached.
     """
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:
         results: dict[tuple[int, ...], tuple[T, Any]] = {}
 
         @wraps(function)
-        def memoized(*args: Any) -> T:
+        def memoized(*args: P.args, **named: P.kwargs) -> T:
+            if named:
+                return function(*args, **named)
             key: tuple[int, ...] = ()
             for each in args:  # faster than ``map`` for so few
                 key += (id(each),)
@@ -116,6 +118,6 @@ def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]
             return found[0]
 
         memoized.cache_clear = results.clear  # type: ignore[attr-defined]
-        return memoized  # type: ignore[return-value]
+        return memoized
 
     return decorate

@@ -36,3 +36,8 @@ def test_the_last_call_is_shared_only_if_every_argument_is_identical(function):
 
 def test_once_accepts_arguments_by_name():
     assert memoize_last_call(lambda whole, part: whole - part)(part=1, whole=3) == 2
+
+
+def test_a_function_that_remembers_recent_calls_takes_keywords():
+    subtract = memoize_recent_calls(2)(lambda first, second=0: first - second)
+    assert [subtract(3), subtract(3, second=1), subtract(second=3, first=1)] == [3, 2, -2]
