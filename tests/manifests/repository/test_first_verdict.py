@@ -15,6 +15,7 @@ from tests.manifests.repository.layouts import BASE, URL, chart, gitops_object, 
 from wavetank.cli import main
 from wavetank.manifests.repository.discovery import read_repository
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
+from wavetank.manifests.unread import RepairOrExclude
 
 pytestmark = pytest.mark.slow
 
@@ -292,3 +293,8 @@ def test_a_failed_download_may_be_excluded_unless_its_release_has_a_checked_work
     code, out = check({"app.yaml": application}, "--download")
     assert code == 3
     assert f"check its address and your login{advice}\n" in out
+
+
+def test_the_fix_of_a_release_that_is_not_rendered_is_text():
+    error = NotRendered("it is packaged", RepairOrExclude("unpack it"))
+    assert error.fix == "unpack it, or --exclude it"

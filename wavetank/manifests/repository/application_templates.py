@@ -199,7 +199,7 @@ def _failure(why: NotRendered) -> NotRendered:
     if found := re.search(r"parse error at \S+ (.*)", why.reason):
         return NotRendered(f"its Go template does not parse: {found[1]}")
     reason = f"its Go template was not evaluated: {why.reason}"
-    return NotRendered(reason, why.fix or GENERATE_FIX_HINT, UnreadReason.UNAVAILABLE)
+    return NotRendered(reason, why.advice or GENERATE_FIX_HINT, UnreadReason.UNAVAILABLE)
 
 
 def flatten_parameters(value: Any, prefix: str = "") -> dict[str, str]:

@@ -308,7 +308,7 @@ def render_chart(
             if f"parse values-{number}.yaml" in str(why):
                 raise _values_error(name, content, why) from None
         fix = VALUES_FIX_HINT if draft.may_lack_values else ""
-        raise NotRendered(why.reason, why.fix or fix, why.obstacle) from None
+        raise NotRendered(why.reason, why.advice or fix, why.obstacle) from None
     parsed = renderer.once(("output", output), lambda: parse_text("helm", output))
     for error in parsed.unread:
         draft.skip(NotRendered(f"an object does not parse once rendered: {error.reason}"))

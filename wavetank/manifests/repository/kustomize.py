@@ -511,7 +511,7 @@ class KustomizeBuild:
             if lost:
                 cause = self.left_out[0]
                 reason = f"{lost} is not applied, since {cause.reason}"
-                self.draft.skip(NotRendered(reason, cause.fix, cause.obstacle, cause.part))
+                self.draft.skip(NotRendered(reason, cause.advice, cause.obstacle, cause.part))
             for folder, data in self._incomplete.items():
                 self._write_kustomization(folder, data)
 

@@ -144,7 +144,7 @@ class NotRendered(Exception):
     """A release, or a part of it, cannot be rendered.
 
     ``stderr`` is the whole output of a tool that failed. It may hold secrets, and is never shown.
-    ``part`` is as in ``UnreadInput``.
+    ``part`` is as in ``UnreadInput``. ``fix`` is the text of ``advice``.
     """
 
     stderr = ""
@@ -158,7 +158,10 @@ class NotRendered(Exception):
     ) -> None:
         reason = _CREDENTIALS.sub("***", reason)
         super().__init__(reason)
-        self.reason, self.fix, self.obstacle = reason, fix, obstacle
+        self.reason = reason
+        self.fix = str(fix)
+        self.advice = fix
+        self.obstacle = obstacle
         self.part = part
 
 
@@ -243,7 +246,7 @@ class Renderer:
                 for command in commands:
                     self.run(command, folder)
             except NotRendered as error:
-                fix = error.fix or RepairOrExclude(
+                fix = error.advice or RepairOrExclude(
                     "check its address and your login", "the release"
                 )
                 reason = f"{what} was not downloaded: {error.reason}"

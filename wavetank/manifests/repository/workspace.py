@@ -201,7 +201,7 @@ class ReleaseDraft:
 
     def skip(self, why: NotRendered) -> None:
         """Record that the release, or a part of it, is not rendered."""
-        fix = why.fix or RepairOrExclude("correct it")
+        fix = why.advice or RepairOrExclude("correct it")
         place = evolve(self.place, release=self.name)
         found = UnreadInput(
             self.name,
