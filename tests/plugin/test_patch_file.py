@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from tests.stateful.apps import no_questions as no_questions
 from tests.support.apart import run_pytest_in_fork
 
 APP = """\
@@ -86,13 +87,6 @@ def run(tmp_path, monkeypatch):
         return run_pytest_in_fork(tmp_path, *options).stdout.str() + "\n"
 
     return run
-
-
-@pytest.fixture
-def no_questions(monkeypatch):
-    """A fix is not tried against the default questions, which takes most of its search."""
-    trials = "wavetank.engine.fixes.question_trials.QuestionTrials"
-    monkeypatch.setattr(f"{trials}.find_harm", lambda *_: None)
 
 
 def applied(tmp_path, text):

@@ -102,11 +102,9 @@ def test_remedies_are_combined_for_several_workloads(app):
             self.kubectl.set_image("web", "web:v2")
             self.kubectl.set_image("api", "api:v2")
 
-    lines = fix_of(Shop)
+    lines = applied_fix(Shop)
     both = "a preStop sleep of 5 s, a readinessProbe"
     assert list(lines[:2]) == [f"Deployment api: {both}", f"Deployment web: {both}"]
-    apply(lines)
-    run_test(Shop)
 
 
 @pytest.mark.slow
