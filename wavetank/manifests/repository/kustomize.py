@@ -34,23 +34,26 @@ from wavetank.manifests.repository.helm import (
     pull_chart,
     to_yaml_bytes,
 )
+from wavetank.manifests.repository.kustomization_fields import (
+    FILE_FIELDS,
+    REMOTE_RESOURCE_URL,
+    apply_kustomization_edits,
+    file_references,
+    is_inline_yaml,
+    require_distinct_keys,
+)
+from wavetank.manifests.repository.kustomize_output import OutputParser
 from wavetank.manifests.repository.left_out_objects import remove_failed_entry
 from wavetank.manifests.repository.load_restrictions import record_outside_file
 from wavetank.manifests.repository.plain_files import (
     detect_encrypted_or_lfs,
     parse_text,
-    read_file,
 )
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.substitution import substitute_known_variables
-from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, parse_mapping
+from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace
 from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 
-_ORIGIN_ANNOTATION = "config.kubernetes.io/origin"
-_ORIGIN_PATH = re.compile(rf"(?m)^    {_ORIGIN_ANNOTATION}: \|\n      path: (.*)\n(?!      )")
-_REMOTE_RESOURCE_URL = re.compile(
-    r"(?i)(git::)?([a-z][a-z0-9+]*://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])"
-)
 _ABSENT_OBJECT_ERROR = re.compile(
     r"(?:no (?:resource )?match|nothing selected|var '|\S+ does not match a config).*"
 )
@@ -60,13 +63,6 @@ _RESOURCE_FIELDS = ("resources", "bases", "components")
 _PLUGIN_FIELDS = ("generators", "transformers", "validators")
 _ARBITRARY_EDIT_FIELDS = re.compile(
     r"(?i)patches|replacements|transformers|vars|configurations|helm"
-)
-_FILE_FIELDS = re.compile(
-    r"(?i)crds|configurations|patches|patchesStrategicMerge|paths?|files|envs?|targetFilePath"
-    r"|valuesFile|additionalValuesFiles"
-)
-_PARENT_FIELDS = re.compile(
-    r"(?i)patches|patchesJson6902|replacements|openapi|(configMap|secret)Generator|helmCharts"
 )
 
 
@@ -109,7 +105,6 @@ class KustomizeBuild:
         self._flags = {"--load-restrictor=LoadRestrictionsNone"}
         if self.options.plugins:
             self._flags |= {"--enable-alpha-plugins", "--enable-exec"}
-        self._sources: dict[str, tuple[Document, ...]] = {}
         self._left_out_by_folder: dict[tuple[str, bool], list[NotRendered]] = {}
         # The kustomizations that may refer to what is left out, by directory, bases first.
         self._incomplete: dict[str, dict[str, Any]] = {}
@@ -144,8 +139,8 @@ class KustomizeBuild:
             self._require_content(file, data, edits)
         elif not edits:
             raise NotRendered(f"{self.space.shown(folder)} has no kustomization.yaml")
-        _apply_kustomization_edits(data, edits)
-        _require_distinct_keys(data)
+        apply_kustomization_edits(data, edits)
+        require_distinct_keys(data)
         if is_plugin and not self.options.plugins and any(map(_ARBITRARY_EDIT_FIELDS.match, data)):
             reason = f"{self.space.shown(folder)} patches the settings of a plugin"
             raise NotRendered(reason, "pass --enable-plugins to run it", UnreadReason.UNAVAILABLE)
@@ -173,7 +168,7 @@ class KustomizeBuild:
                 settings = Document.of(data, self.draft.place)
                 home = self.space.within(folder, settings.get("helmGlobals.chartHome") or "charts")
                 data["helmGlobals"] = {"chartHome": os.path.relpath(home, folder)}
-                _require_distinct_keys(data)
+                require_distinct_keys(data)
                 charts = settings.each(key)
                 data[key] = list(
                     filter(
@@ -216,7 +211,7 @@ class KustomizeBuild:
         """Leave out each entry, such as a patch, that loads a URL. The rest can still be built."""
 
         def is_local(key: str, entry: Any) -> bool:
-            urls = list(filter(_REMOTE_RESOURCE_URL.match, _file_references({key: entry})))
+            urls = list(filter(REMOTE_RESOURCE_URL.match, file_references({key: entry})))
             self.left_out += map(self.space.renderer.remote, urls)
             return not urls
 
@@ -284,14 +279,14 @@ class KustomizeBuild:
 
     def _copy_resource(self, folder: str, entry: str, is_plugin: bool) -> str:
         """Copy an entry of a list such as ``resources``. Return its replacement, or ""."""
-        if _REMOTE_RESOURCE_URL.match(entry):
+        if REMOTE_RESOURCE_URL.match(entry):
             if self.options.download:
                 self._has_unvetted_schema = True  # a remote base may have helmCharts too
                 return entry
             self.left_out.append(self.space.renderer.remote(entry))
             return ""
         text = entry
-        if not (is_plugin and _is_inline_yaml(entry)):
+        if not (is_plugin and is_inline_yaml(entry)):
             path = self.space.within(folder, entry)
             if why := self.draft.copy_at(path):
                 self.left_out.append(why)
@@ -374,14 +369,14 @@ class KustomizeBuild:
 
     def _secret_generator(self, folder: str, generator: Any) -> Any:
         """Return the entry to build, or None. The files of a Secret are often not committed."""
-        local = (e for e in _file_references(generator) if not _REMOTE_RESOURCE_URL.match(e))
+        local = (e for e in file_references(generator) if not REMOTE_RESOURCE_URL.match(e))
         paths = (self.space.shown(f"{folder}/{each}") for each in local)
         missing = [each for each in paths if not self.space.tree.is_file(each)]
         if not missing:
             return generator
         if not self._needs_secrets and all(map(self._is_uncommitted, missing)):
             self._secret_files += missing
-            kept = {k: v for k, v in generator.items() if not _FILE_FIELDS.fullmatch(k)}
+            kept = {k: v for k, v in generator.items() if not FILE_FIELDS.fullmatch(k)}
             return kept | {"literals": [f"{_EXTERNAL_KEY}={digest_of(generator)}"]}
         path = missing[0]
         obstacle = UnreadReason.EXCLUDED if self.space.excludes(path) else UnreadReason.FAILED
@@ -405,12 +400,12 @@ class KustomizeBuild:
                 yield each
 
     def _copy_files(self, folder: str, data: Any, is_restricted: bool = True) -> None:
-        for reference in _file_references(data):
+        for reference in file_references(data):
             self._call_recording_errors(self._copy_file, folder, reference, is_restricted)
 
     def _copy_file(self, folder: str, reference: str, is_restricted: bool = True) -> None:
         """Copy a file. ``is_restricted``: kustomize loads it, and not a plugin."""
-        if not _REMOTE_RESOURCE_URL.match(reference):
+        if not REMOTE_RESOURCE_URL.match(reference):
             path = self.space.within(folder, reference)
             self.draft.require_own(path)
             if not self.space.tree.is_file(path):
@@ -429,7 +424,7 @@ class KustomizeBuild:
     ) -> dict[str, Any] | None:
         name = chart.get("name")
         data: dict[str, Any] = chart.item.plain()
-        _require_distinct_keys(data | {"name": name})
+        require_distinct_keys(data | {"name": name})
         for key, value in data.items():  # kustomize puts them on Helm's command line
             if isinstance(value, str) and value.startswith("-"):
                 raise NotRendered(f"helmCharts: {key} must not start with a hyphen")
@@ -440,7 +435,7 @@ class KustomizeBuild:
         if not (folder or self.options.download):
             self.left_out.append(self.space.renderer.remote(f"chart {name}"))
             with suppress(BadInput):  # a change of its values changes what is skipped
-                for each in _file_references(data):
+                for each in file_references(data):
                     self.draft.take(self.space.within(kustomization_dir, each))
             return None
         if folder or not chart.get("repo"):
@@ -453,7 +448,7 @@ class KustomizeBuild:
             for path in paths:  # which of them kustomize reads depends on its version, and on repo
                 self.files[os.path.normpath(f"{chart_home}/{path}/{inner}")] = content
         self._flags.add("--enable-helm")
-        self._values_files += (os.path.join(kustomization_dir, e) for e in _file_references(data))
+        self._values_files += (os.path.join(kustomization_dir, e) for e in file_references(data))
         return data
 
     def run(self, rewrite: Callable[[str], str] | None = None) -> list[Document]:
@@ -477,10 +472,11 @@ class KustomizeBuild:
                 needs_secrets=True,
             ).run(rewrite)
         rewrite = rewrite or (lambda text: substitute_known_variables(text, self.options.variables))
+        parser = OutputParser(self.draft, self.folder, self.files)
         found: list[Document] = []
         for text in split_yaml_documents(self.output):
             with self.draft.attempt():
-                found += self._without_external_secrets(self._parse_cached(rewrite(str(text))))
+                found += self._without_external_secrets(parser.parse(rewrite(str(text))))
         if not (file := find_kustomization_file(self.space, self.folder)):
             return found
         top = SourceLocation(self.space.shown(file), 1, 1, tree=self.space.settings(file).item)
@@ -536,52 +532,9 @@ class KustomizeBuild:
                         data["transformers"] = entries
                         self._write_kustomization(folder, data)
                         continue
-                file = folder if _is_inline_yaml(entry) else os.path.join(folder, entry)
+                file = folder if is_inline_yaml(entry) else os.path.join(folder, entry)
                 return f"a transformer in {self.space.shown(file)}"
         return ""
-
-    def _parse_cached(self, text: str) -> list[Document]:
-        """Parse an object once, however many overlays leave it unchanged."""
-        origin = _ORIGIN_PATH.search(text)
-        path = os.path.normpath(os.path.join(self.folder, origin[1])) if origin else ""
-        if not origin or path not in self.files:
-            return list(self._parse(text))
-        key = "built", path, self.files[path], text.replace(origin[0], "").encode(errors="replace")
-        return self.space.renderer.once(key, lambda: list(self._parse(text)))
-
-    def _parse(self, text: str) -> Iterator[Document]:
-        parsed = parse_text(self.draft.place.file, text)
-        for error in parsed.unread:
-            names = re.findall(r"(?m)^(?:kind|  name): (\S+)$", text)[:2]
-            what = " ".join(names) or "an object"
-            fix = "check that the values of its variables are valid YAML where they are inserted"
-            raise NotRendered(f"{what} does not parse once built: {error.reason}", fix)
-        for document in parsed.documents:
-            annotations = document.get("metadata.annotations", {})
-            origin = parse_mapping(
-                str(annotations.pop(_ORIGIN_ANNOTATION, "")), self.draft.place.file
-            )
-            yield self._locate(document.with_metadata("annotations", annotations), origin)
-
-    def _locate(self, document: Document, origin: Document) -> Document:
-        reference = origin.get("path") or origin.get("configuredIn")
-        path = os.path.normpath(os.path.join(self.folder, reference))
-        if path not in self.files or origin.get("repo") or not self.space.tree.is_file(path):
-            return document.moved_to(self.draft.place)
-        name = self.space.shown(self.space.tree.resolve(path))
-        if origin.get("path") and name not in self._sources:
-            self._sources[name] = read_file(self.space, name).documents
-        same_kind = (each for each in self._sources.get(name, ()) if each.kind == document.kind)
-        source = max(
-            same_kind,
-            key=lambda d: (d.name in document.name, len(d.name), d.namespace == document.namespace),
-            default=None,
-        )
-        if source is None:
-            return document.moved_to(SourceLocation(name, 1, 1))
-        return document.moved_to(
-            evolve(source.place, template="", overlay=(source.item, None)), source.item
-        )
 
 
 def run_kustomize(space: Workspace, files: Mapping[str, bytes], folder: str, *flags: str) -> str:
@@ -626,43 +579,3 @@ def patch_documents(
         else each.moved_to(draft.place)
         for each in split_documents(draft.place.file, output)
     ]
-
-
-def _apply_kustomization_edits(data: dict[str, Any], edits: Mapping[str, Any]) -> None:
-    """Extend lists and mappings, merge list entries of the same name, and replace the rest."""
-    for key, value in edits.items():
-        old = data.get(key)
-        if isinstance(old, list) and isinstance(value, list):
-            named = {str(e["name"]): e for e in old if isinstance(e, dict) and "name" in e}
-            for each in value:
-                if isinstance(each, dict) and str(each.get("name")) in named:
-                    named[str(each["name"])].update(each)
-                elif each not in old:
-                    old.append(each)
-        elif value:
-            data[key] = old | value if isinstance(old, dict) and isinstance(value, dict) else value
-
-
-def _file_references(data: Any) -> Iterator[str]:
-    """Yield the files that a kustomization, or the settings of a plugin, load."""
-    for key, value in data.items() if isinstance(data, dict) else ():
-        for each in value if isinstance(value, list) else [value]:
-            if isinstance(each, dict) and _PARENT_FIELDS.fullmatch(key):
-                yield from _file_references(each)
-            elif isinstance(each, str) and _FILE_FIELDS.fullmatch(key):
-                path = each.split("=", 1)[-1] if key.casefold() == "files" else each
-                if _REMOTE_RESOURCE_URL.match(path) or (path and not _is_inline_yaml(path)):
-                    yield path
-
-
-def _is_inline_yaml(text: str) -> bool:
-    """Return whether an entry is YAML. kustomize may also try it as a path, within the copy."""
-    return bool(re.search(r"\n|^\{", text)) and not os.path.normpath(text).startswith(("..", "/"))
-
-
-def _require_distinct_keys(data: Mapping[str, Any]) -> None:
-    """kustomize ignores case, so it might read another field than the one that was vetted."""
-    by_folded_key: dict[str, str] = {}
-    for key in data:
-        if (first := by_folded_key.setdefault(key.casefold(), key)) != key:
-            raise NotRendered(f"the fields {first} and {key} differ only in case")
