@@ -94,6 +94,19 @@ def test_an_interrupt_or_error_ends_only_the_search(monkeypatch, error, why):
 
 
 @pytest.mark.slow
+def test_an_interrupt_of_the_shrinker_is_reported_with_the_harm(monkeypatch):
+    shrink = harm_module.shrink
+
+    def interrupt():
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(harm_module, "shrink", lambda run, enough: shrink(run, enough=interrupt))
+    harm = search_deviation_impact(shipped_trace("raft-R3"))
+    assert harm.trace is not None
+    assert harm.stopped_by == harm_module.STOPPED_BY_INTERRUPT
+
+
+@pytest.mark.slow
 def test_a_violation_that_the_clean_model_has_too_is_no_harm(monkeypatch):
     deviation = shipped_trace("raft-R3")
     assert search_deviation_impact(deviation).trace is not None

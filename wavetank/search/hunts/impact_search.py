@@ -71,7 +71,7 @@ class DeviationImpact:
     - ``trace``: a run that violates a guarantee, or None if none was found.
     - ``small_steps``: the length of the search, without shrinking.
     - ``undecided``: the guarantees that exceeded their bound in a recovery phase without a cycle.
-    - ``stopped_by``: what ended the search before its limit without a result, or "".
+    - ``stopped_by``: what ended the search or the shrinking before its limit, or "".
     - ``path``: the file of the trace, if it was saved.
     - ``shared_steps``: the number of first steps that the trace has in common with the deviation.
     """
@@ -126,7 +126,7 @@ def search_deviation_impact(deviation: Trace) -> DeviationImpact | None:
         return DeviationImpact(None, small_steps_checked() - began, stopped_by=why)
     if harm and harm.trace and clean and clean.outcome != "holds":
         why = f"a violation of {harm.trace.invariant} that does not need {deviation.defect}"
-        return DeviationImpact(None, harm.small_steps, stopped_by=why)
+        return DeviationImpact(None, harm.small_steps, stopped_by=harm.stopped_by or why)
     return harm
 
 
@@ -142,11 +142,11 @@ def _search_for_violation(deviation: Trace) -> DeviationImpact:
         if run.findings and not run.is_undecided:
             steps = small_steps_checked() - began
             driver = f"search for the harm of {deviation.invariant}"
-            trace = build_trace(
-                _shrink_violating_run(run), defect_of(deviation), driver, deviation.seed
-            )
+            shrunk, stopped_by = _shrink_violating_run(run)
+            trace = build_trace(shrunk, defect_of(deviation), driver, deviation.seed)
             trace = evolve(trace, manifests=deviation.manifests)
-            return DeviationImpact(trace, steps, shared_steps=_count_shared_steps(deviation, trace))
+            shared = _count_shared_steps(deviation, trace)
+            return DeviationImpact(trace, steps, stopped_by=stopped_by, shared_steps=shared)
         undecided.update(each.invariant.name for each in run.findings)
     return DeviationImpact(None, small_steps_checked() - began, tuple(sorted(undecided)))
 
@@ -194,9 +194,13 @@ def _random_runs(start: Run[Any], random: Random) -> Iterator[Run[Any]]:
         yield run_episode(Run.resume(start), sampler, random, length).play(recovers=True)
 
 
-def _shrink_violating_run(run: Run[Any]) -> Run[Any]:
-    """Shrink a run in its configuration, unless that turns a livelock into an undecided result."""
+def _shrink_violating_run(run: Run[Any]) -> tuple[Run[Any], str]:
+    """Shrink a run in its configuration, unless that turns a livelock into an undecided result.
+
+    Also return what stopped the shrinker early, or "".
+    """
     if run.findings[0].invariant is NO_STEP_HANGS:  # every attempt would hang for seconds
-        return run
-    shrunk = shrink(run, enough=small_step_limit(SHRINK_STEPS)).run
-    return run if shrunk.is_undecided else shrunk
+        return run, ""
+    shrunk = shrink(run, enough=small_step_limit(SHRINK_STEPS))
+    stopped_by = STOPPED_BY_INTERRUPT if shrunk.interrupted else ""
+    return (run if shrunk.run.is_undecided else shrunk.run), stopped_by
