@@ -5,7 +5,13 @@ from pathlib import Path
 import pytest
 
 from tests.support.shipped_traces import shipped_traces
-from wavetank.core.defects.bank import all_defects, defect_named, is_user_defect, put_back
+from wavetank.core.defects.bank import (
+    _TABLE_MODULES,
+    all_defects,
+    defect_named,
+    is_user_defect,
+    put_back,
+)
 from wavetank.core.defects.defect import Anomaly, Defect, Replacement
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
@@ -124,3 +130,11 @@ def test_every_entry_of_the_bank_has_a_trace() -> None:
     traced = {path.name.split("-")[1] for path in shipped_traces()}
     prepared = (each for each in all_defects() if not (is_user_defect(each) or each.is_benchmark))
     assert {each.id for each in prepared} <= traced
+
+
+def test_no_built_in_defect_changes_a_module_whose_caches_are_kept() -> None:
+    changed = {
+        each.module for defect in all_defects() for each in (*defect.replaces, *defect.edits)
+    }
+    assert changed
+    assert not changed & _TABLE_MODULES
