@@ -190,5 +190,4 @@ def lift_etcd_transition(state: FullState, moved: Transition[EtcdState]) -> Full
 
 def lift_raft_transition(state: FullState, moved: Transition[RaftGroup]) -> FullTransition:
     """Apply a transition of etcd's Raft group to the full state."""
-    done = apply_etcd_transition(state.plane, apply_raft_transition(state.etcd, moved))
-    return Transition(FullState(state.config, done.state), done.observed)
+    return lift_etcd_transition(state, apply_raft_transition(state.etcd, moved))
