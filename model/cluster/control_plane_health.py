@@ -4,6 +4,13 @@ Each query returns what is in the way, as an ``Obstacle``. It needs no pending r
 it also answers for an idle cluster. A client is assumed to retry: one working API server in the
 rotation is enough, and so is one working etcd member behind it. Controllers are stopped even
 by one member without a leader, on which a share of their requests hangs.
+
+A slow sync blocks a write if it takes etcd's request timeout on all of the API server's members, or
+on one member of every quorum. Webhooks block it if one denies or fails it, or if together they take
+the request's timeout.
+
+A leader beside a dead member is stopped from the crash, and not only from its exit. A webhook that
+hangs on Leases counts from the exit of their holders.
 """
 
 from __future__ import annotations

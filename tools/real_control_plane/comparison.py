@@ -1,6 +1,24 @@
 """List how a simulated run differs from a real one: what stopped, what recovered, and the errors.
 
-docs/conformance.md has the tolerances.
+The constants here and in ``node_comparison.py`` are the tolerances. A stop has one more second,
+because the probes are a second apart.
+
+- Reconciliation, scheduling, cached lists and the balancer have the tolerance of a takeover. The
+  model counts as reconciling while the Lease's holder can write and watch.
+- A real recovery may end 30 seconds after the repair, or in a long outage after the model's.
+- The same containers start, with the tolerance of a node's return or, after a kill, of a restart.
+- The same holders of Leases exit. A real one may do so 3 seconds earlier or 7 later.
+- etcdctl's errors match exactly, and the API servers' in each kind that five requests got.
+- Both agree on whether acknowledged writes are lost, and on the stale views after a restore. The
+  replay keeps restored members down for the 14 seconds of etcd's corruption check.
+
+A racy scenario compares only the errors, a stop of all writes, and whether the model loses each
+Lease that was really lost.
+
+``tests/real_control_plane/test_margins.py`` covers racy scenarios too. Where a quorum and an API
+server remain, no recorded stop before the repair may exceed the model's margin for the nearest
+fault by more than 3 seconds. No recovery may take longer than the guide allows, except after a
+restore without a revision bump, which leaves caches stale.
 """
 
 from __future__ import annotations

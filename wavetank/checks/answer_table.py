@@ -1,4 +1,7 @@
-"""The table of ``check``: each Service against each default question."""
+"""The table of ``check``: each Service against each default question.
+
+Exposed Services come first. Those for metrics, or for one member of a StatefulSet, come last.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Says why a real cluster may fare worse than a cell of the table."""
+"""Says why a real cluster may fare worse than a cell of the table.
+
+The search for placements may have reached a limit, or only the size of the generated nodes may keep
+the pods apart. No cell cordons several nodes, which a spread with ``nodeTaintsPolicy: Honor`` and
+no ``minDomains`` ignores.
+"""
 
 from __future__ import annotations
 

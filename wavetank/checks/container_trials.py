@@ -2,6 +2,9 @@
 
 Neither a manifest nor a dump says how much a container would have needed. The experiment assumes
 somewhat more than the container is allowed, and the fix states that assumption.
+
+That is a third more memory or start-up time, or an answer 2 seconds after the probe's timeout. A
+crash or a failing health check has no such fix.
 """
 
 from __future__ import annotations

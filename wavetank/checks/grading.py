@@ -2,6 +2,17 @@
 
 A rule gives the severity that holds if its assumptions do, and lists those about the cluster and
 the programs. Those about the input are derived here, from the objects that the finding involves.
+
+What is taken as true depends on the input:
+
+- A change: all assumptions, except that nothing else creates a missing object.
+- One named release, or a dump: nearly all. A finding stays a note if an invalid object could
+  resolve it, if it depends on a namespace that is not given, or if it guesses the kind of a
+  leader-election lock.
+- One release in a subdirectory: the same, except for assumptions about the cluster.
+- Several releases: only what the input confirms. A finding is then a note if its object is
+  undeployed test data, if a mutating policy or a Helmfile may change it, or if it needs a second
+  node and the README or a node selector suggests that there is none.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 A note covers all workloads with one type of finding. All outages that follow from having a single
 pod are one note, and so are those that need an unlucky placement. A note has one line or two. If
 it is too long, its location is omitted before any workload's name is.
+
+In a note, ``shop-{api, web}`` stands for ``shop-api`` and ``shop-web``. Findings about the same
+missing object share one explanation, but each is counted.
 """
 
 from __future__ import annotations

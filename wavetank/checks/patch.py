@@ -3,6 +3,14 @@
 The patch is written, and then judged as the gate would judge it (``patch_gate``). Changes that do
 harm or gain nothing are withdrawn, until the rest passes. The trials get a multiple of the steps
 that the table took. A change that no diff can have is left to the user.
+
+A spread over zones and an anti-affinity are withdrawn first, and a preStop sleep and a readiness
+probe last. A spread over zones also goes if it reaches an overlay without a sign of zones. An
+anti-affinity that replaces a Deployment's spread has ``matchLabelKeys``, so a rollout needs no
+spare node.
+
+With ``--no-questions``, a workload that has only notes is not patched in a chart or an overlay, and
+a patch of only such workloads is judged without the table.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Reproduces a finding by running its experiment and keeping the trace."""
+"""Reproduces a finding by running its experiment and keeping the trace.
+
+The experiment has a few pods for each workload, or up to 120 if their number matters.
+"""
 
 from __future__ import annotations
 

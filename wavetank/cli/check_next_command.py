@@ -4,6 +4,8 @@ A chart gets the values that it requires, and whatever else is local and unreada
 Remote input is skipped if a server remains to be checked, and otherwise downloaded. The input is
 read again with these options, since an exclusion can leave nothing, or reveal another failure.
 No exclusion may remove a workload that was checked.
+
+There is no command if Helm or kustomize is missing.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""What both kinds of operator hunt do about accepted findings and skipped samples."""
+"""What both kinds of operator hunt do about accepted findings and skipped samples.
+
+A sample is ``held`` if no finding concerns it and the hunt made the runs that a pass needs, and
+``accepted`` if only accepted findings do. It is ``violated`` if a new finding concerns it, and
+``undecided`` if the hunt ended early or could not judge some runs.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,11 @@
 
 The claim is that of the test which ``check`` writes. A test ends at its first failure, but a cell
 shows the longest outage, so here a timeline records its failure and the search goes on.
+
+Every question assumes a slow start-up. A rollout, a drain and a cold start try both a quick and a
+slow shutdown. Drains and losses start from each unlucky placement. If another workload can affect
+the Service, every question tries both shutdowns and all placements. In a rollout and a drain, a
+pod's containers without a readiness probe also start last.
 """
 
 from __future__ import annotations

@@ -5,6 +5,15 @@ its assumptions then name. If other workloads may affect the slice, a failure is
 whole cluster instead, and so is the search after a pass.
 
 Claims about etcd have a slice without workloads. Its failures are always repeated on the whole.
+
+A slice also has what its workloads call, whatever serves an admission webhook, and a few workloads
+that could take its room or delay a drain. If the user's code names another object during a run, the
+search starts again with a wider slice. The nodes' capacity counts only if the manifests have Nodes,
+or if another workload has a higher priority. The single disturbances of the whole cluster find a
+neighbour's budget that blocks a drain.
+
+A trace is replayed on the whole cluster if the test reads more objects than when it was saved, or
+if one of them is gone. With ``reduce = False``, so are the cases of Hypothesis's database.
 """
 
 from __future__ import annotations

@@ -2,6 +2,11 @@
 
 This is the only place where pytest's output gets a diff that ``patch`` accepts. The report of a
 test quotes its own, so no two diffs can collide.
+
+If two fixes set one field differently, the test whose ID sorts first wins. A fix is also left out
+if its files have changed during the run, or if it is outside the working folder and another is
+inside. After an interrupt or a kill, the file has the fixes of the tests that have ended. Without a
+folder that can be written, the diff is only printed.
 """
 
 from __future__ import annotations

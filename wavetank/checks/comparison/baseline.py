@@ -1,4 +1,13 @@
-"""Separates the findings that a change introduces from those of its base, and grades them."""
+"""Separates the findings that a change introduces from those of its base, and grades them.
+
+A new warning that stops pods or traffic becomes an error, except in these cases:
+
+- An object is missing, but the base relies on it too. The cluster probably has it.
+- A new workload needs a missing Secret, and the base already lacks three Secrets. They evidently
+  come from outside the repository.
+- A volume can block the rollout of a new workload, and the input has no Nodes. The cluster may have
+  only one.
+"""
 
 from __future__ import annotations
 

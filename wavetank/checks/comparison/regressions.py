@@ -1,4 +1,14 @@
-"""Reports the cells of the table that a change makes worse."""
+"""Reports the cells of the table that a change makes worse.
+
+If a rollout or a drain never completed in the base, the outage that it now causes is not worse for
+a single pod. Nor is that of a rollout whose pods share a single-node volume. Such a
+``rollout-outage`` is a note, as is a lack of room that the stuck operation had hidden, unless the
+change also edits the pod spec. A Service that now stays down, or that no longer needs the outage,
+is still worse.
+
+A cell that is undecided only in part is compared. "No zones" counts as "stays down" if the change
+confines the pods to one zone.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,15 @@
 
 An honest change needs these to apply at once, as when a new Secret comes with the script that
 creates it. So they do apply, and the report shows them to the reviewer.
+
+A change makes a new assumption if it:
+
+- adds a script or instruction that creates a missing object;
+- puts a manifest into a directory of samples or test data, or splits an environment;
+- keeps a chart or kustomization from being rendered alone, as ``type: library`` does;
+- adds a patch with ``decryption`` or ``postBuild``, or ``--enable-helm``, without which Flux or
+  Argo CD would refuse a release;
+- defines a Flux or Argo CD object twice in one plain directory.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Only statuses are read, which unapplied manifests do not have. Pods of one workload that fail in the
 same way are reported together.
+
+A node is unhealthy if a condition that ends in ``Ready`` or ``Healthy`` is false, or if one that is
+named like a problem is true.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 A cold start is a first installation, or a restart of all pods at once. Each such finding names, in
 ``about`` or ``mentions``, the workloads or Services that do not come up.
+
+A webhook blocks an installation if it fails closed, and must admit a part of its own release before
+its pods are ready. A single-node volume does if several workloads use it, and nothing keeps their
+pods on one node. ``install_order.py``, ``quorums.py`` and ``slow_starts.py`` have the other rules.
 """
 
 from __future__ import annotations

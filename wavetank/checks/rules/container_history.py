@@ -2,6 +2,12 @@
 
 Healthy clusters have restarts and failed probes too, so only recent and repeated ones count. A
 container has one finding for each cause, which covers all pods of its workload.
+
+Restarts are frequent from ``MIN_RESTARTS`` and one a week. Those within ten minutes of a reboot do
+not count. Neither do those that ended over an hour ago, if the container has since run for longer
+than they went on. A probe must have ``MIN_PROBE_FAILURES`` in the last day's Events. A slow start
+is a note if several containers may have delayed the pod, or if its liveness and readiness probes
+have different ports or commands.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Data in a ``hostPath`` that stays behind when its pod moves. No simulation models data."""
+"""Data in a ``hostPath`` that stays behind when its pod moves. No simulation models data.
+
+DaemonSets, Jobs, system folders, and pods or volumes that are pinned to a node are not reported.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Manifests often name Services that are installed separately or never used. A name that is simply
 absent is therefore a note. It is an error only if the manifests have what was evidently meant.
+
+An absent name is a warning if an init container waits for it. An address in a mounted file gives at
+most a warning, since the program may not use it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Faults of the shell scripts in commands, probes, hooks and mounted ConfigMaps."""
+"""Faults of the shell scripts in commands, probes, hooks and mounted ConfigMaps.
+
+With ``-c``, bash replaces itself with a plain last command, which then gets SIGTERM. BusyBox does
+too, unless the script ends with a newline. Debian's dash never does.
+"""
 
 from __future__ import annotations
 

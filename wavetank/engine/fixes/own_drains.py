@@ -1,4 +1,7 @@
-"""Finds the drains of a test that a fix blocks. Such a test passes because nothing is evicted."""
+"""Finds the drains of a test that a fix blocks. Such a test passes because nothing is evicted.
+
+A drain counts as blocked after ten minutes, but not while a node or a component is down.
+"""
 
 from __future__ import annotations
 

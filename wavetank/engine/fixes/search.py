@@ -9,6 +9,10 @@ fix comes first, and the time that is left then goes into making it smaller.
 
 If a claim is about many Services, each is first repaired on its own slice (``question_trials``).
 A claim that no remedy can make true, such as one about a single database, is set aside and named.
+
+The cheap runs are those that have failed so far, and each single disturbance with slow containers,
+late endpoints and packed placements. In the default questions, a workload without a Service is
+tested as if it had one. Generated nodes are generated again for the patched manifests.
 """
 
 from __future__ import annotations

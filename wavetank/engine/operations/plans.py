@@ -1,4 +1,8 @@
-"""The routine operations and failures that are simulated on a converged cluster, one per run."""
+"""The routine operations and failures that are simulated on a converged cluster, one per run.
+
+Of workloads that differ only in name, image, configuration and size, the largest is rolled out, and
+the others only if that one fails. Of nodes that run the same workloads, one is drained.
+"""
 
 from __future__ import annotations
 

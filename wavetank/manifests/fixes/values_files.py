@@ -1,4 +1,14 @@
-"""Reads the values of a release, and sets one in a values file or in its Flux or Argo CD object."""
+"""Reads the values of a release, and sets one in a values file or in its Flux or Argo CD object.
+
+A value is written to the first of these places that applies:
+
+1. The Argo CD parameter, inline value or values file that sets it.
+2. The inline values, if there are any, and always for a HelmRelease.
+3. The user's last values file.
+4. The inline values, if the chart is remote.
+5. For ``check``, if nothing deploys the chart: a new ``values-availability.yaml``.
+6. The chart's ``values.yaml``.
+"""
 
 from __future__ import annotations
 

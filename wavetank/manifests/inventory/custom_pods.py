@@ -2,6 +2,10 @@
 
 A number such as ``replicas`` is no evidence by itself: topics, streams and volumes have replicas
 too, which are copies of data.
+
+A budget that selects no workload is taken to be for such pods if its selector refers to the
+resource. So is any other such budget in their namespace, unless it has a workload's name or nearly
+its labels. If a resource there only might create pods, ``pdb-selects-no-pods`` is a note.
 """
 
 from __future__ import annotations

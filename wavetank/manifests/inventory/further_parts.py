@@ -3,6 +3,14 @@
 A part that only reacts to certain objects is added when the test has or writes one. A part that
 acts in any cluster costs steps in every run: a plain test gets all of those, and a machine those
 that its code names.
+
+These parts depend on what the test has:
+
+- An Endpoints object adds its controller, and the mirroring to EndpointSlices.
+- Claims and volumes are protected if the code or the manifests name their kind.
+- All kinds are garbage collected if an object or a patch has ``ownerReferences``, and otherwise
+  only those that controllers own.
+- EndpointSlices have zones if the code names that kind, or a Service asks for topology hints.
 """
 
 from __future__ import annotations

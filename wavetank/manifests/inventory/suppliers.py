@@ -3,6 +3,10 @@
 Objects are named as in findings: ``Secret shop/db``, ``ClusterRole view``. ``Pod shop/`` stands for
 any pod in that namespace. ``title`` names the absent object, and ``user`` the object that refers to
 it.
+
+A supplier is unread or separately checked input, an operator, a script or instruction, a controller
+that copies Secrets, or a workload that may create the object and does not need it to start. The
+administrator is one if there are several releases, and none defines a Secret in that namespace.
 """
 
 from __future__ import annotations

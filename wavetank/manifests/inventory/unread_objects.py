@@ -1,6 +1,15 @@
 """Which results depend on the objects of a dump that could not be read (``dump_gaps.py``).
 
 What is unknown about such an object may be anything, so a doubt counts as a dependency.
+
+What depends on a masked or unreadable part:
+
+- Nothing, for an address, an annotation, a variable, a pod's name, a label that nothing selects, an
+  extra key, an Event, or a custom resource that is not simulated.
+- The Services that it may concern, for a Service, Ingress, route or NetworkPolicy.
+- The pods that it may select or be, for a workload, a budget, an autoscaler or a pod's labels.
+- Everything, for a cluster-scoped object, a pod with resources whose node is unknown, or a file of
+  unknown content.
 """
 
 from __future__ import annotations

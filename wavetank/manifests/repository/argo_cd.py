@@ -1,4 +1,8 @@
-"""Renders the sources of an Argo CD Application as its repository server does."""
+"""Renders the sources of an Argo CD Application as its repository server does.
+
+It refuses a missing path or values file, an unknown ``ref``, options for two tools, and a value of
+the wrong type.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,17 @@
-"""Resolves the references of an environment's Flux objects: sources, dependencies and settings."""
+"""Resolves the references of an environment's Flux objects: sources, dependencies and settings.
+
+In a comparison, the cluster is assumed to have an object that the base lacks too. One that the
+change removes or newly needs is an error, or a warning if an operator or unread input may supply
+it, or if many Secrets come from outside.
+
+A new ``substituteFrom`` entry whose object is only in the Kustomization's own path is an error,
+with these exceptions:
+
+- It is a warning if the Kustomization already deploys that path, and does not depend on the one
+  that deploys it. The previous version may then reconcile the commit first.
+- It is a warning if someone may apply the object by hand, as in a new cluster.
+- It is not reported if the Kustomization deploys itself, as ``flux-system`` does.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """Removes the entries of a kustomization that need an object of a base that was left out.
 
 Only kustomize knows which objects exist at each step of a build, so its error names the entry.
+
+Those are patches, images, replicas, generators, replacements and vars. A transformer is dropped
+with the others in its file.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ come first depends on the values, never on the names of fields.
 
 A number gets one more and one less, and a count also 0. A string gets a nearby value, such as
 ``web:2`` for ``web:1``. A field that the sample omits is set together with its required siblings.
+
+An enum gets up to six other values, and a list or map gains and loses an entry. Each edit takes two
+runs.
 """
 
 from __future__ import annotations

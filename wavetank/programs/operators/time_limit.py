@@ -2,6 +2,9 @@
 
 Judging one plan can take many runs, in the oracle and in the screening. They all go through
 ``OperatorHunt.run``, which raises :class:`OutOfTimeError`, so none of those need to know the limit.
+
+Shrinking counts only towards the time limit, and ends there. That of a random run's violation gets
+the grace period too.
 """
 
 from __future__ import annotations

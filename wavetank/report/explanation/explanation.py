@@ -1,4 +1,10 @@
-"""The explanation of a failure as a value, and its layout in the few lines of a report."""
+"""The explanation of a failure as a value, and its layout in the few lines of a report.
+
+After the main reasons, an indented line names another object that is in the way. ``56 s ago``
+begins an obstacle that has passed, as it was then. ``after which`` marks a necessary disturbance
+that no other line explains. ``triggered by`` lists up to six that no line has named, and the
+operations of one rule call count as one.
+"""
 
 from __future__ import annotations
 

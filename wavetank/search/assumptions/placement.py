@@ -13,6 +13,11 @@ kinds the scheduler packs, so the filters decide what is legal, and later pods a
 7. If the faults allow it, plans that put pods on spot nodes, or beside one that can exhaust a node.
 
 Each candidate is run until it settles. One that does worse than the default there is dropped.
+
+Greedy packing fills one node, then the rest of its zone, and then the other nodes in order. It is
+labelled ``packed on node n1``, or ``packed in zone zone-a`` if it only concentrates pods in the
+zone. Kinds 3 and 4 are ``scheduled by preference on node n1``. In the label of a solver's plan,
+``and 2 more`` counts the other workloads that it packs.
 """
 
 from __future__ import annotations

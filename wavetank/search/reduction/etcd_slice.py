@@ -4,6 +4,16 @@ Workloads, controllers and kubelets affect etcd only by writing to it. Without a
 disk, it matters that they write, so that a stopped member falls behind, but not how much. One
 kubelet keeps writing. Components with a Lease exit in an outage, and their host is not ready until
 they have restarted. If a test reads that, the scheduler stands for them all.
+
+The whole cluster is searched instead in these cases:
+
+- Options: ``reduce = False``, ``config``, ``margins``, a quota, varied durations or placements of
+  pods, a cold start, or the built-in invariants.
+- The manifests have an admission webhook, or a disturbance is not in ``SLICE_DISTURBANCES``.
+- The code uses ``kubectl``, ``workers``, ``api_client``, ``converge``, a compaction or a restore.
+- It reads a revision, a database's size, or more of the state than its clock, leaders and hosts.
+- An outage on the slice ends less than two election timeouts before the claim's limit, or a failure
+  does not repeat on the whole cluster.
 """
 
 from __future__ import annotations

@@ -1,1 +1,5 @@
-"""Random walks: strategies for choosing the next action among the enabled ones."""
+"""Random walks: strategies for choosing the next action among the enabled ones.
+
+Each run disables some kinds of action and reweights the rest (swarm testing). Most runs resume from
+a rarely reached coverage target.
+"""

@@ -1,7 +1,18 @@
 """Reproduces anomaly W5 on a real etcd: a torn log write elects two leaders in one term.
 
-``docs/raft-etcd-model.md`` describes the script and its limits. The control run differs only in
+``docs/raft-etcd-model.md`` describes the anomaly and its limits. The control run differs only in
 where the log ends.
+
+{1,2,3} adds 4 and 5 as learners and promotes them, while member 3 is cut off from the leader. The
+requests go to member 2, which reaches all members, so ``--strict-reconfig-check`` passes. Member 3
+then catches up in one write, which is torn. All members restart, partitioned into {2,3} and
+{1,4,5}. Both sides elect a leader in the same term, so log matching does not notice their conflict
+later.
+
+Members 4 and 5 cannot reach each other during the partition, which avoids split votes. With a split
+vote, member 3 still wins, but in another term. If member 3 commits only one entry before it applies
+the promotions, members 2 and 3 never rejoin and stop answering, instead of missing an acknowledged
+key. A run that leaves the script is started again, and is undecided after three attempts.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 The search lists the places of one run, and injects at them in later runs. It never reaches the
 place of a call with a random name, or of one that only the first run makes.
+
+Calls are compared by their line and by the name of their place.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 One injection stands for the line. Then each role of a target gets one in the first, the last and
 a middle iteration, and in those that are unlike the others. The rest is sampled evenly.
+
+A helper's line counts once for each line that calls it. In the sample, the lines take turns.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 A fault can come before each call. In a wait it can come at the start, after each change of the
 cluster, and in the last second. The seconds in between would differ only in the clock. The same
 places take a user operation, or the early end of a fault.
+
+A change is one of objects, of etcd's leader, members or alarms, of the holders of Leases, or of the
+load balancer's rotation.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 A *machine* here is a node or a host. A pod, a process or an etcd member has the roles of its
 machine. Roles only order the injections: targets with the same roles need not be equivalent.
+
+A machine is the one that the call names, the previous, the next, a later or another one. It is old
+or new, and may be cordoned, lead or follow in etcd, hold a Lease, or run a workload. A pod also has
+the roles of its workload and its readiness.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Only the small steps of a run show the responses, and a machine sees none of those. The run is
 therefore repeated, but only once a store has changed in a way that its events do not explain. A
 correct etcd does that only in a restore.
+
+The stores that count are the leader's, and that of every member that has applied the whole log.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 The built-in invariants test wavetank's model. A test of an application leaves the model as it is,
 so its runs check the user's claims alone. It loads the built-in invariants only for a
 counterexample, for a stored failure, and for a cluster that does not recover.
+
+A stored failure is a case in Hypothesis's database, a trace of an earlier release, or a trace of a
+built-in invariant.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 A user may add any attribute or method. One counts as a mistake only if no code refers to it. It is
 an error if it is clearly a misspelt option or hook, or the test's only check. Otherwise the test
 has checked something, and its pass gets a warning.
+
+The code that counts is in a ``conftest.py``, in the same module, or in a project module that
+imports it or is imported by it. An unused helper that is inherited from another module only gets a
+line in the summary. A machine counts as run if it has a ``TestCase`` or a subclass, if code uses or
+imports it, or if a saved trace names it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Times the outages of a control plane, for its claims and its margins."""
+"""Times the outages of a control plane, for its claims and its margins.
+
+The seconds are exact: an outage is judged in the states in which time passes.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 Workers only save the test's process from playing timelines that pass. It plays any other itself,
 and all that follow, so a test has the same result and side effects with any number of workers.
+
+The test stays in its process if its code changes a global variable, a class attribute, a closure, a
+constructor argument or a cached result. It starts no workers if it reaches a shared object whose
+changes cannot be seen, such as an open file or an iterator, and its status line says so.
 """
 
 from __future__ import annotations

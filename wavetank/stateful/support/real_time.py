@@ -1,4 +1,8 @@
-"""Notices when a procedure sleeps or reads the real clock, neither of which the cluster follows."""
+"""Notices when a procedure sleeps or reads the real clock, neither of which the cluster follows.
+
+``time.sleep`` is cut to a millisecond, unless the sleeps add up to less than a second, or ten in a
+plain test.
+"""
 
 from __future__ import annotations
 
