@@ -18,21 +18,6 @@ The finding arrives with the trigger ``admission``, and leaves with these two::
     admission max cpu in container b
 
 An entry with the trigger ``admission max cpu`` or ``admission`` accepts both.
-
-These entries accept a group too:
-
-- ``scheduling`` accepts ``scheduling memory``.
-- ``constraints for WORKLOAD`` accepts each scheduling rule of that workload.
-- The entry for either resource accepts ``cpu+memory for WORKLOAD``.
-- ``privileged`` accepts ``privileged in container web``, and likewise for a missing request.
-- ``CronJob shop/report`` accepts ``CronJob shop/report quota pods``.
-- ``Service shop/web port 80`` accepts ``Service shop/web port 80 from any client``.
-- ``image`` accepts the repeated field ``spec.template.spec.containers[web].image``.
-- ``spec.parentRefs[edge]`` accepts ``spec.parentRefs[edge:https]``.
-- In an upgrade, ``spec.ports`` accepts ``port 80/TCP``, and ``spec.selector`` accepts
-  ``label tier``.
-
-In a Flux or Argo CD object, two list items with the same mistake share a trigger.
 """
 
 from __future__ import annotations
