@@ -36,7 +36,7 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     _add_singles(scope, space, order, played)
     if order.unequal:
         count = f"{slow_peers:,} of {len(order.unequal):,}"
-        scope.sampled.append(f"single disturbances with one slow pod or host ({count} choices)")
+        scope.sampled.append(f"{_name_singles(played)} with one slow pod or host ({count} choices)")
     _add_later_stages(scope, space, played)
     scope.largest_set = 2 if any(each.played[SearchStage.PAIRS] for each in played.values()) else 1
     has_placements = space.worst.moves or space.placements or space.leaders.others
@@ -67,6 +67,12 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     return scope
 
 
+def _name_singles(played: _Coverages, name: str = "single disturbances") -> str:
+    """Return what to call the first stage: ``name``, unless it had no disturbance to play."""
+    is_disturbed = any(each.singles or each.left[SearchStage.SINGLES] for each in played.values())
+    return name if is_disturbed else "the undisturbed run"
+
+
 def _add_singles(
     scope: SearchScope, space: AssumptionSpace, order: SearchOrder, played: _Coverages
 ) -> None:
@@ -95,13 +101,14 @@ def _add_singles(
         singles += " in an idle cluster"
     scope.complete.append(", ".join((singles, *conditions)))
     if count := sum(bool(each.placement) for each in done):
-        scope.complete.append(f"the same disturbances {_describe_placements(space, count)}")
+        same = _name_singles(played, "the same disturbances")
+        scope.complete.append(f"{same} {_describe_placements(space, count)}")
     if begun := len(played) - len(done):
         others = format_count(begun, "other corner or placement", "other corners and placements")
         scope.sampled.append(f"single disturbances in {others}")
     if between:
         points = format_count(between, "point")
-        scope.sampled.append(f"single disturbances at {points} between the corners")
+        scope.sampled.append(f"{_name_singles(with_leaders)} at {points} between the corners")
     untried = (not any(e in played or e in order.not_converged for e in each) for each in by_corner)
     if left := sum(untried):
         scope.not_tried.append(f"{format_count(left, 'corner')} of the durations")
@@ -126,9 +133,8 @@ def _add_leaders(
     if done:
         count = f"all {total:,}" if done == total else f"{done:,} of {total:,}"
         durations = ", the others with slow start-up only" if space.varying() else ""
-        scope.complete.append(
-            f"the single disturbances in an idle cluster from {count} {placements}{durations}"
-        )
+        runs = _name_singles(played, "the single disturbances in an idle cluster")
+        scope.complete.append(f"{runs} from {count} {placements}{durations}")
     if begun:
         scope.sampled.append(f"single disturbances from {begun:,} of {total:,} {placements}")
     if left := total - done - begun:
