@@ -80,11 +80,23 @@ def finalizers_block_object_removal(
     """
     for event in observed:
         if event.verb == "deleted" and isinstance(event.request, Delete):
-            remaining = [
-                name for name in event.obj.metadata.finalizers if name not in COLLECTOR_FINALIZERS
-            ]
+            exempt = set(COLLECTOR_FINALIZERS)
+            if _is_emptied_definition(after, event.obj):
+                exempt.add("customresourcecleanup.apiextensions.k8s.io")
+            remaining = [name for name in event.obj.metadata.finalizers if name not in exempt]
             if remaining:
                 yield f"{event.sentence()}, although it still has finalizer {', '.join(remaining)}"
+
+
+def _is_emptied_definition(cluster: ControlPlane, obj: Any) -> bool:
+    """Return whether it is a CustomResourceDefinition that has no resources left.
+
+    The API server then removes its own finalizer (``crd_finalizer.go`` in apiextensions-apiserver).
+    The model does that while it handles the DELETE.
+    """
+    if obj.kind != "CustomResourceDefinition":
+        return False
+    return not cluster.stored_objects(f"{obj.spec.names.kind}.{obj.spec.group}")
 
 
 @transition(
