@@ -6,16 +6,25 @@ from functools import cache, partial
 from typing import Any
 from weakref import ref
 
+from wavetank.model.api.json_mapping import ApiStruct
+from wavetank.model.evolve import evolve
+
 _originals: dict[int, tuple[ref[Any], Any]] = {}
 """By the identity of each shown object that is still in use, the stored one."""
 
 
 def equated_with(original: Any, shown: Any) -> Any:
-    """Return ``shown``, which from now on also equals ``original``, and has its hash."""
+    """Return ``shown``, which from now on also equals ``original``, and has its hash.
+
+    The same holds for its spec and its status, unless they are plain JSON.
+    """
     if shown is not original:
         _compare_originals(shown.__class__)
         forget = partial(_originals.pop, id(shown))
         _originals[id(shown)] = ref(shown, forget), _original_of(original)
+        for name in ("spec", "status"):
+            if isinstance(part := getattr(shown, name, None), ApiStruct):
+                equated_with(getattr(original, name), part)
     return shown
 
 
@@ -35,6 +44,12 @@ def _compare_originals(cls: Any) -> None:
             return has_equal_fields(_original_of(self), _original_of(other))
         return result
 
+    def reduce(self: Any, protocol: int) -> Any:
+        if id(self) in _originals:
+            return equated_with, (_original_of(self), evolve(self))
+        return object.__reduce_ex__(self, protocol)
+
     cls.__eq__ = is_equal
+    cls.__reduce_ex__ = reduce
     cls.__hash__ = lambda self: hash_fields(_original_of(self))
     cls.__copy__ = cls.__deepcopy__ = lambda self, *_: self  # a copy would have another hash

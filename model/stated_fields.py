@@ -8,11 +8,11 @@ or stored.
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import wraps
+from functools import cache, wraps
 from itertools import takewhile
 from typing import Any, TypeVar
 
-from attrs import fields, fields_dict
+from attrs import fields, fields_dict, has
 
 C = TypeVar("C", bound=type[Any])
 
@@ -29,7 +29,7 @@ def records_stated(*names: str) -> Callable[[C], C]:
     def wrap_constructor(cls: Any) -> None:
         initialize = cls.__init__
         positional = [each.name for each in fields(cls) if not each.kw_only]
-        defaults = {name: fields_dict(cls)[name].default for name in names}
+        defaults = {name: _declared_default(cls, name) for name in names}
 
         @wraps(initialize)
         def construct(self: Any, *arguments: Any, **keywords: Any) -> None:
@@ -58,8 +58,15 @@ def records_stated(*names: str) -> Callable[[C], C]:
 
 def is_stated(config: Any, name: str) -> bool:
     """Return whether a field that :func:`records_stated` lists was given a value."""
-    default = fields_dict(type(config))[name].default
+    default = _declared_default(config.__class__, name)
     return name in config.stated_defaults or getattr(config, name) != default
+
+
+@cache
+def _declared_default(cls: Any, name: str) -> Any:
+    """Return a field's original default. Another default in a subclass is a stated value."""
+    classes = (each for each in reversed(cls.__mro__) if has(each))
+    return next(fields_dict(each)[name].default for each in classes if name in fields_dict(each))
 
 
 def setting_fields(cls: type[Any]) -> list[Any]:

@@ -86,7 +86,8 @@ def definitions_in(body: list[ast.stmt]) -> dict[str, tuple[ast.stmt, str]]:
     found: dict[str, tuple[ast.stmt, str]] = {}
     for node, following in zip(body, [*body[1:], None], strict=True):
         if isinstance(node, ast.FunctionDef | ast.ClassDef):
-            found[node.name] = node, ast.get_docstring(node) or ""
+            if f"{node.name}.setter" not in map(ast.unparse, node.decorator_list):
+                found[node.name] = node, ast.get_docstring(node) or ""
         elif isinstance(node, ast.Assign | ast.AnnAssign):
             target = node.targets[0] if isinstance(node, ast.Assign) else node.target
             text = following.value if isinstance(following, ast.Expr) else None

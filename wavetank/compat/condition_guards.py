@@ -1,7 +1,7 @@
 """Keeps guards such as ``found and found.status == "False"`` working.
 
 Up to 0.7.0 every ``Condition`` was true, so programs tested its presence in this way. A false
-condition is now false, except as the guard of code that reads its status or its reason.
+condition is now false, except as the guard of code that reads one of its fields.
 """
 
 from __future__ import annotations
@@ -11,10 +11,12 @@ import sys
 import warnings
 from collections.abc import Iterator
 from functools import lru_cache
-from types import CodeType
+from types import CodeType, FrameType
 from typing import Any
 
 from wavetank.core.traces.source_tree import SourceTree, source_tree_of
+
+_FIELDS = ("status", "reason", "message", "last_transition_time")
 
 
 def is_true_or_guard(self: Any) -> bool:
@@ -22,8 +24,9 @@ def is_true_or_guard(self: Any) -> bool:
     caller = sys._getframe(1)
     if self.status or caller.f_globals.get("__name__", "").startswith("wavetank."):
         return bool(self.status)
-    for name in _guards_at(caller.f_code, caller.f_code.co_filename, caller.f_lineno):
-        if name in caller.f_locals and caller.f_locals[name] is self:
+    for guard in _guards_at(caller.f_code, caller.f_code.co_filename, caller.f_lineno):
+        if _refers_to(guard, self, caller):
+            name = ast.unparse(guard)
             warnings.warn(
                 f"`{name}` is taken as a test of presence, although its status is {self.status}; "
                 f"write `{name} is not None`, or `{name}.status` to test that it is true",
@@ -34,21 +37,41 @@ def is_true_or_guard(self: Any) -> bool:
     return False
 
 
+def _refers_to(guard: ast.expr, condition: Any, caller: FrameType) -> bool:
+    """Return whether a guard is a variable with this condition, or looks it up by its type."""
+    variables = {**caller.f_globals, **caller.f_locals}
+    match guard:
+        case ast.Name(name):
+            return variables.get(name) is condition
+        case ast.Call(args=[*_, ast.Constant(text)]):
+            return bool(text == condition.type)
+        case ast.Call(args=[*_, ast.Name(name)]):
+            return bool(variables.get(name) == condition.type)
+    return False
+
+
 @lru_cache(maxsize=256)
-def _guards_at(code: CodeType, _file: str, line: int) -> set[str]:
-    """Return a statement's guard variables. Code of different files can be equal as a key."""
+def _guards_at(code: CodeType, _file: str, line: int) -> list[ast.expr]:
+    """Return a statement's guards. Code of different files can be equal as a key."""
     tree = source_tree_of(code)
     statement = tree.statements.get(line)
     is_decorator = isinstance(statement, ast.ClassDef | ast.FunctionDef | None)
-    guards = set()
-    for node in (each for each in tree.nodes if isinstance(each, ast.Name)):
+    guards: list[ast.expr] = []
+    for node in (each for each in tree.nodes if isinstance(each, ast.Name | ast.Call)):
         is_in_statement = not is_decorator and tree.statements.get(node.lineno) is statement
         if is_in_statement or node.lineno == line:
             guarded = (each for part in _guarded_by(node, tree) for each in ast.walk(part))
-            read = {ast.unparse(each) for each in guarded if isinstance(each, ast.Attribute)}
-            if read & {f"{node.id}.status", f"{node.id}.reason"}:
-                guards.add(node.id)
+            read = (e.value for e in guarded if isinstance(e, ast.Attribute) and e.attr in _FIELDS)
+            if _lookup_text(node) in map(_lookup_text, read):
+                guards.append(node)
     return guards
+
+
+def _lookup_text(node: ast.expr) -> str:
+    """Return an expression's source, in which ``table[key]`` reads as ``table.get(key)``."""
+    if isinstance(node, ast.Subscript):
+        return f"{ast.unparse(node.value)}.get({ast.unparse(node.slice)})"
+    return ast.unparse(node)
 
 
 def _guarded_by(node: ast.AST, tree: SourceTree, *, outcome: bool = True) -> Iterator[ast.AST]:

@@ -43,6 +43,9 @@ def add_former_keywords(module: ModuleType) -> None:
     for value in list(vars(module).values()) if "__path__" not in vars(module) else ():
         if isinstance(value, type) and value.__module__ == module.__name__:
             if hasattr(value, "stated_defaults"):  # a configuration
+                from wavetank.compat.unset_values import warn_of_rebuilt_defaults
+
+                warn_of_rebuilt_defaults(value)
                 accept_former_pickles(value)
             inherited = {base.__module__ for base in value.__mro__} - {module.__name__}
             for name in inherited & member_rows().keys():

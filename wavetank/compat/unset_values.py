@@ -1,7 +1,15 @@
-"""The types that marked the defaults of a configuration up to 0.7.0. Its pickles name them."""
+"""The types that marked the defaults of a configuration up to 0.7.0.
 
+Its pickles name them, and the result of ``attrs.asdict`` held them.
+"""
+
+import sys
+import warnings
 from collections.abc import Mapping
+from functools import wraps
 from typing import Any
+
+from wavetank.model.stated_fields import STATED_DEFAULTS, is_stated
 
 _MARKED_FIELDS = (
     *("opens_after", "stops_in", "members", "api_servers", "controller_replicas", "apply_with"),
@@ -24,3 +32,31 @@ def without_markers(state: Mapping[str, Any], defaults: Mapping[str, Any]) -> di
     names = [name for name in _MARKED_FIELDS if name in state and state[name] == defaults.get(name)]
     stated = (name for name in names if not isinstance(state[name], UnsetCount | UnsetApplyWith))
     return {**state, **{name: defaults[name] for name in names}, "stated_defaults": tuple(stated)}
+
+
+def warn_of_rebuilt_defaults(cls: Any) -> None:
+    """Make a configuration warn if a program rebuilds it from ``attrs.asdict`` with a default.
+
+    The program may have copied that default, or have put it there. Plain values do not tell which.
+    """
+    initialize = cls.__init__
+
+    @wraps(initialize)
+    def construct(self: Any, *arguments: Any, **keywords: Any) -> None:
+        initialize(self, *arguments, **keywords)
+        package = sys._getframe(1).f_globals.get("__name__", "").partition(".")[0]
+        if (
+            STATED_DEFAULTS not in keywords
+            or package in ("attr", "wavetank")
+            or type(self) is not cls
+        ):
+            return
+        omitted = (e for e in _MARKED_FIELDS if e in keywords and not is_stated(self, e))
+        if defaults := ", ".join(f"{name}={keywords[name]!r}" for name in omitted):
+            warnings.warn(
+                f"this {cls.__name__} is rebuilt from attrs.asdict, so its defaults count as "
+                f"omitted ({defaults}); copy it with evolve, which keeps a default that you state",
+                stacklevel=2,
+            )
+
+    cls.__init__ = construct

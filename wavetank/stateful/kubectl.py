@@ -150,9 +150,16 @@ class Kubectl:
         The code is the HTTP status, or 0 for an error of kubectl itself. A call that had nothing to
         change has no error.
         """
+        if "last_error" in vars(self):
+            own: Response | None = vars(self)["last_error"]
+            return own
         self._execution.note_read()
         self._execution.kubectl_calls.has_read_error = True
         return self._execution.kubectl_error
+
+    @last_error.setter
+    def last_error(self, value: Response | None) -> None:
+        vars(self)["last_error"] = value  # a subclass could use the name up to 0.7.0
 
     def apply(self, manifest: str | os.PathLike[str] | Mapping[str, Any] | KubeObject) -> bool:
         """Create or update objects, given as YAML text, a path, a dict or a model object.

@@ -217,6 +217,14 @@ class ClusterMachine(ModelMachine[W]):
 
     _wavetank_kind = MachineKind.CLUSTER
 
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        built_in = vars(ClusterMachine)["workers"]
+        first, *hidden = (vars(each)["workers"] for each in cls.__mro__ if "workers" in vars(each))
+        if first is built_in and hidden:  # a later mixin has the name, which was free up to 0.7.0
+            subclass: Any = cls
+            subclass.workers = hidden[0]
+        super().__init_subclass__(**kwargs)
+
     @classmethod
     def replay_trace(cls, trace: Trace) -> ReplayResult:
         """Replay a trace that this class saved, with its present options and manifests."""

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import lru_cache
+from functools import lru_cache, update_wrapper
 from inspect import unwrap
 from types import FrameType
 from typing import Any, Protocol
@@ -41,6 +41,7 @@ class _Watched:
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.function = function
+        update_wrapper(self, function)
 
     def __call__(self, *args: Any) -> Any:
         __tracebackhide__ = True
