@@ -35,6 +35,8 @@ class Only:
 
 NO_FILTER = Only()
 
+ALLOCATION_KINDS = ("IPAddress", "RangeAllocation")
+
 
 class HasFilters(Protocol):
     """The filters of a *reader* of observations: an invariant or a ghost variable."""
@@ -80,6 +82,14 @@ def _has_prefix(name: str | None, prefixes: tuple[str, ...]) -> bool:
     return not name or name.startswith(prefixes)
 
 
+def is_allocation(seen: Any) -> bool:
+    """Return whether it is the API server's own write for a Service's address or node port.
+
+    Its ``by`` is the process that has written the Service.
+    """
+    return hasattr(seen, "verb") and getattr(seen, "kind", "") in ALLOCATION_KINDS
+
+
 def build_exact_filter(
     function: Callable[..., Any], sees: Any, by: Any, of: Any, only: Only, *, sees_all: bool = False
 ) -> Only:
@@ -108,6 +118,8 @@ def build_exact_filter(
     def where(observation: Any) -> bool:
         process = getattr(observation, "process", None) or getattr(observation, "by", None) or ""
         if (by and not process.startswith(by)) or (of and _observation_kind(observation) not in of):
+            return False
+        if not of and is_allocation(observation):
             return False
         return only.where is None or only.where(observation)
 

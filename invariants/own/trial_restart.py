@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from functools import lru_cache
 
+from wavetank.invariants.topics import ALLOCATION_KINDS, is_allocation
+from wavetank.model.api.kinds import store_prefix
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
 from wavetank.model.assembled.kube import kube_model
 from wavetank.model.client.controller import Controller
@@ -15,6 +17,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.processes import crash_process, start_process, with_process
+from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey
@@ -43,6 +46,18 @@ def _single_controller_model(controller: IdentityKey[Controller]) -> Model[Contr
     return kube_model((controller.it,), ())
 
 
+def _without_objects(store: Store, keys: tuple[str, ...]) -> Store:
+    """Delete objects, and free the addresses and ports of the Services among them.
+
+    The allocator rebuilds its records from the remaining Services.
+    """
+    if any(key.startswith(store_prefix("Service")) for key in keys):
+        keys += tuple(kv.key for kv in store.keys.values() if kv.value.kind in ALLOCATION_KINDS)
+    for key in keys:
+        store = store.delete(key)
+    return store
+
+
 def run_trial_restart(
     controller: Controller,
     plane: ControlPlane,
@@ -54,9 +69,8 @@ def run_trial_restart(
     ``without`` lists store keys to delete first. ``turns`` limits the passes over the queue. The
     trial ends early if the controller raises an error.
     """
-    name, store = controller.name, plane.store
-    for key in without:
-        store = store.delete(key)
+    name = controller.name
+    store = _without_objects(plane.store, without)
     # Start from healthy API servers, with no request in flight and no network fault.
     servers = {each: start_api_server(ApiServer(each), store) for each in plane.servers}
     plane = evolve(
@@ -82,4 +96,4 @@ def run_trial_restart(
                 changes += [each for each in transition.observed if isinstance(each, ApiEvent)]
     except ProgramError:
         pass  # reported with its source line when it occurs in a real run
-    return TrialResult(plane, tuple(changes))
+    return TrialResult(plane, tuple(each for each in changes if not is_allocation(each)))
