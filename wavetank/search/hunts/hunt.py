@@ -219,6 +219,7 @@ class HuntOptions:
     - ``timelines``: search the main configuration systematically, before and between the walks.
     - ``reports_untested``: the caller reports a result that is ``untested``, so the list of
       invariants may be empty.
+    - ``plays_shipped``: first check a user's invariants on the steps of the shipped traces.
     """
 
     variants: Sequence[Any] = ()
@@ -235,6 +236,7 @@ class HuntOptions:
     coverage: bool = False
     timelines: TimelineRuns | None = None
     reports_untested: bool = False
+    plays_shipped: bool = False
 
 
 @keyword_aliases(layer="model")

@@ -11,6 +11,7 @@ from math import inf
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.extensions import is_user_invariant
 from wavetank.core.proofs.refinement import (
     count_run_coverage,
 )
@@ -21,6 +22,7 @@ from wavetank.model.interface import Model
 from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioInterleaver
+from wavetank.search.shipped_runs import shipped_runs
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk, strategy_mix_of
 
 if TYPE_CHECKING:
@@ -103,6 +105,8 @@ class ModelRuns:
                 )
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
+        if self.options.plays_shipped and any(map(is_user_invariant, checker.invariants)):
+            yield from self._failing_shipped_runs(Run(self.model, config, checker))
         if self.options.timelines is not None:
             yield from self._walks(self.options.first(checker), self.steps)
             walk_runs = self._walks(iter(walks), 0)
@@ -132,6 +136,26 @@ class ModelRuns:
                 steps_due -= max(self.steps - before, 1)
         if self.loop.budget.steps is not None or not plan.has_slice:
             yield from walk_runs
+
+    def _failing_shipped_runs(self, start: Run[Any]) -> Iterator[Run[Any]]:
+        """Play the shipped traces, for as many steps as the budget has, or half of its time.
+
+        Their steps count only up to a violation. They would otherwise use up a small budget, and
+        no walk would try a user's faults or the other configurations.
+        """
+        steps_left = self.loop.budget.steps or inf
+        uncounted = []
+        for steps, _ in shipped_runs(start):
+            run = Run.resume(start).play(steps, recovers=True)
+            self._note_reached_targets(run)
+            uncounted.append(run)
+            if run.findings:
+                while uncounted:
+                    self.count(uncounted.pop(0))
+                yield run
+            steps_left -= len(steps)
+            if steps_left <= 0 or self.loop.seconds >= (self.loop.budget.seconds or inf) / 2:
+                return
 
     def _timelines(
         self, search: TimelineRuns, checker: Checker[Any], config: Any, walks: Iterator[Run[Any]]

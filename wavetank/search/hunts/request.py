@@ -51,7 +51,7 @@ from wavetank.search.hunts.configurations import (
 )
 from wavetank.search.hunts.fault_filter import note_named_faults
 from wavetank.search.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
-from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
+from wavetank.search.shipped_runs import TRACE_MODELS
 from wavetank.search.walks.corpus import Corpus
 
 if TYPE_CHECKING:
@@ -336,6 +336,7 @@ class HuntRequest:
                 self.coverage,
                 timelines,
                 reports_untested=True,
+                plays_shipped=self.is_first_task and self.model.name in TRACE_MODELS,
             ),
             samples=self.samples,
         )
@@ -363,15 +364,10 @@ class HuntRequest:
         )
 
     def _first(self, checker: Checker[Any]) -> Iterator[Run[Any]]:
-        """Yield the initial runs: shipped traces, or one fault each in a user's controller.
+        """Yield the initial runs, each of which injects one fault into a user's controller.
 
         Faults are injected in the first configuration only, because the second has too many edits.
         """
-        has_claims = any(map(is_user_invariant, checker.invariants))
-        if has_claims and self.is_first_task and self.model.name in TRACE_MODELS:
-            start = Run(self.model, self.config, checker)
-            for steps, _ in shipped_runs(start):
-                yield Run.resume(start).play(steps, recovers=True)
         if self.own:
             from wavetank.search.hunts.single_faults import generate_single_fault_runs
 
