@@ -52,7 +52,7 @@ def test_missing_work_is_added_and_a_rebase_saves_it(trace):
 
 
 def test_only_an_earlier_release_has_a_corrected_violation(trace):
-    corrected = evolve(trace, defect=None)
+    corrected = evolve(trace, defect=None, read_inputs=None)
     result = replay(corrected)
     assert result.outcome == "corrected"
     assert "wavetank 0.6.0 replays it exactly" in result.why
@@ -61,7 +61,7 @@ def test_only_an_earlier_release_has_a_corrected_violation(trace):
 
 def test_a_changed_invariant_is_not_taken_for_a_correction(trace):
     made_by = trace.made_by | {"extensions": __file__, "extension_contents": "0" * 16}
-    assert replay(evolve(trace, defect=None, made_by=made_by)).outcome == "holds"
+    assert replay(evolve(trace, defect=None, made_by=made_by, read_inputs=None)).outcome == "holds"
 
 
 def test_pytest_skips_a_corrected_trace_with_a_warning(trace, tmp_path):

@@ -19,9 +19,10 @@ from wavetank.core.extensions import (
     has_invariant,
     invariants_for,
     invariants_named,
+    is_user_invariant,
     lookup_invariant,
 )
-from wavetank.core.models import model_named
+from wavetank.core.models import has_user_extensions, model_named, registered_extensions
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.fair_loops import check_loop_or_recovery
 from wavetank.core.runs.recovery import RecoveryResult
@@ -55,7 +56,7 @@ from wavetank.core.traces.drift import (
 from wavetank.core.traces.machines import find_machine, placeholder_invariant
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Section, Trace
-from wavetank.core.traces.trace_file import needs_users_code
+from wavetank.core.traces.trace_file import needed_extensions, needs_users_code
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.applicability import applicable_invariants
 from wavetank.invariants.checker import Checker
@@ -193,9 +194,24 @@ def _replay_on_model(trace: Trace) -> ReplayResult:
             return attrs.evolve(result, drifted=own.drifted, skipped=skipped, is_extended=True)
         # Without drift, a trace that tests nothing may never have been valid.
         is_explained = own.outcome == "holds" or own.drifted is not None
-        if trace.earlier_release and is_explained and not others.findings:
+        if is_explained and not others.findings and _has_only_release_changed(trace):
             return as_corrected(trace, own)
     return others if others.findings else own
+
+
+def _has_only_release_changed(trace: Trace) -> bool:
+    """Return whether it is an earlier release's trace, and no fix of the user's can go unnoticed.
+
+    A program may edit a trace that it has read, and may have code of which a trace has no digest.
+    No release corrects a custom model.
+    """
+    is_edited = trace.read_inputs not in (None, (trace.defect, trace.config, trace.actions))
+    is_custom_model = (trace.model, "") in registered_extensions()
+    if not trace.earlier_release or is_edited or is_custom_model:
+        return False
+    invariants = _invariants_to_check(trace, model_named(trace.model), only=True)
+    has_users_code = has_user_extensions(trace.model) or any(map(is_user_invariant, invariants))
+    return not has_users_code or bool(needed_extensions(trace.made_by))
 
 
 def extended_trace(trace: Trace) -> Trace | None:

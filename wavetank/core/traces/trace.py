@@ -142,6 +142,7 @@ class Trace:
     - ``objects_read``: the objects that a user's invariant read when it failed, such as
       ``Pod default/web-1``.
     - ``explanation``: the sections that every report of the failure begins with, the cause first.
+    - ``read_inputs``: ``(defect, config, actions)`` as a file had them, or None. It is not saved.
     """
 
     model: str
@@ -161,6 +162,7 @@ class Trace:
     machine: MachineRecord | None = None
     objects_read: tuple[str, ...] = ()
     explanation: tuple[Section, ...] = field(default=(), kw_only=True)
+    read_inputs: object = field(default=None, kw_only=True, eq=False, repr=False)
 
     def __attrs_post_init__(self) -> None:
         if not self.is_own_check:

@@ -280,6 +280,7 @@ def _build_trace(
         machine=machine,
         objects_read=tuple(parts.get("objects_read", ())),
         explanation=_parse_explanation(parts, where),
+        read_inputs=(parts["defect"], config, actions),
     )
 
 
