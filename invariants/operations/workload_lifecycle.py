@@ -70,7 +70,7 @@ def drain_evicts_only_controller_managed_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """Every pod that a drain evicts has a controller that recreates it."""
-    for event in observed:
+    for event in {each.uid: each for each in observed}.values():  # an eviction writes twice
         if event.kind != Pod.kind or event.by != KUBECTL or event.before is None:
             continue
         if controller_of(event.obj) is None and not is_terminal(event.before):

@@ -40,7 +40,10 @@ def _link(member: MemberId, peer: MemberId) -> tuple[MemberId, MemberId]:
 
 
 def advance_links(
-    group: RaftGroup, members: tuple[MemberId, ...], seconds: int, unpowered: Collection[MemberId]
+    group: RaftGroup,
+    members: tuple[MemberId, ...],
+    seconds: int,
+    unpowered: Collection[MemberId] = (),
 ) -> RaftGroup:
     """Return the group after its links have been in their present state for this long.
 

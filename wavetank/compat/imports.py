@@ -21,7 +21,6 @@ from types import FrameType, ModuleType
 from typing import Any
 
 from wavetank.compat.members import (
-    accept_former_pickles,
     add_former_attributes,
     add_former_keywords,
 )
@@ -70,10 +69,7 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
                 add_former_keywords(target)
                 shown = name if module.startswith("wavetank.compat.") else old
                 warn_deprecated(shown, _replacement(new), callers)
-                found = getattr(target, attribute) if attribute else _under_old_name(old, target)
-                if isinstance(found, type):
-                    accept_former_pickles(found)
-                return found
+                return getattr(target, attribute) if attribute else _under_old_name(old, target)
         if present := _renamed_invariant(module, name):
             warn_deprecated(f"{module}:{name}", f"{module}:{present}", callers)
             return vars(sys.modules[module])[present]

@@ -27,7 +27,11 @@ def member_rows() -> dict[str, dict[str, str]]:
 
 
 def add_former_attributes(module: ModuleType) -> None:
-    """Let the classes of a module be read and written by their former attribute names."""
+    """Let the classes of a module have their former attribute names, and load former pickles."""
+    for value in vars(module).values():
+        is_defined_here = isinstance(value, type) and value.__module__ == module.__name__
+        if is_defined_here and "__attrs_attrs__" in vars(value):
+            accept_former_pickles(value)
     for member, new in member_rows().get(module.__name__, {}).items():
         if not member.endswith(")"):
             owner, _, old = member.partition(".")
@@ -38,7 +42,7 @@ def add_former_attributes(module: ModuleType) -> None:
 def add_former_keywords(module: ModuleType) -> None:
     """Let the functions, constructors and methods of a module take their former keywords.
 
-    Its classes get those of the methods that they inherit, and load their former pickles.
+    Its classes get those of the methods that they inherit.
     """
     for value in list(vars(module).values()) if "__path__" not in vars(module) else ():
         if isinstance(value, type) and value.__module__ == module.__name__:
@@ -55,8 +59,6 @@ def add_former_keywords(module: ModuleType) -> None:
         if member.endswith(")"):
             function, _, old = member.removesuffix(")").partition("(")
             keywords.setdefault(function, {})[old] = new
-        else:
-            accept_former_pickles(getattr(module, member.partition(".")[0]))
     for function, renamed in keywords.items():
         from wavetank.model.keyword_aliases import keyword_aliases
 
@@ -74,30 +76,45 @@ def add_former_keywords(module: ModuleType) -> None:
 @cache
 def accept_former_pickles(cls: type) -> None:
     """Let an attrs class load a pickle that has former field names, or lacks a newer field."""
-    import attrs  # importing wavetank needs no other package
-
-    if not attrs.has(cls) or (restore := getattr(cls, "__setstate__", None)) is None:
+    if "__attrs_attrs__" not in vars(cls):
         return
-    rows, fields = member_rows().get(cls.__module__, {}), attrs.fields(cls)
-    defaults = {
-        each.name: each.default
-        for each in fields
-        if each.default is not attrs.NOTHING and type(each.default) is not attrs.Factory
-    }
+    restore = getattr(cls, "__setstate__", _set_attributes)
 
     def set_state(self: Any, state: Any) -> None:
-        if isinstance(state, dict):
-            renamed: dict[Any, Any] = {
-                rows.get(f"{cls.__name__}.{key}", key): v for key, v in state.items()
-            }
-            if "stated_defaults" in defaults.keys() - renamed.keys():
-                from wavetank.compat.unset_values import without_markers
-
-                renamed = without_markers(renamed, defaults)
-            state = defaults | renamed
+        if isinstance(state, dict) and state.keys() != _field_defaults(cls).keys():
+            state = _with_present_fields(cls, state)
         restore(self, state)
 
     setattr(cls, "__setstate__", set_state)  # noqa: B010  (mypy knows no such attribute)
+
+
+def _set_attributes(instance: Any, state: Any) -> None:
+    """Do what pickle does without ``__setstate__``. A pair also has the values of slots."""
+    in_dict, in_slots = state if isinstance(state, tuple) else (state, {})
+    for name, value in ((in_dict or {}) | in_slots).items():
+        object.__setattr__(instance, name, value)
+
+
+@cache
+def _field_defaults(cls: Any) -> dict[str, Any]:
+    return {each.name: each.default for each in cls.__attrs_attrs__}
+
+
+def _with_present_fields(cls: type, state: dict[str, Any]) -> dict[str, Any]:
+    import attrs  # importing wavetank needs no other package
+
+    rows = member_rows().get(cls.__module__, {})
+    renamed = {rows.get(f"{cls.__name__}.{key}", key): value for key, value in state.items()}
+    defaults = {
+        name: default
+        for name, default in _field_defaults(cls).items()
+        if default is not attrs.NOTHING and type(default) is not attrs.Factory
+    }
+    if "stated_defaults" in defaults.keys() - renamed.keys():
+        from wavetank.compat.unset_values import without_markers
+
+        renamed = without_markers(renamed, defaults)
+    return defaults | renamed
 
 
 class _FormerAttribute:

@@ -13,7 +13,7 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Set
 from contextlib import ExitStack, contextmanager
-from functools import cache
+from functools import cache, wraps
 from importlib import import_module
 from types import ModuleType
 from typing import Any
@@ -73,7 +73,8 @@ def register_defect(defect: Defect, place: str) -> None:
     try:
         for each in defect.replaces:
             wanted = inspect.signature(_original_function(each))
-            if len(inspect.signature(each.by).parameters) != len(wanted.parameters):
+            count = len(inspect.signature(each.by).parameters) + len(_omitted_parameters(each))
+            if count != len(wanted.parameters):
                 raise ValueError(
                     f"the replacement for {each.function} has the wrong number of parameters; "
                     f"expected: {', '.join(wanted.parameters)}"
@@ -170,6 +171,32 @@ def _original_function(replacement: Replacement) -> Any:
         ) from None
 
 
+def _omitted_parameters(replacement: Replacement) -> list[str]:
+    """Return the last, optional parameters that it lacks. A release may have added them."""
+    original = _original_function(replacement)
+    if not (inspect.isfunction(original) and inspect.isfunction(replacement.by)):
+        return []
+    given = inspect.signature(replacement.by).parameters.values()
+    if any(each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD) for each in given):
+        return []
+    further = list(inspect.signature(original).parameters.values())[len(given) :]
+    return [each.name for each in further if each.default is not each.empty]
+
+
+def _with_all_parameters(replacement: Replacement) -> Any:
+    """Return its function, which then ignores the arguments of the parameters that it omits."""
+    if not (omitted := _omitted_parameters(replacement)):
+        return replacement.by
+    count = len(inspect.signature(replacement.by).parameters)
+
+    @wraps(replacement.by)
+    def call(*arguments: Any, **keywords: Any) -> Any:
+        kept = {name: value for name, value in keywords.items() if name not in omitted}
+        return replacement.by(*arguments[:count], **kept)
+
+    return call
+
+
 def _globals_among(
     modules: Iterable[ModuleType], ids: Set[int]
 ) -> list[tuple[ModuleType, str, Any]]:
@@ -199,7 +226,7 @@ def put_back(defect: Defect | None) -> Iterator[None]:
     if defect is None:
         yield
         return
-    pairs = [(_original_function(r), r.by) for r in defect.replaces]
+    pairs = [(_original_function(r), _with_all_parameters(r)) for r in defect.replaces]
     replacements = {id(original): by for original, by in pairs}
     already_imported = set(_model_modules())
     _clear_caches(defect)  # first, because a replaced function's cache can no longer be found

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import combinations
+from itertools import combinations, product
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -17,7 +17,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.trace_file import replace_file
-from wavetank.core.variants.restrictions import cluster_config
+from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.renamed import present_name, released_name
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action, Model
@@ -60,10 +60,31 @@ def _stored_keys(model: Model[Any], config: Any) -> Iterable[str]:
         from wavetank.model.client.flags import FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG
         from wavetank.model.cluster.present_rules import with_switches
 
-        varied = ("timely_heartbeats", FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG)
+        varied = (FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG)
         for count in range(len(varied) + 1):
             configs += (with_switches(config, set(each)) for each in combinations(varied, count))
+        configs += (with_switches(each, set()) for each in _without_assumptions(config))
     return dict.fromkeys(corpus_key(model, each) for each in configs)
+
+
+def _without_assumptions(config: Any) -> Iterator[Any]:
+    """Yield the configurations that the same manifests may have had in a hunt of 0.7.0."""
+    cluster = getattr(config, "kube", config)
+    bad_images = tuple(
+        each for each in cluster.bad_images if each in cluster.images or not each.endswith("-bad")
+    )
+    # Assumed volumes may need one more round to converge.
+    warm_ups = [cluster.warm_up]
+    if cluster.assumed_objects and cluster.warm_up:
+        warm_ups.append(cluster.warm_up - 1)
+    for schedulers, warm_up in product((cluster.schedulers, ()), warm_ups):
+        yield with_cluster_config(
+            config,
+            assumed_objects=(),
+            bad_images=bad_images,
+            schedulers=schedulers,
+            warm_up=warm_up,
+        )
 
 
 def decode_actions(model: Model[Any], way: EncodedActions) -> list[Action]:

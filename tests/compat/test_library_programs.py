@@ -1,0 +1,226 @@
+"""Controllers, defects, pickles, corpora and replays of 0.7.0 keep their results."""
+
+import pytest
+from attrs import asdict, evolve, frozen
+
+from tests.compat.test_former_internals import load_former_pickle
+from tests.core.extensions.test_stock_checks import first_finding
+from tests.support.paths import ROOT
+from wavetank import (
+    KUBE,
+    RAFT,
+    Action,
+    ApiEvent,
+    Budget,
+    Component,
+    CrashNode,
+    Defect,
+    Model,
+    Only,
+    Replacement,
+    Restrictions,
+    Rule,
+    Transition,
+    add_model,
+    always,
+    check,
+    hunt,
+    invariants_for,
+    model_named,
+    put_back,
+    read_trace,
+    replay,
+)
+from wavetank.core.defects.bank import register_defect
+from wavetank.core.traces.trace import MachineRecord
+from wavetank.invariants.topics import build_exact_filter
+from wavetank.manifests.collection import Manifests
+from wavetank.model.kubelet import kubelet
+from wavetank.search.hunts.request import HuntRequest
+from wavetank.search.walks.corpus import corpus_sequences
+
+pytestmark = pytest.mark.slow
+
+EARLIER = {"wavetank": "0.7.0"}
+
+SERVICE_CONTROLLER = """
+from wavetank import Create, CustomKind, Service, add_controller, controller
+from wavetank import decode_object, evolve, owner_of
+
+WEBSITE = CustomKind("example.com/v1", "Website")
+
+def reconcile(view, key):
+    if (site := view.get(WEBSITE, key)) is None:
+        return
+    port = 80 + site.spec.get("replicas", 0)
+    spec = {"type": "NodePort", "ports": [{"port": port, "nodePort": NODE_PORT}]}
+    metadata = {"name": site.metadata.name, "namespace": site.metadata.namespace}
+    new = decode_object({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})
+    if (old := view.get(Service, key)) is None:
+        yield Create(evolve(new, metadata=evolve(new.metadata, owner_references=(owner_of(site),))))
+    elif REPLACES and old.spec.ports[0].port != port:
+        yield view.delete(old)
+
+add_controller(controller("sites", WEBSITE, reconcile, owns=(Service,)), singleton=True)
+"""
+
+
+def test_the_allocations_of_a_service_are_not_children_of_its_controller(tmp_path):
+    assert first_finding(f"NODE_PORT = None\nREPLACES = True{SERVICE_CONTROLLER}", tmp_path) == ""
+
+
+def test_an_outdated_service_is_found_although_it_holds_its_node_port(tmp_path):
+    found = first_finding(f"NODE_PORT = 30001\nREPLACES = False{SERVICE_CONTROLLER}", tmp_path)
+    assert "Service default/home is out of date" in found
+
+
+@pytest.mark.parametrize(
+    "kind, of, is_seen",
+    [("Service", (), True), ("IPAddress", (), False), ("IPAddress", ("IPAddress",), True)],
+)
+def test_the_writes_of_a_process_include_allocations_only_by_name(kind, of, is_seen):
+    only = build_exact_filter(lambda: None, (ApiEvent,), ("sites",), of, Only())
+    assert (
+        only.where(ApiEvent("created", kind, "a", "1", 1, "sites", None, None, None, 0)) == is_seen
+    )
+
+
+@pytest.mark.parametrize(
+    "build, new_field",
+    [
+        (lambda: KUBE.start(KUBE.config()), "worker_stops"),
+        (lambda: RAFT.start(RAFT.config()), "silent_links"),
+        (lambda: Manifests(()), "converted"),
+        (lambda: MachineRecord("Shop", "test_shop.py", 0, 0), "needs_test"),
+    ],
+)
+def test_a_pickle_gets_the_default_of_a_newer_field(build, new_field):
+    value = build()
+    state = asdict(value, recurse=False)
+    del state[new_field]
+    module = type(value).__module__.removeprefix("wavetank.")
+    loaded = load_former_pickle(f"{module}:{type(value).__name__}", **state)
+    assert getattr(loaded, new_field) == getattr(value, new_field)
+
+
+def heartbeat_defect(by):
+    replaces = (Replacement(kubelet.__name__, "heartbeat", by),)
+    return Defect(
+        id="X1",
+        name="x",
+        title="X.",
+        source="a test",
+        model="kube",
+        breaks=("no_lost_update",),
+        replaces=replaces,
+    )
+
+
+def test_a_replacement_may_lack_an_optional_parameter_but_no_other():
+    with pytest.raises(ValueError, match="wrong number of parameters"):
+        register_defect(heartbeat_defect(lambda: None), "a test")
+    defect = heartbeat_defect(lambda view: view)
+    register_defect(defect, "a test")
+    with put_back(defect):
+        assert kubelet.heartbeat("a view", must_register=False) == "a view"
+
+
+BARE_POD = """
+{apiVersion: v1, kind: Pod, metadata: {name: x, labels: {app: web}},
+ spec: {containers: [{name: c, image: "web:1"}]}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web},
+ spec: {selector: {app: web}, ports: [{port: 80}]}}
+"""
+DATABASE = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  replicas: 1
+  serviceName: db
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: c, image: "db:1", volumeMounts: [{name: d, mountPath: /d}]}]}
+  volumeClaimTemplates:
+  - metadata: {name: d}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+"""
+
+
+@pytest.mark.parametrize(
+    "manifests, is_converged, key_in_0_7",
+    [
+        (BARE_POD, False, "kube-0419a63c962c249e"),
+        (DATABASE, False, "kube-7d54cb33a99eb779"),
+        (DATABASE, True, "kube-e5386f7e796db1a9"),
+    ],
+    ids=["pod", "storage", "converged"],
+)
+def test_a_hunt_of_manifests_finds_its_corpus(manifests, is_converged, key_in_0_7, tmp_path):
+    (tmp_path / "app.yaml").write_text(manifests)
+    restrictions = Restrictions(start_converged=is_converged)
+    request = HuntRequest.of(model=str(tmp_path / "app.yaml"), restrictions=restrictions)
+    corpus = {key_in_0_7: {"a_target": [[{"do": "crash_node", "node": "n1"}]]}}
+    assert list(corpus_sequences(corpus, request.model, request.config)) == [[CrashNode("n1")]]
+
+
+def test_a_trace_holds_once_a_program_removes_its_defect():
+    trace = read_trace(next(ROOT.glob("traces/raft-R3-raft_match_index*")))
+    assert replay(evolve(trace, made_by=EARLIER, defect=None)).outcome == "holds"
+
+
+@frozen
+class Count:
+    value: int = 0
+
+
+@frozen
+class Increment(Action):
+    pass
+
+
+def test_the_fix_of_a_custom_model_is_not_taken_for_a_correction():
+    limit = 9
+    rule = Rule(Increment, lambda state, _: Transition(Count(min(state.value + 1, limit))))
+    add_model(
+        Model(
+            name="count",
+            config=Count,
+            start=lambda config: config,
+            rules=(rule,),
+            components=(Component("count", lambda state: state),),
+            recovery=lambda state: (),
+        )
+    )
+
+    @always("count")
+    def count_stays_small(state):
+        assert state.value < 3
+
+    model = model_named("count")
+    (trace,) = hunt(model, Count(), invariants_for(model), budget=Budget(steps=50), seed=0).traces
+    limit = 2
+    assert replay(evolve(trace, made_by=EARLIER)).outcome == "holds"
+
+
+def test_the_shipped_traces_leave_a_hunt_its_random_walks():
+    def actions_of_hunt():
+        return HuntRequest.of(model="raft", budget="100").carry_out().kinds
+
+    without_claim = actions_of_hunt()
+
+    @always("raft")
+    def group_has_members(group):
+        assert group.ids
+
+    assert actions_of_hunt() == without_claim
+
+
+def test_a_drain_reports_a_bare_pod_once(tmp_path):
+    (tmp_path / "pod.yaml").write_text(BARE_POD.partition("---")[0])
+    checked = check([str(tmp_path)], budget="1", timelines=False, questions=False)
+    assert [line for each in checked.causes for line in each.story].count(
+        "it has no controller"
+    ) == 1
