@@ -50,7 +50,6 @@ def add_former_keywords(module: ModuleType) -> None:
                 from wavetank.compat.unset_values import warn_of_rebuilt_defaults
 
                 warn_of_rebuilt_defaults(value)
-                accept_former_pickles(value)
             inherited = {base.__module__ for base in value.__mro__} - {module.__name__}
             for name in inherited & member_rows().keys():
                 add_former_keywords(sys.modules[name])
