@@ -177,7 +177,7 @@ def _assertion_message(error: AssertionError) -> str:
     message = str(error).partition("\nassert ")[0]
     if message and not message.startswith("assert "):
         return message
-    frame = extract_tb(error.__traceback__)[-1]
+    frame = extract_tb(error.__traceback__, limit=-1)[0]
     return f"{frame.line or f'the assert on line {frame.lineno}'} failed"
 
 

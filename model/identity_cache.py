@@ -101,15 +101,19 @@ def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]
     """
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:
-        results: dict[tuple[int, ...], tuple[T, Any]] = {}
+        results: dict[int | tuple[int, ...], tuple[T, Any]] = {}
 
         @wraps(function)
         def memoized(*args: P.args, **named: P.kwargs) -> T:
             if named:
                 return function(*args, **named)
-            key: tuple[int, ...] = ()
-            for each in args:  # faster than ``map`` for so few
-                key += (id(each),)
+            key: int | tuple[int, ...]
+            if len(args) == 1:
+                key = id(args[0])
+            elif len(args) == 2:
+                key = id(args[0]), id(args[1])
+            else:
+                key = tuple(map(id, args))
             found = results.get(key)
             if found is None:
                 if len(results) >= size:

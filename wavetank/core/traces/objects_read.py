@@ -29,6 +29,7 @@ from wavetank.invariants.query_hooks import unrecorded_queries as unrecorded_que
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.cluster.request_targets import resolve_target
+from wavetank.model.identity_cache import memoize_last_call
 
 MAX_OBJECTS_READ = 500
 """Maximum number of names that a trace stores, and of distinct queries that are kept."""
@@ -85,6 +86,16 @@ def _site_at(code: CodeType, _file: str, offset: int) -> Site:
     """The file is part of the cache's key, because code of different files can be equal."""
     line, _, column, _ = next(islice(code.co_positions(), offset // 2, None))
     return Site(code, line or 0, column or 0)
+
+
+@memoize_last_call
+def _running_functions(_query: Query, frame: FrameType | None) -> set[str]:
+    """Return the names on the stack, once for all the listeners of a query."""
+    names = set()
+    while frame is not None:
+        names.add(frame.f_code.co_name)
+        frame = frame.f_back
+    return names
 
 
 class Read(NamedTuple):
@@ -187,13 +198,10 @@ class Reads:
 
     def record(self, query: Query, caller: FrameType) -> None:
         """Keep a query if the function made it, and not the simulator that the function drives."""
-        frame: FrameType | None = caller
-        while frame and frame.f_code.co_name != self._function:
-            frame = frame.f_back
-        if frame is None:  # most listeners wait for a function that is not running
+        if self._function not in _running_functions(query, caller):
             return
         frames: list[FrameType] = []
-        frame = caller
+        frame: FrameType | None = caller
         while frame and not frame.f_globals.get("__name__", "").startswith(_SIMULATOR_MODULES):
             frames.insert(0, frame)
             frame = None if frame is self._call else frame.f_back
@@ -247,8 +255,11 @@ def code_name(function: Any, default: str) -> str:
 def recording_reads(function: str) -> Iterator[Reads]:
     """Yield the queries that the function with this name makes during its last call."""
     reads = Reads(function)
-    with listening_to_queries(reads.record):
-        yield reads
+    try:
+        with listening_to_queries(reads.record):
+            yield reads
+    finally:
+        _running_functions.cache_clear()  # type: ignore[attr-defined]  # it holds the frames
 
 
 def _rank(query: Query, strings: list[str]) -> int:
