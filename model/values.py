@@ -128,6 +128,18 @@ else:
     frozen = _frozen
 
 
+class SupportsVars:
+    """A base class that lets ``vars()`` read the fields of a value, although they are in slots."""
+
+    __slots__ = ()
+
+    if not TYPE_CHECKING:
+
+        @property
+        def __dict__(self) -> dict[str, Any]:
+            return attrs.asdict(self, recurse=False)
+
+
 def fields_repr(self: Any) -> str:
     """Return an instance of an attrs class as a call of its constructor.
 

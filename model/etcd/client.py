@@ -18,7 +18,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
 from wavetank.model.semantic_types import MemberId, Revision
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 
 @frozen
@@ -36,8 +36,8 @@ class WatchSubscription:
     seen: Revision
 
 
-@frozen(slots=False)
-class EtcdClientState:
+@frozen
+class EtcdClientState(SupportsVars):
     """The state of one client.
 
     - ``calls``: the calls waiting for a response, by id.

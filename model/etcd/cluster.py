@@ -58,7 +58,7 @@ from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG, RaftConfig
 from wavetank.model.raft.group.group import RaftGroup, start_group
 from wavetank.model.raft.node import NO_MEMBER, Node
 from wavetank.model.semantic_types import MemberId, Revision
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 EtcdTransition = Transition["EtcdState"]
 
@@ -99,8 +99,8 @@ class EtcdConfig:
     filters: tuple[str, ...] = ()
 
 
-@frozen(slots=False)
-class EtcdState(HasEtcdClients):
+@frozen
+class EtcdState(HasEtcdClients, SupportsVars):
     """The state of an etcd cluster and its clients.
 
     It implements :class:`wavetank.model.etcd.client.EtcdInterface`.

@@ -41,11 +41,11 @@ from wavetank.model.raft.group.application import ApplicationResult
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.node import ReadState
 from wavetank.model.semantic_types import Index, MemberId
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 
-@frozen(slots=False)
-class Server:
+@frozen
+class Server(SupportsVars):
     """The in-memory state of a running server.
 
     - ``id``: its member id in the Raft group.

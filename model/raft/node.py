@@ -16,7 +16,7 @@ from wavetank.model.raft.logger import LogRecord
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.progress import Progress
 from wavetank.model.semantic_types import Ascending, Bytes, Index, MemberId, Term, Ticks
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 NO_MEMBER = MemberId(0)
 """The null member id, meaning no vote or no known leader."""
@@ -42,8 +42,8 @@ class ReadOnlyOption(FastEnum):
     LEASE_BASED = "lease-based"
 
 
-@frozen(slots=False)
-class NodeConfig:
+@frozen
+class NodeConfig(SupportsVars):
     """A node's startup configuration (etcd-io/raft ``Config``).
 
     Times are in ticks of the node's own clock. A limit of None means unlimited.
@@ -175,8 +175,8 @@ class ReadState:
     index: Index
 
 
-@frozen(slots=False)
-class Node:
+@frozen
+class Node(SupportsVars):
     """The in-memory state of a running node.
 
     - ``id``: the node's id, never 0.

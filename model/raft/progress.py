@@ -9,7 +9,7 @@ from __future__ import annotations
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.enums import FastEnum
 from wavetank.model.semantic_types import Bytes, Index
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 
 class ProgressState(FastEnum):
@@ -25,8 +25,8 @@ class ProgressState(FastEnum):
     SNAPSHOT = "StateSnapshot"
 
 
-@frozen(slots=False)
-class Progress:
+@frozen
+class Progress(SupportsVars):
     """The leader's view of one follower. ``match`` is always less than ``next``.
 
     - ``match``: the last index known to be on the follower's disk.

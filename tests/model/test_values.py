@@ -16,7 +16,7 @@ from attrs import field
 from wavetank.core.support.relations import reachable
 from wavetank.model.api.json_mapping import ApiStruct
 from wavetank.model.evolve import evolve
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 
 def declare_sample_class(decorator):
@@ -138,6 +138,14 @@ def test_every_api_type_takes_rest_as_its_last_argument():
     assert len(ours) > 100
     last = {each: attrs.fields(each)[-1] for each in ours}
     assert not [cls for cls, field in last.items() if field.name != "rest" or field.kw_only]
+
+
+def test_vars_reads_the_fields_of_a_slotted_value_that_supports_it():
+    @frozen
+    class Outer(SupportsVars):
+        inner: Ours
+
+    assert vars(evolve(Outer(Ours(1)), inner=Ours(2))) == {"inner": Ours(2)}
 
 
 def test_a_required_field_cannot_follow_a_default():

@@ -31,7 +31,7 @@ from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, PersistentState, Role
 from wavetank.model.semantic_types import Ascending, MemberId
 from wavetank.model.type_structure import UNDIGESTED_STATE
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 
 @frozen
@@ -42,8 +42,8 @@ class DiskLatency:
     left: int
 
 
-@frozen(slots=False)
-class RaftGroup:
+@frozen
+class RaftGroup(SupportsVars):
     """The state of a Raft group.
 
     - ``config``: the group's configuration and bounds.

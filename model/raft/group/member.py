@@ -74,11 +74,11 @@ from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
 from wavetank.model.raft.timers import fire_election_timer, tick
 from wavetank.model.semantic_types import MemberId
-from wavetank.model.values import frozen
+from wavetank.model.values import SupportsVars, frozen
 
 
-@frozen(slots=False)
-class VolatileState:
+@frozen
+class VolatileState(SupportsVars):
     """The volatile state that a crash loses: the running node and its pending work.
 
     - ``node``: the Raft node. Its Ready has always been taken.

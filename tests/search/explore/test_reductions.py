@@ -11,11 +11,14 @@ from tests.search.explore.questions import invariant, problem_with_all_invariant
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.raft.quorums import Members, members_of, nodes_of
+from wavetank.model.evolve import evolve as model_evolve
 from wavetank.model.raft.election import grants_vote
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.observed import Applied
 from wavetank.model.raft.group.symmetry import normalize_id_dependent_state
+from wavetank.model.raft.node import NodeConfig
 from wavetank.search.explore.explore import explore
+from wavetank.search.explore.projections import MissingFieldRead, Projections
 from wavetank.search.explore.raft.encoding import GroupEncoding
 from wavetank.search.explore.raft.invariant_checks import MemoizedInvariantChecker
 from wavetank.search.explore.raft.link_confluence import LinkQueueSetTable
@@ -200,6 +203,14 @@ def test_state_after_an_ignored_message_is_checked() -> None:
     assert explored.method.confluence
     assert explored.trace is not None
     assert explored.trace.actions[-2:] in permutations((Deliver(2, 1), Deliver(3, 1)))
+
+
+def test_a_copy_of_a_projection_reads_the_whole_value() -> None:
+    projections = Projections(frozenset({NodeConfig}))
+    config = NodeConfig()
+    with pytest.raises(MissingFieldRead):
+        model_evolve(projections.values[projections(config)], pre_vote=True)
+    assert projections.values[projections(config)] is config
 
 
 def test_symmetry_that_discards_needed_data_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,6 +13,7 @@ from typing import Any, NoReturn
 
 import attrs
 
+from wavetank.model.values import WRITABLE_COPIERS
 from wavetank.search.explore.fingerprints import Interner
 
 ReadFields = dict[str, "ReadFields"]
@@ -69,8 +70,10 @@ def _make_projection_class(kind: Any) -> Any:
         record_missing(projection, WHOLE_VALUE)
 
     methods = dict.fromkeys(("__eq__", "__ne__", "__hash__"), record_whole_read)
-    return type(
+    projection_class = type(
         kind.__name__,
         (kind,),
         {**methods, "__getattr__": record_missing, "__dict__": property(record_whole_read)},
     )
+    WRITABLE_COPIERS[projection_class] = record_whole_read  # ``evolve`` reads every field
+    return projection_class

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.raft.conf_change import format_member_ids
 from wavetank.model.semantic_types import Index, MemberId, Term
+from wavetank.model.values import frozen
 
 EVENT_NAMES = (
     "InitState",

@@ -11,7 +11,6 @@ from collections.abc import Iterable
 from operator import itemgetter
 
 from attrs import evolve as attrs_evolve
-from attrs import frozen
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
@@ -32,6 +31,7 @@ from wavetank.model.raft.roles import become_follower
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
 from wavetank.model.semantic_types import Index, MemberId, Term
+from wavetank.model.values import frozen
 from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 from wavetank.selftest.conformance.raft_trace.tracer import (
     TracerDialect,
@@ -44,7 +44,7 @@ from wavetank.selftest.conformance.raft_trace.tracer import (
 ConfigurationHistory = tuple[tuple[int, Configuration], ...]
 
 
-@frozen(slots=False)
+@frozen
 class Member:
     """A running node and its application.
 

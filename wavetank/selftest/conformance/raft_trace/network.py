@@ -6,10 +6,11 @@ any number of times, in any order, or never: the network may lose, duplicate, de
 
 from __future__ import annotations
 
-from attrs import define, evolve, field, frozen
+from attrs import define, evolve, field
 
 from wavetank.model.raft import ready
 from wavetank.model.raft.message import Message, MessageType
+from wavetank.model.values import frozen
 from wavetank.selftest.conformance.raft_trace.event import TraceMessage
 from wavetank.selftest.conformance.raft_trace.tracer import to_trace_message
 

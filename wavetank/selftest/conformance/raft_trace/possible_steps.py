@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import combinations, product
 
 from attrs import evolve as attrs_evolve
-from attrs import frozen
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import (
@@ -24,6 +23,7 @@ from wavetank.model.raft.log import Entry, Log, Snapshot, new_proposal_entry
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NO_MEMBER, NodeConfig, PersistentState, Role
 from wavetank.model.semantic_types import Index, MemberId, Term
+from wavetank.model.values import frozen
 from wavetank.selftest.conformance.raft_trace.event import TraceMessage, TracingEvent
 from wavetank.selftest.conformance.raft_trace.member import (
     Member,

@@ -16,13 +16,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from enum import IntEnum
 
-from attrs import define, field, frozen
+from attrs import define, field
 
 from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_by
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.semantic_types import Index
+from wavetank.model.values import frozen
 from wavetank.selftest.conformance.raft_trace.event import TracingEvent, events_match
 from wavetank.selftest.conformance.raft_trace.member import Member, persist_ready, with_node
 from wavetank.selftest.conformance.raft_trace.network import Network, SentMessage
@@ -44,7 +45,7 @@ APPEND_EVENTS = ("ChangeConf", "Replicate", "SendAppendEntriesResponse")
 """The events with which a leader's append starts. All members must agree on what it appends."""
 
 
-@frozen(slots=False)
+@frozen
 class CandidateNodeState:
     """A possible state of a node. ``expected`` has the events that it must write next."""
 

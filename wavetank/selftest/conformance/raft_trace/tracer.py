@@ -16,8 +16,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, Configuration
 from wavetank.model.raft.message import Message, MessageType
@@ -25,6 +23,7 @@ from wavetank.model.raft.node import NO_MEMBER, Node, Role
 from wavetank.model.raft.progress import Progress, ProgressState, maybe_update
 from wavetank.model.raft.transfer import role_display_name
 from wavetank.model.semantic_types import Index, Term
+from wavetank.model.values import frozen
 from wavetank.selftest.conformance.raft_trace.event import TraceMessage, TracingEvent
 
 Events = tuple[TracingEvent, ...]
