@@ -244,7 +244,7 @@ def test_rejection_by_a_webhook_says_why_the_webhook_is_down(tank_simulation):
 @pytest.mark.slow
 def test_bars_and_cause_follow_the_needs_of_a_claim(tank_simulation, trace_of, tmp_path):
     objects = workload("web", 1), service("web"), workload("db", 1), service("db")
-    cluster = start(tank_simulation, *objects)
+    cluster = start(tank_simulation, *objects, options={"durations": {"endpoints": 0}})
     cluster.claim(requests_succeed("web", within=5, needs={"web": "db"}))
     with pytest.raises(AssertionError) as caught:
         cluster.kubectl.scale("db", 0)
