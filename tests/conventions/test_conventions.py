@@ -1,21 +1,10 @@
 """The rules of the house that a linter does not know."""
 
 import ast
-import gc
 
 import pytest
 
 from tests.conventions.sources import TEXTS, ast_nodes, parsed_module
-
-
-@pytest.fixture(scope="module", autouse=True)
-def syntax_trees():
-    """So many nodes would slow the garbage collector, here and in all later tests."""
-    gc.disable()
-    yield
-    ast_nodes.cache_clear()
-    parsed_module.cache_clear()
-    gc.enable()
 
 
 @pytest.mark.slow

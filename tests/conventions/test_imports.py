@@ -5,7 +5,7 @@ from graphlib import CycleError, TopologicalSorter
 
 import pytest
 
-from tests.conventions.sources import TEXTS
+from tests.conventions.sources import TEXTS, parsed_module
 
 
 def module_name(file):
@@ -48,7 +48,7 @@ def test_a_cycle_is_found_inside_a_function_but_not_in_annotations():
 
 @pytest.mark.slow
 def test_no_import_cycle_between_files():
-    trees = {module_name(file): ast.parse(text) for file, text in TEXTS.items()}
+    trees = {module_name(file): parsed_module(file) for file in TEXTS}
     assert find_cycle(trees) is None
 
 

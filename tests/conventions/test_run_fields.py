@@ -4,7 +4,7 @@ import ast
 
 import pytest
 
-from tests.conventions.sources import TEXTS
+from tests.conventions.sources import TEXTS, ast_nodes
 from wavetank.core.runs.run import Run
 
 LIST_MUTATORS = {"append", "clear", "extend", "insert", "pop", "remove", "reverse", "sort"}
@@ -19,18 +19,19 @@ OTHER_CLASSES = {
 """Fields that have the name of a field of ``Run``, but belong to another class."""
 
 
-def changed_fields(text):
+def changed_fields(nodes):
     """Yield each expression named like a field of ``Run`` that the source assigns or mutates."""
-    tree = ast.parse(text)
     in_subclass = {
         node
-        for each in ast.walk(tree)
+        for each in nodes
         if isinstance(each, ast.ClassDef)
         and any(ast.unparse(base).partition("[")[0] == "Run" for base in each.bases)
         for node in ast.walk(each)
     }
-    for node in ast.walk(tree):
-        is_write = isinstance(getattr(node, "ctx", None), ast.Store | ast.Del)
+    for node in nodes:
+        if not isinstance(node, (ast.Attribute, ast.Subscript)):
+            continue
+        is_write = not isinstance(node.ctx, ast.Load)
         if isinstance(node, ast.Attribute) and node.attr in LIST_MUTATORS:
             field = node.value
         elif is_write:
@@ -54,15 +55,16 @@ def changed_fields(text):
     ],
 )
 def test_each_way_to_change_a_field_is_recognized(source, found):
-    assert list(changed_fields(source)) == found
+    nodes = list(ast.walk(ast.parse(source)))
+    assert list(changed_fields(nodes)) == found
 
 
 @pytest.mark.slow
 def test_only_the_runs_package_changes_a_run():
     found = {
         (name, field)
-        for name, text in TEXTS.items()
+        for name in TEXTS
         if name.startswith("wavetank/") and not name.startswith("wavetank/core/runs/")
-        for field in changed_fields(text)
+        for field in changed_fields(ast_nodes(name))
     }
     assert found == OTHER_CLASSES, "call a method of Run instead, or add one"

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from tests.docs.test_code_blocks import run
+from tests.docs.test_code_blocks import run, run_preloaded
 from tests.support.durations import DURATIONS, format_durations
 from tests.support.paths import ROOT
 from tests.support.selection import is_private_trace
@@ -65,7 +65,7 @@ def project(tmp_path):
     ],
 )
 def test_slow_tests_run_only_if_they_are_chosen(project, arguments, expected):
-    code, output = run(f"pytest -v {arguments}", project)
+    code, output = run_preloaded(f"pytest -v {arguments}", project)
     assert code == 0, output
     passed = {name for name in ("quick", "costly", "long") if f"test_{name} PASSED" in output}
     assert passed == expected
@@ -102,7 +102,7 @@ def test_a_tier_runs_its_own_tests(project, arguments, expected):
     durations = {"tests/test_mixed.py::test_costly": GATE_SECONDS + 1}
     (project / DURATIONS).parent.mkdir(exist_ok=True)
     (project / DURATIONS).write_text(format_durations(durations))
-    _, output = run(f"pytest -v {arguments}", project)
+    _, output = run_preloaded(f"pytest -v {arguments}", project)
     passed = {name for name in ("quick", "costly", "long") if f"test_{name} PASSED" in output}
     assert passed == expected, output
     assert ("1 slow tests" in output) == ("long" in expected)

@@ -79,6 +79,17 @@ def machine_of(scenario, folder, **declarations):
     return type("Scenario", (Cold if scenario.cold else Warm,), declarations)
 
 
+@pytest.fixture
+def brief_failures(no_margins, monkeypatch):
+    """A failure is not played again for fewer assumptions, digests or the model's own check."""
+    for module in ("search", "reduction"):
+        monkeypatch.setattr(
+            f"wavetank.engine.{module}.with_fewest_assumptions", lambda _, outcome: outcome
+        )
+    monkeypatch.setattr("wavetank.stateful.traces.machine_traces.sampled_digests", lambda *_: ())
+    monkeypatch.setattr("wavetank.stateful.phases.report.add_model_violation", lambda *_: None)
+
+
 FAILING = {
     name: each
     for name, each in SCENARIOS.items()
@@ -87,7 +98,7 @@ FAILING = {
 
 
 @pytest.mark.parametrize("name", FAILING)
-@pytest.mark.usefixtures("no_margins")
+@pytest.mark.usefixtures("brief_failures")
 def test_a_machine_with_the_same_behaviours_fails(name, tmp_path):
     machine = machine_of(FAILING[name], tmp_path, behaviours=behaviours_of(FAILING[name]))
     with pytest.raises(AssertionError, match="requests to web fail"):
@@ -95,7 +106,7 @@ def test_a_machine_with_the_same_behaviours_fails(name, tmp_path):
 
 
 @pytest.mark.parametrize("name", [name for name, each in FAILING.items() if durations_of(each)])
-@pytest.mark.usefixtures("no_margins")
+@pytest.mark.usefixtures("brief_failures")
 def test_a_machine_with_the_same_durations_fails(name, tmp_path):
     machine = machine_of(FAILING[name], tmp_path, durations=durations_of(FAILING[name]))
     with pytest.raises(AssertionError, match="requests to web fail"):

@@ -8,6 +8,7 @@ from wavetank.core.variants.restrictions import Restrictions
 from wavetank.search.hunts import parallel
 from wavetank.search.hunts.parallel import ParallelHunt, run_parallel_hunt, run_task
 from wavetank.search.hunts.request import HuntRequest
+from wavetank.search.hunts.run_shrinker import RunShrinker
 from wavetank.search.timelines.search import TimelineSearch
 
 pytestmark = pytest.mark.slow
@@ -76,6 +77,12 @@ def project(tmp_path, wavetank):
     return run
 
 
+@pytest.fixture
+def no_shrinking(monkeypatch):
+    """Each attempt to shrink a missed deadline plays all its seconds again."""
+    monkeypatch.setattr(RunShrinker, "shrink", lambda shrinker, run: run)
+
+
 def violated_invariants(report):
     return [each["invariant"] for each in report["counterexamples"]]
 
@@ -115,11 +122,13 @@ def test_a_rollout_of_a_good_image_ends_in_time(project, driver):
     assert not violated_invariants(report) and report["actions"]["roll_out"]
 
 
+@pytest.mark.usefixtures("no_shrinking")
 def test_rollout_of_a_bad_image_misses_the_deadline(project):
     report = project("hunt", ROLLOUT.replace("EXCUSED", "False"), *ROLL, "--steps", "1000")
     assert violated_invariants(report) == ["a_rollout_ends"]
 
 
+@pytest.mark.usefixtures("no_shrinking")
 def test_rollout_blocked_by_a_quota_misses_the_deadline(project):
     claim = ROLLOUT.replace("EXCUSED", "wanted in cluster.config.bad_images")
     report = project("hunt", claim, *ROLL, "--steps", "1000", more=QUOTA)

@@ -80,7 +80,8 @@ def explore(small: SmallConfig) -> ExplorationStats:
 
 
 def _enabled_actions(rules: list[Rule[Any]], state: Any) -> Iterator[tuple[Rule[Any], Action]]:
-    return ((rule, action) for rule in rules for action in rule.enabled(state))
+    allowed = (rule for rule in rules if rule.allowed(state))  # their guards refuse the others
+    return ((rule, action) for rule in allowed for action in rule.enabled(state))
 
 
 NONE: FrozenMap[str, int] = FrozenMap()
