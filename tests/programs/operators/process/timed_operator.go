@@ -165,6 +165,8 @@ func main() {
 		go lead(won)
 		<-won
 	}
+	changed := make(chan bool)
+	watching := false
 	for {
 		code, list := call("GET", queues, nil)
 		if code != 200 {
@@ -175,13 +177,16 @@ func main() {
 		for _, queue := range list["items"].([]any) {
 			next = min(next, reconcile(queue))
 		}
-		changed := make(chan bool)
-		go func() {
-			call("GET", fmt.Sprint(queues, "?watch=true&resourceVersion=", field(list, "metadata", "resourceVersion")), nil)
-			close(changed)
-		}()
+		if !watching { // a resync keeps the open watch
+			watching = true
+			go func() {
+				call("GET", fmt.Sprint(queues, "?watch=true&resourceVersion=", field(list, "metadata", "resourceVersion")), nil)
+				changed <- true
+			}()
+		}
 		select {
 		case <-changed:
+			watching = false
 		case <-time.After(next):
 		}
 	}
