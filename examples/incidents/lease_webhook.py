@@ -33,7 +33,7 @@ class WebhookFailure(FullMachine):
         self.has_hung = True
         self.set_webhook("slow 60")
         self.run_for(25)
-        self.set_webhook("allow")
+        self.set_webhook(None)  # removes the annotation
 
     def set_webhook(self, behaviour):
         annotations = {"webhook.wavetank/validation.gatekeeper.sh": behaviour}
