@@ -408,7 +408,10 @@ class Run(Generic[W]):
         If another kind of invariant is violated, the fair steps up to that point are appended to
         the run, which becomes an ordinary counterexample. ``loop`` is a fair loop to try first.
         """
-        recovery = check_loop_or_recovery(self.checker, self.readings, self.state, loop)
+        return self.end_with(check_loop_or_recovery(self.checker, self.readings, self.state, loop))
+
+    def end_with(self, recovery: RecoveryResult[W]) -> tuple[Finding, ...]:
+        """Record a recovery phase that began in the present state, as :meth:`settle` does."""
         self.findings = recovery.findings
         if recovery.verdict == "violated":
             self.actions.extend(recovery.actions)

@@ -10,7 +10,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.runs.run import Run
+from wavetank.core.runs.recovery import run_recovery_phase
+from wavetank.core.runs.run import Run, remember_initial_state
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS, hang_watchdog
 from wavetank.engine.client import SearchBudget
@@ -27,6 +28,7 @@ from wavetank.invariants.operations.object_intent import is_checked_in_isolation
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
+from wavetank.model.assembled.warm_start import warms_up_by_own_rounds
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.interface import Model
 from wavetank.search.assumptions.assumptions import LUCKIEST
@@ -68,7 +70,11 @@ class OperationPlayer:
             max_user_operations=MAX_NODES_PER_OPERATION,
             rare_user_operations=True,
         )
-        while (run := Run(checker.model, config, checker)).settle():
+        while True:
+            run = Run(checker.model, config, checker)
+            states = _settle(run)
+            if not run.findings:
+                break
             if run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 return None
             on_failure(run)
@@ -78,7 +84,10 @@ class OperationPlayer:
                 break
             config = evolve(config, objects=_without_orphaned_budgets(remaining, config, stuck))
         rounds = MAX_WARM_UP_ROUNDS if run.recovery is None or run.findings else run.recovery.rounds
-        return evolve(config, warm_up=rounds)
+        warm = evolve(config, warm_up=rounds)
+        if rounds < len(states) and warms_up_by_own_rounds(run.model, states[:rounds]):
+            remember_initial_state(run.model, warm, evolve(states[rounds], config=warm))
+        return warm
 
     def failing_runs(self, start: Run[Any], plan: RoutineOperation) -> Iterator[Run[Any]]:
         """Play one operation, and yield the runs that violate a claim.
@@ -103,6 +112,16 @@ class OperationPlayer:
             else:
                 others = (e for e in start.checker.invariants if e is not run.findings[0].invariant)
                 start = Run(start.model, start.config, Checker.of(start.model, others))
+
+
+def _settle(run: Run[Any]) -> list[Any]:
+    """Settle a run. Return its state before the first round, and after each complete round."""
+    states = [run.state]
+    recovery = run_recovery_phase(
+        run.checker, run.readings, run.state, lambda _, state: states.append(state)
+    )
+    run.end_with(recovery)
+    return [states[end] for end in (0, *recovery.round_ends[: recovery.rounds])]
 
 
 def _without_services(start: Run[Any], names: frozenset[str]) -> Run[Any]:
