@@ -2,7 +2,7 @@
 
 Many tests deploy the same small application from other files, charts or revisions. The reading,
 the rules, the findings and the patch are computed each time. A test that patches the model or the
-engine, or that compares two runs on equal objects, must not use ``shared_simulations``.
+engine needs ``own_simulations`` too. One that compares two runs on equal objects must use neither.
 """
 
 import pickle
@@ -75,6 +75,12 @@ def shared_simulations(monkeypatch):
     monkeypatch.setattr(recheck, "simulate_operations", _simulate_operations_once)
     monkeypatch.setattr(ServiceSurvey, "_answer", _answer_once)
     monkeypatch.setattr(overlap_findings, "TimelineRunner", _SharedTimelineRunner)
+
+
+@pytest.fixture
+def own_simulations(monkeypatch):
+    """The checks of this test share their simulations only with each other."""
+    monkeypatch.setattr(f"{__name__}._results", [])
 
 
 @pytest.fixture

@@ -7,6 +7,8 @@ import pytest
 
 from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.phases import FIX_TRIALS, HUNT, QUESTIONS, UPGRADE, leave_out
+from tests.checks.shared_simulations import own_simulations as own_simulations
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.small_inputs import (
     as_text,
     behaviour_annotations,
@@ -22,7 +24,8 @@ from tests.checks.small_inputs import (
 from wavetank.checks import entry_point
 from wavetank.cli import main
 
-pytestmark = pytest.mark.slow
+# Their traces have no digests, so other tests must not get them.
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("own_simulations")]
 
 HANGS, EXITS, LEAKS = "hangs_after=60", "ends_after=5", "memory=10Mi leaks=100Ki"
 STARVES = "cronjob-starves-workload"
