@@ -48,7 +48,11 @@ from wavetank.stateful.phases.timelines import (
 )
 from wavetank.stateful.statistics import separate_totals, totals_of
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
-from wavetank.stateful.support.overhead import call_in_large_stack_chunk, without_statistics
+from wavetank.stateful.support.overhead import (
+    call_in_large_stack_chunk,
+    reduced_gc_frequency,
+    without_statistics,
+)
 from wavetank.stateful.traces.machine_traces import add_section, repeat_failure_with_reads
 
 if TYPE_CHECKING:
@@ -86,7 +90,8 @@ def find_fix(
     if cluster is None or setup.assumptions is None:
         return not_tried("the test does not start from manifests")
     arguments = test, cluster.behaviours, setup.assumptions.ranges, seconds, trial_conditions
-    return call_in_large_stack_chunk(partial(search_for_fix, *arguments, claims))
+    with reduced_gc_frequency():
+        return call_in_large_stack_chunk(partial(search_for_fix, *arguments, claims))
 
 
 @contextmanager
