@@ -4,11 +4,13 @@ from functools import partial
 
 import pytest
 
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.real_control_plane.suite import CAUSES, FILES, SCENARIOS, listed, recordings_of
 from tests.stateful.apps import simulate_documents as simulate_documents
-from tests.stateful.control_plane.warm_ups import shared_warm_ups  # noqa: F401
 from tools.real_control_plane.comparison import differences
 from tools.real_control_plane.replay import simulate
+
+pytestmark = pytest.mark.usefixtures("shared_starts")
 
 
 @pytest.mark.slow

@@ -6,16 +6,18 @@ from pathlib import Path
 
 import pytest
 
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.real_control_plane.suite import SCENARIOS, recordings_of
 from tests.stateful.apps import deployment
 from tests.stateful.apps import simulate_documents as simulate_documents
-from tests.stateful.control_plane.warm_ups import shared_warm_ups  # noqa: F401
 from tools.real_control_plane import steps
 from tools.real_control_plane.comparison import LONG_OUTAGE_SECONDS, is_racy
 from tools.real_control_plane.recording import Gap
 from wavetank import ControlPlaneConfig
 from wavetank.model.cluster.control_plane_health import why_controllers_stall, why_writes_fail
 from wavetank.stateful import FullMachine
+
+pytestmark = pytest.mark.usefixtures("shared_starts")
 
 TOLERANCE_SECONDS = 3
 PROBES = {"writes": ["write@any"], "reconciliation": ["reconcile", "schedule"]}

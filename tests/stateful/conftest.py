@@ -1,3 +1,6 @@
+import pytest
+
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.stateful.apps import (  # noqa: F401
     app,
     in_tmp_path,
@@ -6,3 +9,8 @@ from tests.stateful.apps import (  # noqa: F401
     simulate_documents,
     whole_search,
 )
+
+
+@pytest.fixture(scope="module", autouse=True)
+def shares_starts(shared_starts):  # noqa: F811
+    """A module that patches the model must override this fixture."""

@@ -1,6 +1,5 @@
 import pytest
 
-from tests.stateful.control_plane.warm_ups import shared_warm_ups  # noqa: F401
 from wavetank import ControlPlaneConfig
 from wavetank.stateful import FullMachine
 

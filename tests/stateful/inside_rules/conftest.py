@@ -1,14 +1,8 @@
 import pytest
 
-from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.stateful.apps import deployment
 from wavetank.engine.client import TimelineOutcome
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
-
-
-@pytest.fixture(autouse=True)
-def shares_starts(shared_starts):  # noqa: F811
-    """No test in this folder patches the model."""
 
 
 @pytest.fixture
