@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from tests.stateful.apps import NO_QUESTIONS_CONFTEST
 from tests.stateful.apps import no_questions as no_questions
 from tests.support.apart import run_pytest_in_fork
 
@@ -101,8 +102,8 @@ def applied(tmp_path, text):
 
 
 @pytest.mark.parametrize("options", [(), ("-n1",)], ids=["one process", "xdist"])
-@pytest.mark.usefixtures("no_questions")
 def test_fixes_are_merged_and_a_conflict_is_named(run, tmp_path, options):
+    (tmp_path / "conftest.py").write_text(NO_QUESTIONS_CONFTEST)
     output = run("rollout or same_fix or longer_sleep", *options)
     assert "saved traces/fixes.patch\n  apply: patch -p0 < traces/fixes.patch\n" in output
     assert "left out: the fix of test_app.py::test_c_longer_sleep: another fix changes" in output
@@ -112,6 +113,7 @@ def test_fixes_are_merged_and_a_conflict_is_named(run, tmp_path, options):
     assert fixed.count("preStop") == 1 and "seconds: 5" in fixed
 
 
+@pytest.mark.usefixtures("no_questions")
 def test_the_fixes_of_a_machine_and_a_plain_test_are_merged(run, tmp_path, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 84_000)
     output = run("rollout or TestDrain", "-vv", "--junitxml=junit.xml")

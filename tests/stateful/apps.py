@@ -119,6 +119,14 @@ def no_questions(monkeypatch):
     monkeypatch.setattr(f"{trials}.find_harm", lambda *_: None)
 
 
+NO_QUESTIONS_CONFTEST = """
+from wavetank.engine.fixes.question_trials import QuestionTrials
+
+QuestionTrials.find_harm = lambda *_: None
+"""
+"""A ``conftest.py`` that does the same in a new process, such as a worker of xdist."""
+
+
 def counterexample(machine, **more):
     """Return the trace with which the machine's test fails."""
     with pytest.raises(AssertionError) as caught:

@@ -120,17 +120,17 @@ def test_the_outage_of_recreate_is_shutdown_and_startup(app):
 def test_the_default_startup_is_one_that_the_liveness_probe_allows(app):
     base = app(one_pod(f"{PROBE}, {LIVENESS}", strategy="Recreate"))
     assert "start-up 0 to 12 s" in run_test(released(base, outage=60))
-    assert counterexample(released(base, outage=600, durations={"web": {"startup": 40}}))
+    assert brief_counterexample(released(base, outage=600, durations={"web": {"startup": 40}}))
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_margins")
 def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
-    assert counterexample(never_overlapping(app(cron_job()))).machine.assumptions == (
+    assert counterexample(never_overlapping(app(cron_job(), node("n1")))).machine.assumptions == (
         "run=longest",
     )
-    run_test(never_overlapping(app(cron_job(policy="Forbid"))))
-    limited = never_overlapping(app(cron_job("activeDeadlineSeconds: 200")))
+    run_test(never_overlapping(app(cron_job(policy="Forbid"), node("n1"))))
+    limited = never_overlapping(app(cron_job("activeDeadlineSeconds: 200"), node("n1")))
     summary = run_test(limited)
     assert "a Job's run 0 to 195 s" in summary
     assert "an interrupted run fails" in summary

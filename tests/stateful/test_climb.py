@@ -3,7 +3,13 @@
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import action_type_names, cause_of, counterexample, deployment, run_test
+from tests.stateful.apps import (
+    action_type_names,
+    brief_counterexample,
+    cause_of,
+    deployment,
+    run_test,
+)
 from wavetank.engine import climb, search
 from wavetank.engine.search_order import SearchOrder
 from wavetank.search.assumptions.durations import Range
@@ -57,7 +63,7 @@ def serving(base, pods, seconds, **options):
 @pytest.mark.usefixtures("only_climb")
 def test_packed_pods_are_combined_with_a_slow_start_and_a_slow_shutdown(app):
     tested = serving(app(STORE), 1, 55, user_operations=["drain"], max_user_operations=1)
-    assumed = counterexample(tested).machine.assumptions
+    assumed = brief_counterexample(tested).machine.assumptions
     assert {"startup=longest", "shutdown=longest"} <= set(assumed)
     assert any(each.startswith("placement=") for each in assumed)
 
@@ -66,7 +72,7 @@ def test_packed_pods_are_combined_with_a_slow_start_and_a_slow_shutdown(app):
 @pytest.mark.usefixtures("only_climb")
 def test_second_disturbance_comes_just_before_the_outage_ends(app):
     options = {"user_operations": ["delete_pod"], "max_user_operations": 2}
-    trace = counterexample(serving(app(deployment(replicas=1)), 1, 60, **options))
+    trace = brief_counterexample(serving(app(deployment(replicas=1)), 1, 60, **options))
     assert action_type_names(trace).count("DeletePod") == 2
 
 
@@ -146,4 +152,4 @@ def test_a_rollout_comes_when_finished_jobs_have_filled_a_quota(app):
         fix_seconds = 0
         rollouts_end = operations_finish(within=120)
 
-    assert "exceeded quota" in cause_of(counterexample(Fills))
+    assert "exceeded quota" in cause_of(brief_counterexample(Fills))

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
-from tests.stateful.apps import counterexample, deployment, run_test
+from tests.stateful.apps import brief_counterexample, deployment, run_test
 from tests.stateful.traffic_apps import app as served_app
 from tests.stateful.traffic_apps import write
 from wavetank.model.api.meta import key_of
@@ -129,7 +129,7 @@ class TestFailuresInCorners:
                 pods = self.state.objects("Pod")
                 assert sum(each.status.phase == "Running" for each in pods) <= 5
 
-        assumed = section(counterexample(Connections), "Assumed")
+        assumed = section(brief_counterexample(Connections), "Assumed")
         assert assumed.startswith("start-up 0 s, shutdown 30 s")
 
     def test_a_sidecar_that_is_slower_than_its_application(self, tmp_path):
@@ -143,7 +143,7 @@ class TestFailuresInCorners:
             user_operations, max_user_operations = ["rollout_restart"], 1
             answers = requests_succeed("web", needs={"web": ["container/proxy"]})
 
-        trace = counterexample(Mesh)
+        trace = brief_counterexample(Mesh)
         assert "start-up 0 s (web/proxy 30 s)" in section(trace, "Assumed")
         assert Mesh.replay_trace(trace).outcome == "same"
 
@@ -157,7 +157,7 @@ class TestFailuresInCorners:
             def serves(self):
                 assert self.state.serving_pods("web")
 
-        trace = counterexample(Crashes)
+        trace = brief_counterexample(Crashes)
         assert "start-up 30 s" in section(trace, "Assumed")
         assert section(trace, "Cause").count("crashes") == 3
 
@@ -182,13 +182,15 @@ def between_the_corners(app):
 @pytest.mark.slow
 def test_random_runs_reach_a_duration_between_the_corners_and_store_it(between_the_corners):
     database, effort = InMemoryExampleDatabase(), {"stateful_step_count": 10, "derandomize": False}
-    trace = counterexample(between_the_corners, examples=200, database=database, **effort)
+    trace = brief_counterexample(between_the_corners, examples=200, database=database, **effort)
     (word,) = trace.machine.assumptions
     name, _, seconds = word.partition("=")
     assert name == "startup default/web" and 9 <= int(seconds.removesuffix("s")) <= 21
     assert f"start-up {seconds[:-1]} s" in section(trace, "Assumed")
     assert between_the_corners.replay_trace(trace).outcome == "same"
-    again = counterexample(between_the_corners, database=database, phases=[Phase.reuse], **effort)
+    again = brief_counterexample(
+        between_the_corners, database=database, phases=[Phase.reuse], **effort
+    )
     assert again.machine.assumptions == trace.machine.assumptions
 
 

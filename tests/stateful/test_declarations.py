@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.stateful.apps import action_type_names, counterexample
+from tests.stateful.apps import action_type_names, brief_counterexample
 from tests.support.old_rules import defaults_of_format
 from wavetank import Behaviour
 from wavetank.core.models import model_named
@@ -157,7 +157,7 @@ def test_the_search_makes_a_declared_pod_unready(manifest):
         start_converged = True
         available = requests_succeed("web")
 
-    assert "LoseReadiness" in action_type_names(counterexample(Web))
+    assert "LoseReadiness" in action_type_names(brief_counterexample(Web))
 
 
 @pytest.mark.parametrize("declared", [{}, {"web": "memory=100Mi"}])

@@ -5,7 +5,7 @@ from itertools import product
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import counterexample, deployment, run_test
+from tests.stateful.apps import brief_counterexample, deployment, run_test
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.search.timelines.symmetry import without_symmetric_targets
@@ -145,7 +145,7 @@ MEMORIES = (in_an_attribute, in_a_closure, in_a_global, in_the_store, in_the_run
 
 @pytest.mark.parametrize(("memory", "order"), list(product(MEMORIES, ORDERS)))
 def test_a_claim_that_remembers_the_past_is_refuted(cordons, memory, order):
-    actions = counterexample(memory(cordons, order)).actions
+    actions = brief_counterexample(memory(cordons, order)).actions
     assert [each.node for each in actions if type(each).__name__ == "Cordon"] == order
 
 
@@ -168,7 +168,7 @@ def test_a_deadline_about_named_nodes_is_refuted(cordons, nodes):
         def claim(self):
             assert cordoned(self.state) != nodes
 
-    assert "false for" in str(counterexample(Named).evidence)
+    assert "false for" in str(brief_counterexample(Named).evidence)
 
 
 def test_replicas_on_equal_nodes_are_different_targets(app):
@@ -184,7 +184,7 @@ def test_replicas_on_equal_nodes_are_different_targets(app):
         def a_pod_serves(self):
             assert self.state.serving_pods("web")
 
-    assert CrashNode("n2") in counterexample(Rollout).actions
+    assert CrashNode("n2") in brief_counterexample(Rollout).actions
 
 
 def test_no_pair_is_visited_if_the_limits_allow_one_disturbance(cordons, visits):

@@ -9,7 +9,7 @@ import pytest
 from hypothesis.stateful import invariant, rule
 
 from tests.docs.output import assert_documented
-from tests.stateful.apps import BUDGET, deployment, run_test
+from tests.stateful.apps import BUDGET, NO_QUESTIONS_CONFTEST, deployment, node, run_test
 from tests.stateful.test_fixes import PLAIN_TESTS, fix_of, recreated, release, service
 from wavetank.core.support.status_line import showing_test_progress
 from wavetank.engine.cpu_limit import (
@@ -38,7 +38,9 @@ def in_project(tmp_path, monkeypatch):
 def shop(app):
     """Pods of api and auth are deleted. Those of cart and web have the same lack, and are not."""
 
-    class Shop(app(*(text for name in NAMES for text in (deployment(name), service(name))))):
+    documents = [text for name in NAMES for text in (deployment(name, 1), service(name))]
+
+    class Shop(app(*documents, node("n1"))):
         fix_seconds, max_disturbances, vary = 3600, 1, ()
         is_up = requests_succeed("web", needs={"web": ["api", "auth", "cart"]})
 
@@ -148,6 +150,7 @@ def test_progress_has_the_time_used_and_the_stage(app, monkeypatch):
 def test_progress_is_shown_on_a_terminal_and_then_removed(app, tmp_path):
     app(deployment(), BUDGET)
     (tmp_path / "test_plain.py").write_text(PLAIN_TESTS)
+    (tmp_path / "conftest.py").write_text(NO_QUESTIONS_CONFTEST)
     command = [sys.executable, "-m", "pytest", "-q", "test_plain.py::test_drain"]
     reader, terminal = os.openpty()
     output = b""

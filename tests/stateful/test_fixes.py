@@ -93,7 +93,9 @@ def recreated(app, **options):
 
 @pytest.mark.slow
 def test_remedies_are_combined_for_several_workloads(app):
-    class Shop(app(deployment(), service(), deployment("api"), service("api"))):
+    workloads = deployment(replicas=1), deployment("api", replicas=1)
+
+    class Shop(app(*workloads, service(), service("api"), node("n1"))):
         fix_seconds, max_disturbances, vary = 3600, 1, ("durations",)
         web_is_up, api_is_up = requests_succeed("web"), requests_succeed("api")
 

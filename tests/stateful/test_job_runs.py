@@ -6,7 +6,7 @@ from itertools import accumulate, islice
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import action_type_names, cause_of, counterexample, node, run_test
+from tests.stateful.apps import action_type_names, brief_counterexample, cause_of, node, run_test
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import CrashNode
@@ -77,7 +77,7 @@ def no_later_stages(monkeypatch, whole_search):
 def test_a_crash_at_the_end_of_the_longest_run_misses_the_deadline(app):
     """A crash in the first 500 s leaves time for the eviction and a second run."""
     base = app(*NODES[:2], cron_job("activeDeadlineSeconds: 1500"))
-    trace = counterexample(never_failing(base, faults={"crash_node": 1}))
+    trace = brief_counterexample(never_failing(base, faults={"crash_node": 1}))
     assert action_type_names(trace).count("CrashNode") == 1
     assert "run=longest" in trace.machine.assumptions
     assert "has failed: DeadlineExceeded; its activeDeadlineSeconds is 1500" in cause_of(trace)
@@ -96,13 +96,15 @@ def test_a_pass_names_the_job_and_what_was_left_out(app):
 
 def test_each_retry_is_disturbed_in_turn(app):
     base = app(NODES[0], job("backoffLimit: 2"))
-    trace = counterexample(never_failing(base, faults={"container_crashes": 3}))
+    trace = brief_counterexample(never_failing(base, faults={"container_crashes": 3}))
     assert action_type_names(trace).count("ContainerCrashes") == 3
 
 
 def test_two_drains_evict_both_attempts(app):
     base = app(*NODES, job("backoffLimit: 1"))
-    trace = counterexample(never_failing(base, user_operations=["drain"], max_user_operations=2))
+    trace = brief_counterexample(
+        never_failing(base, user_operations=["drain"], max_user_operations=2)
+    )
     assert action_type_names(trace).count("Drain") == 2
     assert "has failed: BackoffLimitExceeded; its backoffLimit allows 1 retry" in cause_of(trace)
 

@@ -46,7 +46,8 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
 
     if fields:
         assert_documented("\n".join(format_explanation(counterexample(machine(web)))))
-    margin = sections(counterexample(machine(margins=True)))["Margin"]
+    with playing_only_singles():  # the whole search confirms it below
+        margin = sections(counterexample(machine(margins=True)))["Margin"]
     assert margin == ("holds if web starts in under 17 s; this run assumes 30 s",)
     run_test(machine(startup=(0, 16)))
     assert brief_counterexample(machine(startup=(0, 17)))

@@ -4,6 +4,7 @@ import pytest
 from hypothesis.stateful import invariant
 
 from tests.stateful.apps import (
+    brief_counterexample,
     cause_of,
     counterexample,
     deployment,
@@ -160,7 +161,7 @@ def test_a_pod_that_packing_keeps_apart_is_brought_onto_the_node(neighbours, is_
     names = ("cache", "db", "mail", "proxy")
     others = [with_resources(deployment(name, 1), size) for name in names]
     documents = build("requests: {cpu: 900m}"), *others, node("n1"), node("n2"), node("n3")
-    trace = counterexample(neighbours(*documents, reduce=is_reduced), examples=10)
+    trace = brief_counterexample(neighbours(*documents, reduce=is_reduced), examples=10)
     assert "it took down proxy-" in cause_of(trace)
 
 

@@ -3,7 +3,13 @@
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import BUDGET, action_type_names, counterexample, deployment, run_test
+from tests.stateful.apps import (
+    BUDGET,
+    action_type_names,
+    brief_counterexample,
+    deployment,
+    run_test,
+)
 from wavetank import read_trace, replay, save_trace
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine
@@ -160,7 +166,7 @@ def test_timelines_try_each_by_name(app, tmp_path, options, action):
         def serves(self):
             assert hosts(self)
 
-    trace = counterexample(type("Single", (Single,), options))
+    trace = brief_counterexample(type("Single", (Single,), options))
     assert action_type_names(trace).count(action) == 1
     saved = read_trace(save_trace(trace, tmp_path))
     assert saved.actions == trace.actions

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.stateful.apps import counterexample, deployment, run_test
+from tests.stateful.apps import brief_counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace
@@ -42,7 +42,7 @@ def resize(app):
 )
 def test_waiting_for_the_first_pod_is_refuted(resize, before, after, needed):
     machine = resize(before, after, lambda count: count != before)
-    trace = counterexample(machine)
+    trace = brief_counterexample(machine)
     assert needed in section(trace, "Assumed")
     assert "only pod default/web-" in section(trace, "Assumed")
     loaded = load_trace(dump_trace(trace), "trace.json", to_view=True)
@@ -72,7 +72,7 @@ def test_any_of_the_hosts_may_be_the_slow_one():
             self.hosts.wait_until_booted("left")
             assert self.hosts.status("right").has_booted
 
-    assert "only host right is slow" in section(counterexample(Grow), "Assumed")
+    assert "only host right is slow" in section(brief_counterexample(Grow), "Assumed")
 
 
 def test_the_slow_peer_is_stored():

@@ -15,6 +15,7 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
+from tests.stateful.apps import deployment, node
 from wavetank import ConfigMap, Deployment, Job, Node, Pod, RaftConfig
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
@@ -86,10 +87,10 @@ def test_a_false_invariant_is_shrunk_to_its_cause():
     assert trace.evidence[1] == "a surge pod"
 
 
-def test_restrictions_hold_in_every_run():
+def test_restrictions_hold_in_every_run(app):
     kinds = set()
 
-    class Drains(QuietMachine):
+    class Drains(app(deployment(), node("n1"), node("n2"), machine=QuietMachine)):
         faults = {"crash_node": 1}
         user_operations = ["drain"]
 

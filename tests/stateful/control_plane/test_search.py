@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 
 from tests.docs.output import assert_documented
-from tests.stateful.apps import action_type_names, counterexample, run_test
+from tests.stateful.apps import action_type_names, brief_counterexample, counterexample, run_test
 from wavetank import (
     ControlPlaneConfig,
     controllers_reconcile,
@@ -134,7 +134,7 @@ def test_a_pair_of_different_faults_is_found(whole_search):
         faults = {"crash_host": 1, "pause_member": 1}
         writes = writes_succeed(within=5)
 
-    assert {"CrashHost", "PauseMember"} <= set(action_type_names(counterexample(Pair)))
+    assert {"CrashHost", "PauseMember"} <= set(action_type_names(brief_counterexample(Pair)))
 
 
 @pytest.mark.usefixtures("no_margins")

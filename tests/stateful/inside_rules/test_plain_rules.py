@@ -144,7 +144,9 @@ def test_a_failure_that_needs_no_injection_names_none(shrinking):
 
 
 @pytest.mark.parametrize("mistake", ["assert", "error", "loop"])
-def test_a_failure_of_the_rule_itself_is_a_warning(shrinking, mistake):
+def test_a_failure_of_the_rule_itself_is_a_warning(shrinking, mistake, monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 20)
+
     class Shop(shrinking):
         @once
         def soak(self):
