@@ -28,8 +28,8 @@ class HandlerOptions:
     - ``api_version``, ``now``: the API version of an HTTP request, and its time in seconds.
     - ``user``: the user of an HTTP request, or None for an administrator.
     - ``manager``: the field manager of a typed status update, or "" not to track it.
-    - ``is_simulated``: the request is from a process of the model. The Service CIDR of its cluster
-      is unknown, and the size of its workloads is not limited.
+    - ``is_simulated``: the request is from a process of the model. The Service CIDR and node port
+      range of its cluster are unknown, and the size of its workloads is not limited.
     """
 
     release: Release = CURRENT_RELEASE

@@ -238,13 +238,14 @@ def _allocate_node_port(
 
     A dry run generates consecutive port numbers beyond the end of the range.
     """
+    allowed = range(1, 65536) if options.is_simulated else NODE_PORT_RANGE
     number = None
     if options.dry_run:
         if requested not in new_ports and not (
             yield from is_allocated(NODE_PORT_RANGE_NAME, requested)
         ):
             number = requested or max(new_ports[-1] if new_ports else NODE_PORT_RANGE.stop, 0) + 1
-    elif not requested or requested in NODE_PORT_RANGE:
+    elif not requested or requested in allowed:
         number = yield from allocate_from_range(
             NODE_PORT_RANGE_NAME, requested or None, in_use=_numbers_in_use
         )

@@ -113,6 +113,39 @@ def test_services_get_distinct_addresses_and_ports_and_keep_the_stated_ones(star
     assert cluster.kubectl.apply(service("e", 30087, clusterIP="10.96.0.11"))
 
 
+@pytest.mark.filterwarnings("ignore:.*outside the default range")
+def test_a_node_port_outside_the_default_range_warns_and_is_allocated(start):
+    cluster = start()
+    with pytest.warns(WeakPassWarning, match="node port 8443 is outside"):
+        assert cluster.kubectl.apply(service("a", 8443))
+    assert_rejected(cluster, service("b", 8443), "already allocated")
+    with cluster.kubectl.expect_rejection("nodePort: 70000"):
+        cluster.kubectl.patch("service/a", service("a", 70000))
+
+
+def test_applying_a_pod_with_tolerations_again_changes_nothing(start):
+    cluster = start()
+    tolerant = pod(tolerations=[{"key": "spot", "operator": "Exists"}])
+    assert cluster.kubectl.apply(tolerant) is True
+    assert cluster.kubectl.apply(tolerant) is False
+    assert cluster.kubectl.last_error is None
+
+
+@pytest.mark.parametrize("names", [("pvc/data", "pv/disk"), ("pv/disk", "pvc/data")])
+def test_a_deleted_volume_goes_as_soon_as_its_claim_has_gone(start, names):
+    size = {"storage": "1Gi"}
+    spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": "manual"}
+    disk = {"capacity": size, "nfs": {"server": "nfs", "path": "/data"}}
+    cluster = start(
+        manifest("v1", "PersistentVolume", "disk", spec | disk),
+        manifest("v1", "PersistentVolumeClaim", "data", spec | {"resources": {"requests": size}}),
+    )
+    for name in names:
+        assert cluster.state.objects("PersistentVolume")
+        assert cluster.kubectl.delete(name)
+    assert not cluster.state.objects("PersistentVolume")
+
+
 def test_a_service_keeps_its_address_until_its_type_needs_none(start):
     cluster = start(SERVICE)
     address = spec_of(cluster, "Service", "web")["clusterIP"]
@@ -168,17 +201,31 @@ def test_a_policy_that_cannot_be_evaluated_warns(start):
         cluster.kubectl.apply(named("ConfigMap", "x"))
 
 
-def test_an_applied_webhook_fails_closed_until_its_service_has_pods(start):
+def webhook_in(namespace):
     hook = {
         "name": "gate.example.com",
         "rules": rules_for("configmaps"),
         "sideEffects": "None",
         "admissionReviewVersions": ["v1"],
-        "clientConfig": {"service": {"namespace": "default", "name": "web", "port": 80}},
+        "clientConfig": {"service": {"namespace": namespace, "name": "web", "port": 80}},
     }
-    cluster = start()
     configuration = named("ValidatingWebhookConfiguration", "gate")
-    cluster.kubectl.apply(configuration | {"apiVersion": ADMISSION, "webhooks": [hook]})
+    return configuration | {"apiVersion": ADMISSION, "webhooks": [hook]}
+
+
+def test_a_webhook_is_assumed_to_work_only_in_a_namespace_that_the_test_lacks(start):
+    cluster = start()
+    with pytest.warns(WeakPassWarning, match="assumed to allow every request"):
+        cluster.kubectl.apply(webhook_in("policy"))
+    assert cluster.kubectl.apply(named("ConfigMap", "x"))
+    cluster.kubectl.apply(named("Namespace", "policy"))
+    cluster.kubectl.apply(webhook_in("policy"))
+    assert_rejected(cluster, named("ConfigMap", "other"), 'service "web" not found')
+
+
+def test_an_applied_webhook_fails_closed_until_its_service_has_pods(start):
+    cluster = start()
+    cluster.kubectl.apply(webhook_in("default"))
     assert_rejected(cluster, named("ConfigMap", "x"), 'service "web" not found')
     cluster.kubectl.apply(SERVICE)
     cluster.run_for(5)

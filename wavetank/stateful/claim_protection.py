@@ -9,10 +9,13 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.cluster.handler_choice import PROTECTION_CONTROLLERS
+from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
 from wavetank.model.controllers.volume_protection import PVC_PROTECTION_CONTROLLER
+from wavetank.model.semantic_types import ProcessName
 from wavetank.stateful.execution.budgets import with_extra_controller
 from wavetank.stateful.execution.execution import Execution
 
@@ -32,8 +35,16 @@ def protect_claim_in_use(execution: Execution[Any], key: str) -> None:
 
 def release_if_unused(execution: Execution[Any], kind: str) -> None:
     """Let the controller remove its finalizer, which a real ``kubectl delete`` waits for."""
-    name = PROTECTION_CONTROLLERS.get(kind)
-    if name is not None and name in execution.plane.processes:
+    if kind not in PROTECTION_CONTROLLERS:
+        return
+    _take_turn(execution, PROTECTION_CONTROLLERS[kind])
+    if any(map(is_deleting, execution.plane.stored_objects("PersistentVolume"))):
+        _take_turn(execution, PV_CONTROLLER.name)  # a volume stays protected while it is Bound
+        _take_turn(execution, PROTECTION_CONTROLLERS["PersistentVolume"])
+
+
+def _take_turn(execution: Execution[Any], name: ProcessName) -> None:
+    if name in execution.plane.processes:
         turn = execution.schedule.turn_of(name)
         if execution.run.model.why_not(execution.run.state, turn) is None:
             execution.advance_within_call(turn)

@@ -87,9 +87,13 @@ def apply_manifest(
     if is_placeholder(plane.stored_object(obj.kind, key_of(obj))) and not is_placeholder(obj):
         perform(execution, DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
     if obj.kind.endswith("WebhookConfiguration"):
-        manifest = with_webhook_backends(execution, manifest)
+        manifest = with_webhook_backends(execution, manifest, batch)
     if obj.kind == "Pod":
         manifest = with_possible_placement(plane, manifest)
+        result = _take(execution, *grant_apply(execution, manifest, batch))
+        # Admission can undo the patch, as it restores the default tolerations.
+        stored = execution.plane.stored_object(obj.kind, key_of(obj))
+        return result and (stored is None or stored != plane.stored_object(obj.kind, key_of(obj)))
     if not isinstance(obj, Node):
         return _take(execution, *grant_apply(execution, manifest, batch))
     if (machine := plane.machines.get(obj.metadata.name)) is None:

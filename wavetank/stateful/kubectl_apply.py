@@ -40,6 +40,7 @@ from wavetank.model.stated_fields import is_stated
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.kubectl_assumptions import warn_of_assumption
+from wavetank.stateful.kubectl_gaps import namespace_of
 from wavetank.stateful.options.paths import applied_path
 
 
@@ -136,14 +137,20 @@ def with_possible_placement(plane: ControlPlane, manifest: AppliedManifest) -> A
     return AppliedManifest(pod, written_json(pod, json.loads(manifest.json)))
 
 
-def with_webhook_backends(execution: Execution[Any], manifest: AppliedManifest) -> AppliedManifest:
+def with_webhook_backends(
+    execution: Execution[Any], manifest: AppliedManifest, batch: tuple[AppliedManifest, ...]
+) -> AppliedManifest:
     """Make each applied webhook without a declared behaviour depend on its Service's pods.
 
-    A Service that the initial webhooks assume to work still does.
+    A Service that the initial webhooks assume to work still does. So does one in a namespace that
+    the test does not describe, such as that of an add-on.
     """
+    config = execution.plane.config
+    objects = (*config.objects, *config.edits, *(each.obj for each in batch))
+    described = {"default", *map(namespace_of, objects)}
     assumed = {
         service
-        for each in control_plane_of(execution.run.state).config.objects
+        for each in config.objects
         for name, service in webhook_services(each)
         if BEHAVIOUR_ANNOTATION_PREFIX + name not in each.metadata.annotations
     }
@@ -154,6 +161,13 @@ def with_webhook_backends(execution: Execution[Any], manifest: AppliedManifest) 
             continue
         if service == "/":
             warn_of_assumption(execution, f"webhook {name} has a URL, and allows every request")
+        elif service.partition("/")[0] not in described:
+            warn_of_assumption(
+                execution,
+                f"webhook {name} is assumed to allow every request, because the manifests have "
+                f"nothing in the namespace of its Service {service}; add the Service and its pods, "
+                f"or set the annotation {annotation} to allow or down",
+            )
         else:
             obj = with_annotation(obj, annotation, IN_CLUSTER)
     source = json.loads(manifest.json)

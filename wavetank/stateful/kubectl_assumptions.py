@@ -10,6 +10,8 @@ from wavetank.manifests.inventory.placeholders import namespaces_and_accounts_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.apiserver.admission.config import POLICY_KIND, default_cluster_admission
+from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE
+from wavetank.model.apiserver.service_allocation import allocated_node_ports
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
 
@@ -17,7 +19,7 @@ from wavetank.stateful.support.pass_warnings import is_plain_test, warn_at_test,
 def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> None:
     """Warn of each undefined Namespace or ServiceAccount that only these objects name.
 
-    Also warn of each admission policy that could not judge them.
+    Also warn of each admission policy that could not judge them, and of unusual node ports.
     """
     plane = control_plane_of(execution.run.state)
     named = namespaces_and_accounts_of(written) - set(plane.known_missing)
@@ -31,6 +33,12 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
             f"a kubectl call names {kind} {key}, which is not in the manifests and is assumed to "
             "exist; correct the name, or define it",
         )
+    for port in sorted(_unusual_node_ports(written) - _unusual_node_ports(plane.config.objects)):
+        warn_of_assumption(
+            execution,
+            f"node port {port} is outside the default range, {NODE_PORT_RANGE[0]} to "
+            f"{NODE_PORT_RANGE[-1]}; --service-node-port-range is assumed to include it",
+        )
     rules = default_cluster_admission().rules
     for policy in plane.stored_objects(POLICY_KIND):
         title = f"{POLICY_KIND} {key_of(policy)}"
@@ -39,6 +47,12 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
                 warn_of_assumption(execution, f"{title} is not enforced; install wavetank[cel]")
             elif not rules.understands(expression := validation.get("expression", "")):
                 warn_of_assumption(execution, f"{title}: {expression!r:.80} is not evaluated")
+
+
+def _unusual_node_ports(objects: Sequence[Any]) -> set[int]:
+    specs = (each.spec for each in objects if each.kind == "Service")
+    ports = (port for spec in specs for port in allocated_node_ports(spec))
+    return {port for port in ports if port not in NODE_PORT_RANGE}
 
 
 def warn_of_assumption(execution: Execution[Any], cause: str) -> None:

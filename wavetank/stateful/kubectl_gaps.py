@@ -28,7 +28,7 @@ def table_namespace(execution: Execution[Any], call: str, namespace: str | None)
     """
     plane = execution.plane
     objects = (*plane.config.objects, *plane.config.edits, *plane.stored_objects("Pod"))
-    known = set(map(_namespace_of, objects))
+    known = set(map(namespace_of, objects))
     listed = namespace
     problem = ""
     if namespace not in (None, "", *SYSTEM_NAMESPACES, *known):
@@ -51,12 +51,13 @@ def note_unmodelled(
         old, new = (e.stored_object(obj.kind, key_of(obj)) for e in (before, execution.plane))
         if new is not None:
             note_write(execution.gaps, old, new)
-            note_gap(execution.gaps, f"namespace {_namespace_of(new)}", "")
+            note_gap(execution.gaps, f"namespace {namespace_of(new)}", "")
     found = find_unmodelled(written, execution.plane.stored_objects("ConfigMap"))
     execution.kubectl_calls.unmodelled |= found
 
 
-def _namespace_of(obj: KubeObject) -> str:
+def namespace_of(obj: KubeObject) -> str:
+    """Return the namespace that an object is in, or that it defines."""
     return key_of(obj) if obj.kind == "Namespace" else obj.metadata.namespace
 
 
