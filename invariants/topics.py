@@ -90,6 +90,11 @@ def is_allocation(seen: Any) -> bool:
     return hasattr(seen, "verb") and getattr(seen, "kind", "") in ALLOCATION_KINDS
 
 
+def _is_seen_by_default(seen: Any) -> bool:
+    """Return False for an allocation that would pass for a write of a simulated process."""
+    return not is_allocation(seen) or _requested_kind(getattr(seen, "request", None)) != "Service"
+
+
 def build_exact_filter(
     function: Callable[..., Any], sees: Any, by: Any, of: Any, only: Only, *, sees_all: bool = False
 ) -> Only:
@@ -99,8 +104,10 @@ def build_exact_filter(
     declaration can filter some of its types. ``sees_all``: without ``sees``, it gets all types.
     Raises ``TypeError`` for a filter that cannot apply.
     """
-    if not (by or of) or function.__module__.startswith("wavetank."):
+    if not (by or of or sees or sees_all) or function.__module__.startswith("wavetank."):
         return only
+    if not (by or of or only.where):
+        return evolve(only, where=_is_seen_by_default)
     filters = (("by", by, ("process", "by"), "process"), ("of", of, ("kind", "request"), "kind"))
     for option, values, attributes, noun in filters:
         prefix = f"{function.__name__}: {option}="
@@ -119,7 +126,7 @@ def build_exact_filter(
         process = getattr(observation, "process", None) or getattr(observation, "by", None) or ""
         if (by and not process.startswith(by)) or (of and _observation_kind(observation) not in of):
             return False
-        if not of and is_allocation(observation):
+        if not of and not _is_seen_by_default(observation):
             return False
         return only.where is None or only.where(observation)
 
@@ -144,6 +151,11 @@ def _observation_kind(observation: Any) -> Any:
     request = getattr(observation, "request", None)
     if hasattr(observation, "kind") or request is None:
         return getattr(observation, "kind", None)
+    return _requested_kind(request)
+
+
+def _requested_kind(request: Any) -> str | None:
+    """Return the kind in an API request of a simulated process, or None for any other request."""
     from wavetank.model.apiserver.requests import Request, request_target  # not needed for Raft
 
     return request_target(request)[0] if isinstance(request, Request) else None

@@ -15,6 +15,7 @@ from wavetank import (
     Component,
     CrashNode,
     Defect,
+    Delete,
     Model,
     Only,
     Replacement,
@@ -78,11 +79,14 @@ def test_an_outdated_service_is_found_although_it_holds_its_node_port(tmp_path):
     "kind, of, is_seen",
     [("Service", (), True), ("IPAddress", (), False), ("IPAddress", ("IPAddress",), True)],
 )
-def test_the_writes_of_a_process_include_allocations_only_by_name(kind, of, is_seen):
-    only = build_exact_filter(lambda: None, (ApiEvent,), ("sites",), of, Only())
-    assert (
-        only.where(ApiEvent("created", kind, "a", "1", 1, "sites", None, None, None, 0)) == is_seen
-    )
+@pytest.mark.parametrize("by", [(), ("sites",)])
+@pytest.mark.parametrize("given", [Only(), Only(where=bool)])
+def test_the_writes_of_a_process_include_allocations_only_by_name(kind, of, is_seen, by, given):
+    only = build_exact_filter(lambda: None, (ApiEvent,), by, of, given)
+    request = Delete("Service", "default/a")
+    write = ApiEvent("deleted", kind, "a", "1", 1, "sites", None, None, request, 0)
+    assert only.where(write) == is_seen
+    assert only.where(evolve(write, request=Delete(kind, "a")))
 
 
 @pytest.mark.parametrize(
