@@ -11,6 +11,7 @@ from tests.support.paths import ROOT
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.extensions import Extension
 from wavetank.core.traces.replay import rebase_trace, replay
+from wavetank.core.traces.secrets import redact_trace
 from wavetank.core.traces.trace_file import read_trace, save_trace
 from wavetank.model.cluster.process_actions import Restart
 from wavetank.version import __version__
@@ -122,3 +123,15 @@ def test_a_change_in_an_imported_module_is_not_taken_for_a_correction(trace, wav
     made_by = trace.made_by | {"extensions": "mine.py", "extension_contents": content}
     path = save_trace(evolve(trace, defect=None, made_by=made_by), tmp_path)
     assert wavetank("replay", str(path), "--with", "mine.py").returncode == 0
+
+
+def test_a_migration_does_not_count_as_an_edit():
+    paths = sorted(ROOT.glob("tests/compat/releases/07ac9cd9/*traces/kube-A9-*"))
+    assert paths
+    for migrated in map(read_trace, paths):
+        assert migrated.read_inputs == (migrated.defect, migrated.config, migrated.actions)
+
+
+def test_a_redacted_trace_does_not_keep_what_its_file_had(trace):
+    assert trace.read_inputs is not None
+    assert redact_trace(trace).read_inputs is None

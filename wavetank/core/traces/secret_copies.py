@@ -151,7 +151,8 @@ class _Redaction:
         """Steps name pods, whose names have the hash of the real template. So that is kept."""
         hashes = _template_hashes(trace, workloads, self.in_data)
         config = with_cluster_config(self.in_value(trace.config), template_hashes=hashes)
-        return evolve(trace, config=config, actions=tuple(map(self.in_value, trace.actions)))
+        actions = tuple(map(self.in_value, trace.actions))
+        return evolve(trace, config=config, actions=actions, read_inputs=None)
 
     def in_value(self, value: Any) -> Any:
         data = to_json_data(value, terse=True)

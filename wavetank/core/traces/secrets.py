@@ -47,7 +47,7 @@ def redact_trace(trace: Trace) -> Trace:
     config = redactor.config(trace.config)
     actions = tuple(redactor.call(a) if isinstance(a, Call) else a for a in trace.actions)
     evidence = tuple(copy_facts(redactor.free_text(each), each) for each in trace.evidence)
-    return attrs.evolve(trace, config=config, actions=actions, evidence=evidence)
+    return attrs.evolve(trace, config=config, actions=actions, evidence=evidence, read_inputs=None)
 
 
 def redact_calls(calls: Iterable[Call]) -> list[Call]:

@@ -74,7 +74,8 @@ def migrate_trace(parts: JsonFields, load: Callable[[JsonFields], Trace], where:
         actions.append(action)
     trace = load(parts | {"config": config, "actions": actions})
     with put_back(None if trace.defect is None else defect_named(trace.defect)), hang_watchdog():
-        return evolve(trace, actions=tuple(_migrated_actions(trace, resolvers, nodes)))
+        migrated = tuple(_migrated_actions(trace, resolvers, nodes))
+    return evolve(trace, actions=migrated, read_inputs=(trace.defect, trace.config, migrated))
 
 
 def _migrate_config(config: Any, where: str, path: str) -> Any:
