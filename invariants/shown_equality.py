@@ -16,7 +16,8 @@ _originals: dict[int, tuple[ref[Any], Any]] = {}
 def equated_with(original: Any, shown: Any) -> Any:
     """Return ``shown``, which from now on also equals ``original``, and has its hash.
 
-    The same holds for its spec and its status, unless they are plain JSON.
+    The same holds for its spec and its status, unless they are plain JSON. A copy that ``evolve``
+    makes of ``shown`` still equals it, but has another hash.
     """
     if shown is not original:
         _compare_originals(shown.__class__)
