@@ -39,8 +39,7 @@ from wavetank.model.cluster.users import Apply, configured_objects_by_name
 from wavetank.model.stated_fields import is_stated
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.kubectl_assumptions import warn_of_assumption
-from wavetank.stateful.kubectl_gaps import namespace_of
+from wavetank.stateful.kubectl_assumptions import namespace_of, warn_of_assumption
 from wavetank.stateful.options.paths import applied_path
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.placeholders import namespaces_and_accounts_of
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.apiserver.admission.config import POLICY_KIND, default_cluster_admission
 from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE
@@ -53,6 +53,11 @@ def _unusual_node_ports(objects: Sequence[Any]) -> set[int]:
     specs = (each.spec for each in objects if each.kind == "Service")
     ports = (port for spec in specs for port in allocated_node_ports(spec))
     return {port for port in ports if port not in NODE_PORT_RANGE}
+
+
+def namespace_of(obj: KubeObject) -> str:
+    """Return the namespace that an object is in, or that it defines."""
+    return key_of(obj) if obj.kind == "Namespace" else obj.metadata.namespace
 
 
 def warn_of_assumption(execution: Execution[Any], cause: str) -> None:

@@ -17,6 +17,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.unsimulated_use import note_write
+from wavetank.stateful.kubectl_assumptions import namespace_of
 from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.support.pass_warnings import note_gap
 
@@ -54,11 +55,6 @@ def note_unmodelled(
             note_gap(execution.gaps, f"namespace {namespace_of(new)}", "")
     found = find_unmodelled(written, execution.plane.stored_objects("ConfigMap"))
     execution.kubectl_calls.unmodelled |= found
-
-
-def namespace_of(obj: KubeObject) -> str:
-    """Return the namespace that an object is in, or that it defines."""
-    return key_of(obj) if obj.kind == "Namespace" else obj.metadata.namespace
 
 
 def describe_dropped_fields(edit: ObjectPatch) -> Iterator[str]:
