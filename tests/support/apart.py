@@ -15,6 +15,8 @@ from tempfile import TemporaryDirectory
 import pytest
 from attrs import frozen
 
+from tests.support.fork_server import PRELOAD_FILTER
+
 
 @frozen
 class ProcessResult:
@@ -70,7 +72,7 @@ def run_pytest_in_fork(folder: Path, *options: str) -> pytest.RunResult:
 
     def session() -> int:
         sys.modules.pop("wavetank.plugin.plugin", None)  # so that it is loaded as anywhere else
-        return pytest.main(["-p", "no:cacheprovider", *options])
+        return pytest.main(["-p", "no:cacheprovider", "-W", PRELOAD_FILTER, *options])
 
     done = run_in_fork(session, folder)
     print(done.stdout, done.stderr)  # shown if the test fails
