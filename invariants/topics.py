@@ -6,9 +6,11 @@ Filters are evaluated once for each topic, so an observation that they reject co
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
+from inspect import unwrap
 from operator import attrgetter
 from typing import Any, Protocol
 
+from wavetank.invariants.visibility import with_nested_code
 from wavetank.model.action import Observation
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
@@ -95,6 +97,17 @@ def _is_seen_by_default(seen: Any) -> bool:
     return not is_allocation(seen) or _requested_kind(getattr(seen, "request", None)) != "Service"
 
 
+def _names_allocation(function: Callable[..., Any]) -> bool:
+    """Return whether a function's own code has such a kind, as a name or as a constant."""
+    code = getattr(unwrap(function), "__code__", None)
+    for each in with_nested_code(code) if code else ():
+        for constant in (each.co_names, *each.co_consts):
+            words = constant if isinstance(constant, tuple | frozenset) else (constant,)
+            if any(kind in words for kind in ALLOCATION_KINDS):
+                return True
+    return False
+
+
 def build_exact_filter(
     function: Callable[..., Any], sees: Any, by: Any, of: Any, only: Only, *, sees_all: bool = False
 ) -> Only:
@@ -106,8 +119,9 @@ def build_exact_filter(
     """
     if not (by or of or sees or sees_all) or function.__module__.startswith("wavetank."):
         return only
+    sees_allocations = bool(of) or _names_allocation(function)
     if not (by or of or only.where):
-        return evolve(only, where=_is_seen_by_default)
+        return only if sees_allocations else evolve(only, where=_is_seen_by_default)
     filters = (("by", by, ("process", "by"), "process"), ("of", of, ("kind", "request"), "kind"))
     for option, values, attributes, noun in filters:
         prefix = f"{function.__name__}: {option}="
@@ -126,7 +140,7 @@ def build_exact_filter(
         process = getattr(observation, "process", None) or getattr(observation, "by", None) or ""
         if (by and not process.startswith(by)) or (of and _observation_kind(observation) not in of):
             return False
-        if not of and not _is_seen_by_default(observation):
+        if not sees_allocations and not _is_seen_by_default(observation):
             return False
         return only.where is None or only.where(observation)
 

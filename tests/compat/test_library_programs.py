@@ -90,6 +90,20 @@ def test_the_writes_of_a_process_include_allocations_only_by_name(kind, of, is_s
 
 
 @pytest.mark.parametrize(
+    "function",
+    [
+        lambda seen: seen.kind == "IPAddress",
+        lambda seen: any(each.kind in {"Service", "IPAddress"} for each in seen),
+    ],
+)
+def test_a_function_that_names_an_allocation_receives_it(function):
+    request = Delete("Service", "default/a")
+    write = ApiEvent("deleted", "IPAddress", "a", "1", 1, "sites", None, None, request, 0)
+    assert build_exact_filter(function, (ApiEvent,), (), (), Only()) == Only()
+    assert build_exact_filter(function, (ApiEvent,), ("sites",), (), Only()).where(write)
+
+
+@pytest.mark.parametrize(
     "build, new_field",
     [
         (lambda: KUBE.start(KUBE.config()), "worker_stops"),
