@@ -37,7 +37,7 @@ def without_markers(state: Mapping[str, Any], defaults: Mapping[str, Any]) -> di
 def warn_of_rebuilt_defaults(cls: Any) -> None:
     """Make a configuration warn if a program rebuilds it from ``attrs.asdict`` with a default.
 
-    The program may have copied that default, or have put it there. Plain values do not tell which.
+    The program may have copied that default, or have put it there. Both give the same value.
     """
     initialize = cls.__init__
 
