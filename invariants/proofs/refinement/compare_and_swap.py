@@ -37,7 +37,7 @@ def refine_step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPl
     request = seen.request
     if seen.verb == "created":
         return ""
-    if not isinstance(request, Update | UpdateStatus):
+    if not isinstance(request, Update | UpdateStatus) or request.obj.kind != seen.kind:
         return "a write that the API server derives itself"
     if request.resource_version is None and seen.by.startswith(UNCONDITIONAL_WRITERS):
         return "an unconditional update by a user or a kubelet"

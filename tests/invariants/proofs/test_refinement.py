@@ -8,10 +8,13 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
+from tests.stateful.test_kubectl_requests import service
+from tests.stateful.traffic_apps import write
 from tests.support.paths import ROOT
 from wavetank import (
     Budget,
     Defect,
+    KubeConfig,
     Replacement,
     defect_named,
     hunt,
@@ -24,7 +27,7 @@ from wavetank.core.proofs.refinement import summarize_refinement_coverage
 from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 from wavetank.search.hunts.hunt import HuntOptions
 from wavetank.search.hunts.request import HuntRequest
-from wavetank.stateful import RaftMachine
+from wavetank.stateful import KubeMachine, RaftMachine
 from wavetank.stateful.statistics import pop_totals
 
 QUICK = HuntOptions(polishes=False, shrinks=False)
@@ -169,3 +172,15 @@ def test_a_restore_of_etcd_is_counted_as_not_covered():
     )
     assert summary["compare_and_swap"]["steps"]["covered"] == 0
     assert summary["evictions"]["steps"]["covered"] == 0
+
+
+@pytest.mark.slow
+def test_the_version_in_a_services_update_is_not_that_of_its_allocation(tank_simulation, tmp_path):
+    class Updates(KubeMachine):
+        config = KubeConfig(apply_with="update")
+        refine = True
+
+    services = [service(name, type="ClusterIP") for name in "ab"]
+    cluster = tank_simulation(write(tmp_path, services), machine=Updates)
+    assert cluster.kubectl.apply(service("a"))
+    assert cluster.kubectl.apply(service("b"))
