@@ -141,3 +141,25 @@ def test_the_table_and_the_patch_of_check_have_their_former_functions(capsys):
     former("cli.check_report:print_report")(checked, {}, lambda: print("the patch"))
     *_, patch, summary = capsys.readouterr().out.splitlines()
     assert (patch, summary) == ("the patch", former("cli.check_report:format_summary")(checked))
+
+
+@pytest.mark.parametrize(
+    "old, new, name",
+    [
+        ("model.scheduler.filters", "model.machines.host_ports", "WILDCARD_HOST_IPS"),
+        ("report.explanation.failures", "report.explanation.explanation", "MAX_LINES"),
+    ],
+)
+def test_a_moved_constant_is_still_in_its_former_module(old, new, name):
+    assert former(f"{old}:{name}") is former(f"{new}:{name}")
+
+
+def test_rule_calls_needs_neither_lost_requests_nor_annotations():
+    @former("stateful.support.rule_calls:rule_calls")("helm", lambda *_: False)
+    class Helm:
+        _execution = mock.Mock(rule_run=None)
+
+        def install(self, chart):
+            return chart
+
+    assert Helm().install("web") == "web"

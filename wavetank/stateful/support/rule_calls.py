@@ -14,6 +14,8 @@ from inspect import isfunction, signature
 from itertools import takewhile
 from typing import Any, TypeAlias, TypeVar
 
+from wavetank.model.frozen_map import FrozenMap
+
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
 
@@ -61,7 +63,7 @@ def rule_call(
 
 
 def rule_calls(
-    prefix: str, lost_reply: LostReply, lost_requests: Mapping[type, LostRequest]
+    prefix: str, lost_reply: LostReply, lost_requests: Mapping[type, LostRequest] = FrozenMap()
 ) -> Callable[[C], C]:
     """Apply :func:`rule_call` to the public methods of a class that has an ``_execution``.
 
@@ -75,7 +77,7 @@ def rule_calls(
         for name, member in list(vars(cls).items()):
             is_public = isfunction(member) and not name.startswith("_")
             if is_public and not hasattr(member, "__wrapped__"):
-                lost_request = by_annotation.get(member.__annotations__["return"])
+                lost_request = by_annotation.get(member.__annotations__.get("return", ""))
                 setattr(cls, name, rule_call(member, f"{prefix}.", lost_reply, lost_request))
         return cls
 
