@@ -6,11 +6,9 @@ Filters are evaluated once for each topic, so an observation that they reject co
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
-from inspect import unwrap
 from operator import attrgetter
 from typing import Any, Protocol
 
-from wavetank.invariants.visibility import with_nested_code
 from wavetank.model.action import Observation
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
@@ -36,8 +34,6 @@ class Only:
 
 
 NO_FILTER = Only()
-
-ALLOCATION_KINDS = ("IPAddress", "RangeAllocation")
 
 
 class HasFilters(Protocol):
@@ -84,30 +80,6 @@ def _has_prefix(name: str | None, prefixes: tuple[str, ...]) -> bool:
     return not name or name.startswith(prefixes)
 
 
-def is_allocation(seen: Any) -> bool:
-    """Return whether it is the API server's own write for a Service's address or node port.
-
-    Its ``by`` is the process that has written the Service.
-    """
-    return hasattr(seen, "verb") and getattr(seen, "kind", "") in ALLOCATION_KINDS
-
-
-def _is_seen_by_default(seen: Any) -> bool:
-    """Return False for an allocation that would pass for a write of a simulated process."""
-    return not is_allocation(seen) or _requested_kind(getattr(seen, "request", None)) != "Service"
-
-
-def _names_allocation(function: Callable[..., Any]) -> bool:
-    """Return whether a function's own code has such a kind, as a name or as a constant."""
-    code = getattr(unwrap(function), "__code__", None)
-    for each in with_nested_code(code) if code else ():
-        for constant in (each.co_names, *each.co_consts):
-            words = constant if isinstance(constant, tuple | frozenset) else (constant,)
-            if any(kind in words for kind in ALLOCATION_KINDS):
-                return True
-    return False
-
-
 def build_exact_filter(
     function: Callable[..., Any], sees: Any, by: Any, of: Any, only: Only, *, sees_all: bool = False
 ) -> Only:
@@ -117,11 +89,8 @@ def build_exact_filter(
     declaration can filter some of its types. ``sees_all``: without ``sees``, it gets all types.
     Raises ``TypeError`` for a filter that cannot apply.
     """
-    if not (by or of or sees or sees_all) or function.__module__.startswith("wavetank."):
+    if not (by or of) or function.__module__.startswith("wavetank."):
         return only
-    sees_allocations = bool(of) or _names_allocation(function)
-    if not (by or of or only.where):
-        return only if sees_allocations else evolve(only, where=_is_seen_by_default)
     filters = (("by", by, ("process", "by"), "process"), ("of", of, ("kind", "request"), "kind"))
     for option, values, attributes, noun in filters:
         prefix = f"{function.__name__}: {option}="
@@ -139,8 +108,6 @@ def build_exact_filter(
     def where(observation: Any) -> bool:
         process = getattr(observation, "process", None) or getattr(observation, "by", None) or ""
         if (by and not process.startswith(by)) or (of and _observation_kind(observation) not in of):
-            return False
-        if not sees_allocations and not _is_seen_by_default(observation):
             return False
         return only.where is None or only.where(observation)
 
@@ -165,11 +132,6 @@ def _observation_kind(observation: Any) -> Any:
     request = getattr(observation, "request", None)
     if hasattr(observation, "kind") or request is None:
         return getattr(observation, "kind", None)
-    return _requested_kind(request)
-
-
-def _requested_kind(request: Any) -> str | None:
-    """Return the kind in an API request of a simulated process, or None for any other request."""
     from wavetank.model.apiserver.requests import Request, request_target  # not needed for Raft
 
     return request_target(request)[0] if isinstance(request, Request) else None

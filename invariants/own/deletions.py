@@ -18,7 +18,6 @@ from wavetank.invariants.own.tracking import (
     find_requesting_program,
 )
 from wavetank.invariants.own.trial_restart import run_trial_restart
-from wavetank.invariants.topics import is_allocation
 from wavetank.model.api.kinds import owner_reference_kind, store_key_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Delete, Response
@@ -44,7 +43,7 @@ def controller_deletes_only_owned_objects(
     """A controller deletes only objects that it has created or owns."""
     for event in observed:
         controller = controller_for_process(event.by)
-        if controller is None or is_allocation(event) or not is_first_deletion(event):
+        if controller is None or not is_first_deletion(event):
             continue
         kind, record = controller.reconciles, made.get(event.uid)
         owners = event.before.metadata.owner_references

@@ -12,7 +12,6 @@ import attrs
 from attrs import frozen
 
 from wavetank.invariants.ghosts import empty_map, ghost
-from wavetank.invariants.topics import is_allocation
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
@@ -96,7 +95,7 @@ def belongings(
     """All objects that user-supplied controllers have ever created, by UID."""
     controller = controller_for_process(seen.by)
     if seen.verb == "created":
-        if controller is None or is_allocation(seen):
+        if controller is None:
             return made
         program = find_requesting_program(before, seen)
         parent = "" if program is None else str(program.key)
@@ -174,7 +173,7 @@ def stir(
     """Each user-supplied controller's activity since the clock last advanced."""
     process = seen.by if isinstance(seen, ApiEvent) else seen.process
     controller = controller_for_process(process)
-    if controller is None or is_allocation(seen):
+    if controller is None:
         return stir
     activity = stir.get(controller.name)
     if activity is None or activity.at != after.clock:
@@ -219,8 +218,6 @@ def changes_in_a_row(
     rows: WriteStreaks, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> WriteStreaks:
     """For each user-supplied controller, the last object it wrote and how many times in a row."""
-    if is_allocation(seen):
-        return rows
     for name, controller in _registered.items():
         if component_name_of(ProcessName(seen.by)) == name:
             obj = f"{seen.kind} {key_of(seen.obj)}"

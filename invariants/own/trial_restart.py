@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from wavetank.invariants.topics import ALLOCATION_KINDS, is_allocation
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
 from wavetank.model.assembled.kube import kube_model
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import ALLOCATION_KINDS, API_SERVER_WRITER, ApiEvent
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.processes import crash_process, start_process, with_process
 from wavetank.model.etcd.mvcc import Store
@@ -96,4 +95,4 @@ def run_trial_restart(
                 changes += [each for each in transition.observed if isinstance(each, ApiEvent)]
     except ProgramError:
         pass  # reported with its source line when it occurs in a real run
-    return TrialResult(plane, tuple(each for each in changes if not is_allocation(each)))
+    return TrialResult(plane, tuple(each for each in changes if each.by != API_SERVER_WRITER))

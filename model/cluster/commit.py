@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Bind, Request
+from wavetank.model.apiserver.requests import Bind, Request, request_target
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.informers import add_synced_informer
-from wavetank.model.cluster.observed import ApiEvent, Bound
+from wavetank.model.cluster.observed import ALLOCATION_KINDS, API_SERVER_WRITER, ApiEvent, Bound
 from wavetank.model.controllers.endpoint_slices import ENDPOINT_SLICE_CONTROLLER
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.evolve import evolve
@@ -81,6 +81,11 @@ def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
     return evolve(plane, machines=plane.machines.set(machine.name, evolve(machine, node=grown)))
 
 
+def _is_for_service(request: Request | HttpRequest) -> bool:
+    """Return whether it is a simulated process's request for a Service."""
+    return isinstance(request, Request) and request_target(request)[0] == "Service"
+
+
 def _observations_for_event(
     event: Event, by: str, request: Request | HttpRequest, clock: int
 ) -> Iterator[Observation]:
@@ -88,6 +93,8 @@ def _observations_for_event(
     before = None if event.previous is None else event.previous.value
     verb = "deleted" if event.kind == "delete" else "created" if before is None else "updated"
     key, uid = key_of(obj), obj.metadata.uid
+    if obj.kind in ALLOCATION_KINDS and _is_for_service(request):
+        by = API_SERVER_WRITER
     yield ApiEvent(verb, obj.kind, key, uid, event.revision, by, obj, before, request, clock)
     if isinstance(request, Bind):
         yield Bound(key, uid, request.node_name, by)

@@ -16,6 +16,11 @@ if TYPE_CHECKING:
 ABANDONED_WRITER_SUFFIX = ", given up"
 """Suffix of a writer's name if it had stopped waiting when its write took effect."""
 
+API_SERVER_WRITER = "kube-apiserver"
+"""The writer of the allocations for a simulated process's Service."""
+
+ALLOCATION_KINDS = ("IPAddress", "RangeAllocation")
+
 
 @frozen
 class ApiEvent(Observation):
@@ -24,7 +29,8 @@ class ApiEvent(Observation):
     - ``verb``: ``created``, ``updated`` or ``deleted``.
     - ``kind``, ``key``, ``uid``: the object's kind, key and UID.
     - ``resource_version``: the revision of the write.
-    - ``by``, ``request``: the process that caused the write, and its request.
+    - ``by``, ``request``: the process that caused the write, and its request. The allocations for
+      a simulated process's Service are by ``kube-apiserver``.
     - ``obj``: the object after the write; for a delete, its last state.
     - ``before``: the object before the write.
     - ``at``: the time on the API server's clock.

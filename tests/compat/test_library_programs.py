@@ -1,6 +1,7 @@
 """Controllers, defects, pickles, corpora and replays of 0.7.0 keep their results."""
 
 import pytest
+import yaml
 from attrs import asdict, evolve, frozen
 
 from tests.compat.test_former_internals import load_former_pickle
@@ -15,9 +16,7 @@ from wavetank import (
     Component,
     CrashNode,
     Defect,
-    Delete,
     Model,
-    Only,
     Replacement,
     Restrictions,
     Rule,
@@ -31,10 +30,10 @@ from wavetank import (
     put_back,
     read_trace,
     replay,
+    transition,
 )
 from wavetank.core.defects.bank import register_defect
 from wavetank.core.traces.trace import MachineRecord
-from wavetank.invariants.topics import build_exact_filter
 from wavetank.manifests.collection import Manifests
 from wavetank.model.kubelet import kubelet
 from wavetank.search.hunts.request import HuntRequest
@@ -75,32 +74,28 @@ def test_an_outdated_service_is_found_although_it_holds_its_node_port(tmp_path):
     assert "Service default/home is out of date" in found
 
 
-@pytest.mark.parametrize(
-    "kind, of, is_seen",
-    [("Service", (), True), ("IPAddress", (), False), ("IPAddress", ("IPAddress",), True)],
-)
-@pytest.mark.parametrize("by", [(), ("sites",)])
-@pytest.mark.parametrize("given", [Only(), Only(where=bool)])
-def test_the_writes_of_a_process_include_allocations_only_by_name(kind, of, is_seen, by, given):
-    only = build_exact_filter(lambda: None, (ApiEvent,), by, of, given)
-    request = Delete("Service", "default/a")
-    write = ApiEvent("deleted", kind, "a", "1", 1, "sites", None, None, request, 0)
-    assert only.where(write) == is_seen
-    assert only.where(evolve(write, request=Delete(kind, "a")))
+def test_an_invariant_sees_each_revision_and_who_has_written_an_address(tank_simulation):
+    writes = {}
 
+    @transition("kube", sees=(ApiEvent,))
+    def writes_are_recorded(before, action, after, observed):
+        writes.update({(each.resource_version, each.kind): each.by for each in observed})
+        yield from ()
 
-@pytest.mark.parametrize(
-    "function",
-    [
-        lambda seen: seen.kind == "IPAddress",
-        lambda seen: any(each.kind in {"Service", "IPAddress"} for each in seen),
-    ],
-)
-def test_a_function_that_names_an_allocation_receives_it(function):
-    request = Delete("Service", "default/a")
-    write = ApiEvent("deleted", "IPAddress", "a", "1", 1, "sites", None, None, request, 0)
-    assert build_exact_filter(function, (ApiEvent,), (), (), Only()) == Only()
-    assert build_exact_filter(function, (ApiEvent,), ("sites",), (), Only()).where(write)
+    cluster = tank_simulation()
+    assert cluster.kubectl.delete("service/web")
+    writes.clear()
+    assert cluster.kubectl.apply(yaml.safe_load(BARE_POD.partition("---")[2]))
+    revisions = {revision for revision, _ in writes}
+    assert revisions == set(range(min(revisions), max(revisions) + 1))
+    assert {kind: by for (_, kind), by in writes.items()}.items() >= {
+        ("IPAddress", "kube-apiserver"),
+        ("RangeAllocation", "kube-apiserver"),
+        ("Service", "kubectl"),
+    }
+    writes.clear()
+    assert cluster.kubectl.delete(cluster.state.stored_objects("IPAddress")[0])
+    assert [by for (_, kind), by in writes.items() if kind == "IPAddress"] == ["kubectl"]
 
 
 @pytest.mark.parametrize(

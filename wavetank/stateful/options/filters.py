@@ -17,6 +17,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.objects_read import Query, is_listening, listening_to_queries
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.api.kind_names import kind_name
+from wavetank.model.cluster.observed import API_SERVER_WRITER
 
 QueryMatches: TypeAlias = dict[tuple[str, int, str], tuple[str, bool]]
 """The text of each query, and whether it has returned an object, by file, line and filter."""
@@ -33,7 +34,7 @@ def check_process_filter(invariant: Invariant, plane: Any, *, is_own: bool) -> I
     Raises ``BadInput`` for a misspelt one, if the invariant ``is_own``: written for this machine.
     """
     for prefix in (*invariant.by, *invariant.only.writers):
-        if any(name.startswith(prefix) for name in plane.processes):
+        if any(name.startswith(prefix) for name in (*plane.processes, API_SERVER_WRITER)):
             continue
         problem = f"{invariant.name}: by={prefix!r} matches no process"
         if is_own and (advice := _advice_on_process(prefix, plane)):
