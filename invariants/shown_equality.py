@@ -14,10 +14,10 @@ _originals: dict[int, tuple[ref[Any], Any]] = {}
 
 
 def equated_with(original: Any, shown: Any) -> Any:
-    """Return ``shown``, which from now on also equals ``original``, and has its hash.
+    """Return ``shown``, which from now on also equals ``original``.
 
-    The same holds for its spec and its status, unless they are plain JSON. A copy that ``evolve``
-    makes of ``shown`` still equals it, but has another hash.
+    The same holds for its spec and its status, unless they are plain JSON. Each field in which they
+    can differ must be in its class's ``UNHASHED``.
     """
     if shown is not original:
         _compare_originals(shown.__class__)
@@ -37,7 +37,6 @@ def _original_of(obj: Any) -> Any:
 def _compare_originals(cls: Any) -> None:
     """Wrap the methods of a kind. Their results for stored objects stay the same."""
     has_equal_fields = cls.__eq__
-    hash_fields = cls.__hash__
 
     def is_equal(self: Any, other: Any) -> Any:
         result = has_equal_fields(self, other)
@@ -52,5 +51,3 @@ def _compare_originals(cls: Any) -> None:
 
     cls.__eq__ = is_equal
     cls.__reduce_ex__ = reduce
-    cls.__hash__ = lambda self: hash_fields(_original_of(self))
-    cls.__copy__ = cls.__deepcopy__ = lambda self, *_: self  # a copy would have another hash

@@ -12,7 +12,7 @@ the value that a client sent.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any, Protocol, TypeVar
+from typing import Any, ClassVar, Protocol, TypeVar
 
 from wavetank.model.api.condition_status import ConditionStatus
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, ApiStruct, UntypedFields, json_field
@@ -65,6 +65,8 @@ class ObjectMeta(ApiStruct):
     - ``deletion_grace_period_seconds``: a pod's time to stop; None until deletion is requested.
     - ``creation_timestamp``: in seconds on the API server's clock.
     """
+
+    UNHASHED: ClassVar[tuple[str, ...]] = ("rest",)
 
     name: ObjectName = ""
     namespace: Namespace = json_field("default", absent="")

@@ -176,6 +176,7 @@ class PodSpec(ApiStruct):
     - ``overhead``: the additional resources that the runtime uses.
     """
 
+    UNHASHED: ClassVar[tuple[str, ...]] = ("tolerations",)
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap(
         {"dnsPolicy": "ClusterFirst", "securityContext": FrozenMap()}
     )
@@ -230,6 +231,13 @@ class PodStatus(ApiStruct):
     - ``reason``: why the pod failed.
     - ``nominated_node_name``: the node on which capacity is being freed for the pod, or "".
     """
+
+    UNHASHED: ClassVar[tuple[str, ...]] = (
+        "conditions",
+        "container_statuses",
+        "init_container_statuses",
+        "rest",
+    )
 
     phase: str = "Pending"
     conditions: tuple[Condition, ...] = ()

@@ -9,6 +9,8 @@ from tests.compat.test_former_internals import former, load_former_pickle
 from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
 from tests.stateful.test_unsimulated_use import assert_warns
 from wavetank import Behaviour, Condition, LabelSelector, evolve, key_of
+from wavetank.model.api.batch import JobSpec
+from wavetank.model.cluster.config import batch_job
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import FullMachine, KubeMachine
 
@@ -33,6 +35,17 @@ def test_a_shown_object_equals_the_stored_one_of_its_own_state(cluster, kind):
     assert cluster.kubectl.patch(shown, {"metadata": {"labels": {"team": "a"}}})
     assert shown != cluster.state.object(kind, key_of(shown))
     assert stored != cluster.state.objects(kind)[0]
+
+
+def test_equal_copies_of_shown_objects_have_one_hash(cluster):
+    assert cluster.kubectl.apply(batch_job(JobSpec()))
+    cluster.run_for(1)
+    kinds = ("Deployment", "Job", "Node", "Pod", "Service")
+    for shown in (each for kind in kinds for each in cluster.state.objects(kind)):
+        stored = cluster.state.object(shown.kind, key_of(shown))
+        assert {evolve(shown)} == {shown} == {stored}
+        assert {evolve(shown.spec)} == {shown.spec} == {stored.spec}
+        assert {evolve(shown.status)} == {shown.status} == {stored.status}
 
 
 def test_a_selector_that_requires_no_label_counts_no_system_object(cluster):
