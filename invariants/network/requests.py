@@ -123,11 +123,13 @@ def _keep_local_policies(local: LocalPolicies, service: Service) -> LocalPolicie
     return local.set(key_of(service), kept)
 
 
-def _initial_local_policies(plane: ControlPlane) -> LocalPolicies:
-    return reduce(_keep_local_policies, plane.objects(Service.kind), FrozenMap())
+def _local_policies(versions: Iterable[Service]) -> LocalPolicies:
+    return reduce(_keep_local_policies, versions, FrozenMap())
 
 
-@ghost("network", start=_initial_local_policies, sees=(ApiEvent,))
+@ghost(
+    "network", start=lambda plane: _local_policies(plane.objects(Service.kind)), sees=(ApiEvent,)
+)
 def always_local_policies(
     local: LocalPolicies, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> LocalPolicies:
@@ -146,9 +148,12 @@ def service_local_traffic_policy_stays_on_node(
     action: Action,
     after: ControlPlane,
     observed: tuple[Requested, ...],
-    local: LocalPolicies,
+    local: LocalPolicies | None = None,
 ) -> Iterator[str]:
     """If a Service's traffic policy has always been Local, requests stay on the node they enter."""
+    if local is None:  # a direct call has no history, so it knows only the configured versions
+        versions = (*after.config.objects, *after.config.edits)
+        local = _local_policies(each for each in versions if isinstance(each, Service))
     for request in observed:
         backend_node = request.outcome.node
         if not request.entry or not backend_node or backend_node == request.entry:

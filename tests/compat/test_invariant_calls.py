@@ -13,6 +13,7 @@ from wavetank.core.traces.replay import ReplayStep, defect_of, replay_steps
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.evaluation import run_monitor_step
 from wavetank.invariants.kube.apps import daemon_sets
+from wavetank.invariants.network.requests import service_local_traffic_policy_stays_on_node
 from wavetank.invariants.reference.apps.daemon_sets import (
     daemonset_creates_no_duplicate_pod_on_node,
 )
@@ -25,6 +26,7 @@ from wavetank.model.cluster.users import RollOut
 from wavetank.model.controllers.expectations import Expectations
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
+from wavetank.model.services.outcome import Requested
 from wavetank.search.generation.draft import build_manifest, manifest_to_object
 
 KUBE = model_named("kube")
@@ -35,9 +37,9 @@ def old(module, name):
         return getattr(import_module(f"wavetank.invariants.kube.{module}"), name)
 
 
-def steps_of(defect):
+def steps_of(defect, model="kube"):
     """Return (before, action, transition) for each small step of a shipped trace."""
-    trace = read_trace(shipped_traces(f"kube-{defect}-")[0])
+    trace = read_trace(shipped_traces(f"{model}-{defect}-")[0])
     with put_back(defect_of(trace)):
         steps = [each for each in replay_steps(trace) if isinstance(each, ReplayStep)]
     small = [each for step in steps for each in step.small]
@@ -182,3 +184,10 @@ def test_a_module_with_adapters_is_otherwise_the_present_one(monkeypatch):
     assert daemon_sets.TERMINAL_PHASES == 1
     monkeypatch.undo()
     assert names["TERMINAL_PHASES"] == daemon_sets.TERMINAL_PHASES
+
+
+def test_the_local_traffic_policy_is_checked_without_a_ghost():
+    before, action, transition = last = steps_of("N3", "network")[-1]
+    requests = observations([last], Requested)
+    check = service_local_traffic_policy_stays_on_node
+    assert list(check(before, action, transition.state, requests))
