@@ -75,8 +75,6 @@ def add_former_keywords(module: ModuleType) -> None:
 @cache
 def accept_former_pickles(cls: type) -> None:
     """Let an attrs class load a pickle that has former field names, or lacks a newer field."""
-    if "__attrs_attrs__" not in vars(cls):
-        return
     restore = getattr(cls, "__setstate__", _set_attributes)
 
     def set_state(self: Any, state: Any) -> None:

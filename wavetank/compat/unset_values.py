@@ -44,12 +44,9 @@ def warn_of_rebuilt_defaults(cls: Any) -> None:
     @wraps(initialize)
     def construct(self: Any, *arguments: Any, **keywords: Any) -> None:
         initialize(self, *arguments, **keywords)
-        package = sys._getframe(1).f_globals.get("__name__", "").partition(".")[0]
-        if (
-            STATED_DEFAULTS not in keywords
-            or package in ("attr", "wavetank")
-            or type(self) is not cls
-        ):
+        if STATED_DEFAULTS not in keywords or type(self) is not cls:
+            return
+        if sys._getframe(1).f_globals.get("__name__", "").partition(".")[0] in ("attr", "wavetank"):
             return
         omitted = (e for e in _MARKED_FIELDS if e in keywords and not is_stated(self, e))
         if defaults := ", ".join(f"{name}={keywords[name]!r}" for name in omitted):

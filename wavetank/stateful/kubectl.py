@@ -348,7 +348,8 @@ class Kubectl:
 
         ``type`` is ``strategic``, ``merge`` or ``json``. Custom resources get a merge patch in
         place of a strategic one, which they do not support. A Secret's values become placeholders.
-        ``subresource`` is ``status``, ``scale``, or a pod's ``resize`` or ``ephemeralcontainers``.
+        ``subresource`` is ``status``, ``scale``, a pod's ``resize`` or ``ephemeralcontainers``, or
+        a CertificateSigningRequest's ``approval``.
         """
         self._execution.needs_whole_cluster("calls kubectl.patch")
         kind, key = resolve_object(self._execution, "patch", obj, namespace)

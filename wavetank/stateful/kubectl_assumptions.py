@@ -33,7 +33,9 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
             f"a kubectl call names {kind} {key}, which is not in the manifests and is assumed to "
             "exist; correct the name, or define it",
         )
-    for port in sorted(_unusual_node_ports(written) - _unusual_node_ports(plane.config.objects)):
+    if ports := _unusual_node_ports(written):
+        ports -= _unusual_node_ports(plane.config.objects)
+    for port in sorted(ports):
         warn_of_assumption(
             execution,
             f"node port {port} is outside the default range, {NODE_PORT_RANGE[0]} to "

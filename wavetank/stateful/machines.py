@@ -181,8 +181,8 @@ class ClusterMachine(ModelMachine[W]):
 
     fair_time: ClassVar[bool | None] = None
     """Whether time passes only while no healthy component has work. None means yes if the machine
-    has a deadline, ``fault_seconds`` or ``requests_succeed``, or sets ``faults`` and has code of
-    its own.
+    has a procedure, a deadline, ``fault_seconds`` or ``requests_succeed``, or sets ``faults`` and
+    has code of its own.
     """
 
     fault_seconds: ClassVar[Mapping[str, int]] = {}
