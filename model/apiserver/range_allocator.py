@@ -114,11 +114,13 @@ def allocate_from_range(
     wanted: int | None,
     holder: IpAddressParent | None = None,
     in_use: Callable[[str], Subroutine] | None = None,
+    after: int = 0,
 ) -> Subroutine:
     """Allocate the number ``wanted`` from a range, or any free number if it is None.
 
     Return the number, or None if it is already allocated or the range is full. ``in_use`` reads the
-    numbers with which a range begins that has not been stored yet.
+    numbers with which a range begins that has not been stored yet. The first number that the
+    allocator chooses itself follows ``after``.
     """
     objects_only = _uses_only_ip_address_objects(holder)
     while True:
@@ -129,7 +131,7 @@ def allocate_from_range(
         if stored is None and in_use is not None and not objects_only:
             current = evolve(current, given=(yield from in_use(range_)))
         given = set(current.given)
-        for number in _allocation_candidates(current) if wanted is None else (wanted,):
+        for number in _allocation_candidates(current, after) if wanted is None else (wanted,):
             if number not in given and not (holder and (yield from etcd_get(holder.key(number)))):
                 break
         else:
@@ -151,10 +153,10 @@ def allocate_from_range(
             return number
 
 
-def _allocation_candidates(allocation: RangeAllocation) -> Iterator[int]:
+def _allocation_candidates(allocation: RangeAllocation, after: int) -> Iterator[int]:
     """Return the candidates: the upper band, cyclically after ``last``, then the lower band."""
     numbers, upper_start = _ALLOCATION_BANDS[allocation.metadata.name]
-    start = max(allocation.last + 1, upper_start)
+    start = max((allocation.last or after) + 1, upper_start)
     return chain(range(start, numbers.stop), range(upper_start, start), numbers)
 
 

@@ -36,6 +36,9 @@ from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 
+_SIMULATED_NODE_PORTS_AFTER = 31612
+"""Manifests often state ports such as 30088 or 30090, which a random allocator rarely holds."""
+
 
 def needs_cluster_ip(spec: ServiceSpec) -> bool:
     """Return whether the Service type uses ``clusterIP``; true for headless Services too."""
@@ -246,8 +249,9 @@ def _allocate_node_port(
         ):
             number = requested or max(new_ports[-1] if new_ports else NODE_PORT_RANGE.stop, 0) + 1
     elif not requested or requested in allowed:
+        after = _SIMULATED_NODE_PORTS_AFTER if options.is_simulated else 0
         number = yield from allocate_from_range(
-            NODE_PORT_RANGE_NAME, requested or None, in_use=_numbers_in_use
+            NODE_PORT_RANGE_NAME, requested or None, in_use=_numbers_in_use, after=after
         )
     if number is not None:
         new_ports.append(number)

@@ -97,20 +97,27 @@ def test_a_job_built_in_python_needs_no_replacement_policy_for_its_failure_polic
 
 
 def test_services_get_distinct_addresses_and_ports_and_keep_the_stated_ones(start_on_either_store):
-    stated = service("b", 30086, clusterIP="10.0.0.17"), service("c", 8443, clusterIP="10.96.0.10")
+    stated = service("b", 31613, clusterIP="10.0.0.17"), service("c", 8443, clusterIP="10.96.0.10")
     cluster = start_on_either_store(DEPLOYMENT, service("a"), *stated)
     assert cluster.kubectl.apply(service("d")) is True
     specs = [spec_of(cluster, "Service", name) for name in "abcd"]
     assert [(each["clusterIP"], each["ports"][0]["nodePort"]) for each in specs] == [
-        ("10.0.0.18", 30087),
-        ("10.0.0.17", 30086),
+        ("10.0.0.18", 31614),
+        ("10.0.0.17", 31613),
         ("10.96.0.10", 8443),
-        ("10.0.0.19", 30088),
+        ("10.0.0.19", 31615),
     ]
-    assert_rejected(cluster, service("e", 30087), "already allocated")
+    assert_rejected(cluster, service("e", 31614), "already allocated")
     assert_rejected(cluster, service("e", clusterIP="10.96.0.10"), "it is taken")
     assert cluster.kubectl.delete("service/a")
-    assert cluster.kubectl.apply(service("e", 30087, clusterIP="10.96.0.11"))
+    assert cluster.kubectl.apply(service("e", 31614, clusterIP="10.96.0.11"))
+
+
+def test_allocated_node_ports_leave_the_commonly_stated_ones_free(start):
+    cluster = start(*map(service, "abcd"))
+    assert cluster.kubectl.apply(service("e"))
+    for port in (30088, 30090):
+        assert cluster.kubectl.apply(service(f"port-{port}", port))
 
 
 @pytest.mark.filterwarnings("ignore:.*outside the default range")
