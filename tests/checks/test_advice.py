@@ -153,6 +153,17 @@ def test_host_path_data_is_noted_if_its_pod_can_move(objects, count):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("output", ["text", "junit", "markdown"])
+def test_the_note_on_host_path_data_fails_no_gate(wavetank, tmp_path, output):
+    (tmp_path / "app.yaml").write_text(small.as_text(with_volume(DATA, "Deployment")))
+    done = wavetank("check", "app.yaml", "--quick", "--fail-on", "note", "--format", output)
+    assert done.returncode == 0, done.stdout
+    assert "hostPath" in done.stdout
+    assert "failed" not in done.stdout
+    assert "<failure" not in done.stdout
+
+
+@pytest.mark.slow
 def test_the_printed_storage_is_that_of_the_table(run):
     checked = run(application(small.claim(), pod=small.claim_volumes(), kind="StatefulSet"))
     assert "one node at a time" in dict(describe_unmodelled_input(checked))["simulated storage"]

@@ -90,6 +90,11 @@ class ReportEntry:
         return "\n".join(self.lines)
 
 
+def fails_check(finding: ManifestFinding | ReportEntry, fail_on: Severity) -> bool:
+    """Return whether a finding fails a check with this ``--fail-on``."""
+    return finding.weight.reaches(fail_on) and not finding_type(finding.name).is_advisory
+
+
 def finding_of_counterexample(trace: Trace) -> ManifestFinding:
     """Return a counterexample of the hunt as a finding."""
     return ManifestFinding(
@@ -272,7 +277,7 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
             text = f"{format_location(each.place)}\n{text}"
         if not each.weight.is_decided:
             Xml.SubElement(case, "skipped", message=each.lines[0]).text = text
-        elif each.weight.reaches(fail_on):
+        elif fails_check(each, fail_on):
             Xml.SubElement(case, "failure", message=each.lines[0]).text = text
         else:
             Xml.SubElement(case, "system-out").text = text

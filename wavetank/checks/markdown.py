@@ -9,7 +9,7 @@ from wavetank.checks.answer_table import ARROW, HEADINGS, MAX_ROWS, AnswerTable,
 from wavetank.checks.comparison.scope import count_by_severity
 from wavetank.checks.finding_types import finding_type
 from wavetank.checks.findings import Severity
-from wavetank.checks.formats import ReportEntry, report_entries
+from wavetank.checks.formats import ReportEntry, fails_check, report_entries
 from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import (
     describe_acceptances,
@@ -95,7 +95,7 @@ def _format_verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_o
     new = "" if checked.change is None else "new "
     severities = [each.weight for each in entries if each.weight.is_decided]
     counts = [*count_by_severity(severities, new), *checked.table.count_undecided()]
-    if any(each.reaches(fail_on) for each in severities):
+    if any(fails_check(each, fail_on) for each in entries):
         return f"failed, {', '.join(counts)}"
     if has_no_errors_in_what_was_read(checked):
         found = ", ".join((f"no errors in {format_workloads(checked)}", *counts))

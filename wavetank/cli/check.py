@@ -21,7 +21,7 @@ from wavetank.checks.acceptance import (
 from wavetank.checks.entry_point import check
 from wavetank.checks.finding_types import invariant_of_finding
 from wavetank.checks.findings import FAIL_ON_LEVELS, ManifestFinding, Severity
-from wavetank.checks.formats import format_junit, format_sarif
+from wavetank.checks.formats import fails_check, format_junit, format_sarif
 from wavetank.checks.hunt_options import DEFAULT_HUNT_STEPS, THOROUGH_HUNT_STEPS, HuntOptions
 from wavetank.checks.linters import (
     HARMLESS,
@@ -286,7 +286,7 @@ def run(options: argparse.Namespace) -> int:
     checked = _apply_acceptances(checked, options.accept, settings.accept)
     if options.write_accepted:
         checked = _accept_failing_findings(checked, fail_on, options)
-    is_violated = checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes)
+    is_violated = checked.problems or any(fails_check(each, fail_on) for each in checked.causes)
     lacks_input = checked.skipped or (checked.manifests.unread and not checked.workloads)
     has_ended_otherwise = is_violated or checked.invalid or checked.result.interrupted
     if lacks_input and checked.is_undecided and not has_ended_otherwise:
@@ -370,7 +370,7 @@ def _accept_failing_findings(
     checked: CheckResult, fail_on: Severity, options: argparse.Namespace
 ) -> CheckResult:
     """Write an entry for each object of each finding that fails the check, and apply them."""
-    failing = (each for each in checked.causes if each.weight.reaches(fail_on))
+    failing = (each for each in checked.causes if fails_check(each, fail_on))
     entries = [entry for each in failing for entry in acceptances_for(each, checked.manifests)]
     write_accepted(options, entries)
     if not entries and (checked.warnings or checked.notes):

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from math import ceil
 
 from wavetank.checks.findings import Severity
-from wavetank.checks.formats import ReportEntry, report_entries
+from wavetank.checks.formats import ReportEntry, fails_check, report_entries
 from wavetank.checks.result import CheckResult
 from wavetank.cli.terminal import wrap_line
 from wavetank.invariants.plurals import abbreviate_names
@@ -24,7 +24,7 @@ def list_failures(checked: CheckResult, fail_on: Severity, width: int) -> list[s
 
     If they do not fit, the objects' names are dropped first, then locations, and then types.
     """
-    failing = [each for each in report_entries(checked) if each.weight.reaches(fail_on)]
+    failing = [each for each in report_entries(checked) if fails_check(each, fail_on)]
     if not failing:
         return []
     width = min(width, SCREEN_WIDTH)

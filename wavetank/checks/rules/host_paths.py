@@ -1,6 +1,7 @@
 """Data in a ``hostPath`` that stays behind when its pod moves. No simulation models data.
 
 DaemonSets, Jobs, system folders, and pods or volumes that are pinned to a node are not reported.
+The note is advisory, because the folder may be a cache that the pod can lose.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.volume_binding import volume_affinity_terms
 
 HOST_PATH_LEFT_BEHIND = FindingType(
-    "host-path-data-left-behind", "Pod can move away from its hostPath data"
+    "host-path-data-left-behind", "Pod can move away from its hostPath data", is_advisory=True
 )
 
 

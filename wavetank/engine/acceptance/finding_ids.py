@@ -67,13 +67,24 @@ class FindingType(_FindingTypeFields):
       has none, and its findings are named by its id.
     - ``is_blocking``: whether it keeps pods from running or requests from arriving. A warning of
       such a type is one only because the cluster may have what the manifests lack.
+    - ``is_advisory``: whether it fails no check, even with ``--fail-on note``.
     """
 
     is_blocking = False  # not an item, because programs unpack the three names
+    is_advisory = False
 
-    def __new__(cls, id: str, headline: str, name: str = "", *, is_blocking: bool = False) -> Self:
+    def __new__(
+        cls,
+        id: str,
+        headline: str,
+        name: str = "",
+        *,
+        is_blocking: bool = False,
+        is_advisory: bool = False,
+    ) -> Self:
         instance = super().__new__(cls, id, headline, name)
         instance.is_blocking = is_blocking
+        instance.is_advisory = is_advisory
         return instance
 
     def is_called(self, text: str) -> bool:
