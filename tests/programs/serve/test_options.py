@@ -6,6 +6,7 @@ from http.client import HTTPConnection
 
 import pytest
 
+from tests.checks import small_inputs as small
 from tests.programs.serve.test_access import POD, PODS
 from tests.programs.serve.test_webhooks import MAPS, config_map_body
 from wavetank.cli import main
@@ -106,3 +107,16 @@ def test_as_is_adds_no_objects_and_no_admission():
     with serving(time="manual", as_is=True) as cluster:
         assert status_code_of(cluster, "POST", PODS, pod) == 201
         assert status_code_of(cluster, "GET", MAPS, impersonate_user="bob") == 403
+
+
+@pytest.mark.slow
+def test_as_is_assumes_accounts_although_the_default_one_is_configured(tmp_path):
+    account = small.obj("ServiceAccount", "default", automountServiceAccountToken=False)
+    path = tmp_path / "app.yaml"
+    web = small.workload(kind="StatefulSet", pod={"serviceAccountName": "absent"})
+    path.write_text(small.as_text([account, web]))
+    pod = {**POD, "spec": {**POD["spec"], "serviceAccountName": "absent"}}
+    with serving(str(path), time="manual", as_is=True) as cluster:
+        cluster.settle()
+        assert status_code_of(cluster, "GET", f"{PODS}/web-0") == 200
+        assert status_code_of(cluster, "POST", PODS, pod) == 201

@@ -102,7 +102,15 @@ def load_cluster_config(
         with gated_fields.override_feature_gates(feature_gates) if settings else nullcontext():
             config = load_manifest_model(paths, read).config
     config = with_present_rules(config)
-    return with_namespaces(config) if as_is else complete_cluster_config(config, settings)
+    if not as_is:
+        return complete_cluster_config(config, settings)
+    # A namespace's default account would turn on the admission of ServiceAccounts there.
+    objects = (
+        each
+        for each in config.objects
+        if (each.kind, each.metadata.name) != ("ServiceAccount", "default")
+    )
+    return with_namespaces(evolve(config, objects=tuple(objects)))
 
 
 def _parse_feature_gates_flag(text: str) -> dict[str, bool]:
