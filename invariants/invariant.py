@@ -34,6 +34,7 @@ that excuses a run (:mod:`invariants.triggers`).
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Hashable
 from enum import Enum
 from functools import cache
@@ -200,9 +201,22 @@ class Invariant:
         return getattr(self.check, "__module__", None) or ""
 
     @property
+    def packaged_module(self) -> str:
+        """Return ``module``, but for a file added to ``invariants/`` its name in that package."""
+        spec = getattr(sys.modules.get(self.module), "__spec__", None)
+        return self.module if spec is None else spec.name
+
+    @property
     def level(self) -> Level:
         """Return what a violation of this form means (see :meth:`in_hunt_for`)."""
-        module = self.module
+        return self._level_in(self.module)
+
+    @property
+    def selecting_levels(self) -> set[Level]:
+        """Return the levels that select it in options: its own, and that of its folder."""
+        return {self.level, self._level_in(self.packaged_module)}
+
+    def _level_in(self, module: str) -> Level:
         is_built_in = module.startswith("wavetank.") and not module.startswith(
             _CUSTOM_MODULE_PREFIX
         )

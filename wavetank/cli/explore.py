@@ -263,7 +263,7 @@ def _build_search_problem(options: argparse.Namespace, defect: Defect | None) ->
         invariants = [
             i
             for i in invariants_for(model, defect.id if defect else "")
-            if i.kind in kinds and level in (None, i.level)
+            if i.kind in kinds and level in (None, *i.selecting_levels)
         ]
     else:
         invariants = [lookup_invariant(model, options.invariant)]

@@ -205,7 +205,12 @@ def list_invariants(options: argparse.Namespace) -> int:
     selected = _filter_by_component(list(entries.values()), options.component)
     if options.names:
         known = {entry.invariant.name: entry for entry in selected}
-        selected = [entry for entry in selected if _level_of(entry.invariant) in levels.values()]
+        selected = [
+            entry
+            for entry in selected
+            if _level_of(entry.invariant)
+            and entry.invariant.unexcused.selecting_levels.intersection(levels.values())
+        ]
         selected += [_lookup_invariant(name, known) for name in names]
     if not names and options.format != "json":  # JSON keeps the order of the released names
         groups = groupby(selected, lambda entry: component_path(entry.invariant))

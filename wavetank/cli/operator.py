@@ -158,7 +158,7 @@ def selected_invariants(text: str | None) -> tuple[str, ...] | None:
     model, names = model_named("served"), []
     for name in map(str.strip, text.split(",")):
         if level := lookup_level(model, name):
-            names += [each.name for each in invariants_for(model) if each.level is level]
+            names += [each.name for each in invariants_for(model) if level in each.selecting_levels]
         else:
             names.append(lookup_invariant(model, name).name)
     return tuple(names)

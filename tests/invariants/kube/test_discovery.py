@@ -11,10 +11,11 @@ import wavetank.invariants as package
 from tests.support.apart import ProcessResult, run_in_fork
 from tests.support.paths import ROOT
 from wavetank.cli import main
-from wavetank.core.models import all_models, invariant_modules_of
+from wavetank.core.models import all_models, invariant_modules_of, model_named
 from wavetank.core.registration import CUSTOM_CONTROLLER_INVARIANTS
 from wavetank.core.support.added_invariants import added_files
-from wavetank.stateful import KubeMachine
+from wavetank.stateful import KubeMachine, RaftMachine
+from wavetank.stateful.options.built_in_invariants import SelectedInvariants
 
 pytestmark = pytest.mark.slow
 
@@ -130,6 +131,38 @@ def test_a_mistake_in_a_new_file_is_reported_with_its_line(tmp_path, right, wron
     done = call_with_new_file(tmp_path, "raft/mine.py", text, lambda: main(RAFT_HUNT))
     assert done.returncode == 2
     assert f"raft/mine.py:{line}" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("text", "code"), [("import absent", 0), (f"import absent{ASSERTING}", 2), ("@always(", 2)]
+)
+def test_a_failed_import_only_warns_in_a_file_without_claims(tmp_path, text, code):
+    command = ("invariants", "--model", "raft")
+    done = call_with_new_file(tmp_path, "plot.py", text, lambda: main(command))
+    assert done.returncode == code
+    assert done.stderr.count("plot.py:1: cannot be imported") == 1
+
+
+@pytest.mark.parametrize(
+    ("folder", "level", "other"),
+    [("raft", "guarantees", "reference"), ("reference/raft", "reference", "guarantees")],
+)
+def test_the_level_of_its_folder_selects_a_new_file(tmp_path, folder, level, other):
+    def is_selected(**options):
+        machine = type("Group", (RaftMachine,), options)
+        selected = SelectedInvariants(machine, model_named("raft"), "")
+        return any(each.name == "nobody_leads" for each in selected.all)
+
+    def run():
+        assert is_selected(only_invariants=[level])
+        assert is_selected(only_invariants=["custom"])
+        assert not is_selected(only_invariants=[other])
+        assert not is_selected(skip_invariants=[level])
+        return main((*RAFT_HUNT, "--invariant", level))
+
+    done = call_with_new_file(tmp_path, f"{folder}/mine.py", ASSERTING, run)
+    assert done.returncode == 1
+    assert "a leader" in done.stdout, done.stderr
 
 
 def test_a_new_file_can_import_its_neighbours(tmp_path):

@@ -64,7 +64,6 @@ def _text_of(module: str) -> bytes:
 
 def subcomponent_of(invariant: Invariant) -> str:
     """Return the subfolder that declares an invariant (``scheduler``), or ""."""
-    spec = getattr(sys.modules.get(invariant.module), "__spec__", None)
-    module = guarantee_module_name(invariant.module if spec is None else spec.name)
+    module = guarantee_module_name(invariant.packaged_module)
     parts = module.removeprefix(_BUILT_IN_PACKAGE_PREFIX).split(".")
     return parts[1] if module.startswith(_BUILT_IN_PACKAGE_PREFIX) and len(parts) > 2 else ""

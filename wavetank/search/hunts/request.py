@@ -257,7 +257,7 @@ class HuntRequest:
         invariants = invariants_for(self.model, self.defect.id if self.defect else "")
         if level is not None:  # the coverage targets of both levels guide the search
             invariants = tuple(
-                i for i in invariants if i.level is level or i.kind is Kind.SOMETIMES
+                i for i in invariants if level in i.selecting_levels or i.kind is Kind.SOMETIMES
             )
         if self.defect is not None and not is_user_defect(self.defect):
             from wavetank.model.raft.group.observed import Handled  # slow to import

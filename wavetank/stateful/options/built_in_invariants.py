@@ -126,8 +126,8 @@ def _select_invariants(machine: Any, available: Sequence[Invariant]) -> list[Inv
     """Apply ``only_invariants`` and ``skip_invariants``. Coverage targets are always kept."""
 
     def names(invariant: Invariant) -> set[str]:
-        groups = invariant.component, subcomponent_of(invariant), invariant.level.selector
-        return {invariant.name, *groups} - {""}
+        levels = (level.selector for level in invariant.selecting_levels)
+        return {invariant.name, invariant.component, subcomponent_of(invariant), *levels} - {""}
 
     known = set[str]().union(*map(names, available))
 
