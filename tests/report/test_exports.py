@@ -50,6 +50,11 @@ def test_mermaid_parses_the_diagram(parse_mermaid, prefix):
     assert shipped_trace(prefix).invariant in text.splitlines()[-1]
 
 
+def test_an_allocation_follows_its_request_on_the_lane_of_the_api_server():
+    text = render_mermaid(shipped_trace("kube-J3-"))
+    assert "p0->>p2: create Service web\n    Note over p2: RangeAllocation serviceips" in text
+
+
 def test_users_text_cannot_add_mermaid_statements(parse_mermaid):
     trace = evolve(
         shipped_trace("kube-B1-"), actions=(), evidence=("a; end\np0->>p0: x %% #1 <b>",)

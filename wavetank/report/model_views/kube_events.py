@@ -26,7 +26,12 @@ from wavetank.model.client.observed import (
 from wavetank.model.cluster.balancer import HealthCheckActed
 from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.failures import OfWatch
-from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent, Bound
+from wavetank.model.cluster.observed import (
+    ABANDONED_WRITER_SUFFIX,
+    API_SERVER_WRITER,
+    ApiEvent,
+    Bound,
+)
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST, Relist, Restart, Send
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.servers import ServerReceives
@@ -268,16 +273,29 @@ class _StepEventCollector:
             lane, short(seen.sentence()), about=(f"Pod {pod}",) if isinstance(pod, str) else ()
         )
 
+    def _sender_of(self, write: ApiEvent) -> str:
+        """Return the writer, or for an allocation the process whose request has caused it."""
+        if write.by == API_SERVER_WRITER:
+            for each in self.observed:
+                if isinstance(each, Asked | Answered) and each.request is write.request:
+                    return each.process
+            for name, process in self.before.processes.items():
+                if any(each.request is write.request for each in process.running.values()):
+                    return name
+        return write.by
+
     def _add_write(self, write: ApiEvent) -> None:
         """Show a write on its request's arrow if possible, or else as a note."""
-        name, process = f"{write.kind} {write.key}", write.by.removesuffix(ABANDONED_WRITER_SUFFIX)
+        name = f"{write.kind} {write.key}"
+        sender = self._sender_of(write)
+        process = sender.removesuffix(ABANDONED_WRITER_SUFFIX)
         if write.verb == "updated":
             detail = describe_changes(write.before, write.obj)
         elif write.verb == "created":
             detail = ", ".join(filter(None, (write.uid, summarize_main_fields(write.obj))))
         else:
             detail = f"{write.uid} removed"
-        is_direct = self.before.etcd is None and process == write.by
+        is_direct = self.before.etcd is None and process == sender
         index = self._find_or_add_request(process, write.request) if is_direct else None
         arrow = None if index is None else self.events[index]
         if (
