@@ -153,7 +153,7 @@ def allocate_from_range(
             return number
 
 
-def _allocation_candidates(allocation: RangeAllocation, after: int) -> Iterator[int]:
+def _allocation_candidates(allocation: RangeAllocation, after: int = 0) -> Iterator[int]:
     """Return the candidates: the upper band, cyclically after ``last``, then the lower band."""
     numbers, upper_start = _ALLOCATION_BANDS[allocation.metadata.name]
     start = max((allocation.last or after) + 1, upper_start)
