@@ -133,13 +133,12 @@ def test_a_mistake_in_a_new_file_is_reported_with_its_line(tmp_path, right, wron
     assert f"raft/mine.py:{line}" in done.stderr
 
 
-@pytest.mark.parametrize(
-    ("text", "code"), [("import absent", 0), (f"import absent{ASSERTING}", 2), ("@always(", 2)]
-)
-def test_a_failed_import_only_warns_in_a_file_without_claims(tmp_path, text, code):
+def test_a_failed_import_stops_the_run_although_no_claim_is_visible(tmp_path):
+    text = "from absent import declare_claims
+declare_claims()"
     command = ("invariants", "--model", "raft")
     done = call_with_new_file(tmp_path, "plot.py", text, lambda: main(command))
-    assert done.returncode == code
+    assert done.returncode == 2
     assert done.stderr.count("plot.py:1: cannot be imported") == 1
 
 

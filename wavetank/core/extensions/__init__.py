@@ -151,31 +151,9 @@ def load_extensions(names: Iterable[str] = ()) -> None:
         _load(names)
 
 
-_skipped_files: set[Path] = set()
-"""The added files that could not be imported, and have been reported."""
-
-
 def _load_added_files() -> None:
-    """Load the added files. A failure is only a warning if it leaves no claim unchecked."""
     for path in added_files():
-        if path in _skipped_files:
-            continue
-        try:
-            load_added_file(path)
-        except BadInput as error:
-            if _may_be_extension(path):
-                raise
-            _skipped_files.add(path)
-            report_warning(f"{error}; {relative_filename(str(path))} is skipped", always=True)
-
-
-def _may_be_extension(path: Path) -> bool:
-    """Return whether a file names wavetank or calls one of its decorators. It need not parse."""
-    try:
-        text = path.read_text("utf-8", "replace").replace("\0", "")  # as in UTF-16
-    except OSError:
-        return True
-    return "wavetank" in text or any(f"{kind.value}(" in text for kind in Kind)
+        load_added_file(path)
 
 
 def load_added_file(path: Path) -> ModuleType:
