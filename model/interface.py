@@ -293,6 +293,11 @@ class Component(Generic[W]):
     of: Callable[[W], Any]
 
 
+def cedes_name(row: Row[Any]) -> bool:
+    """Return whether a user's rule may take this one's name, which an earlier release left free."""
+    return getattr(row.action, "CEDES_NAME", False)
+
+
 def _index_rules_by_action(model: Any) -> Mapping[type[Action], Row[Any]]:
     by_action: dict[type[Action], Row[Any]] = {}
     names: dict[str, type[Action]] = {}
@@ -439,4 +444,11 @@ class Model(Generic[W]):
 
         Raises ``ValueError`` if a name is already in use.
         """
-        return evolve(self, rules=(*self.rules, *rules))
+        taken = {each.name for each in rules}
+        present = (
+            evolve(each, name=f"built_in_{each.name}")
+            if each.name in taken and cedes_name(each)
+            else each
+            for each in self.rules
+        )
+        return evolve(self, rules=(*present, *rules))

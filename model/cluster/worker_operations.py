@@ -28,6 +28,8 @@ from wavetank.model.values import frozen
 class WorkerOperation(OfNode):
     """An operation of a user on the power of one worker."""
 
+    CEDES_NAME = True
+
     def why_not(self, plane: ControlPlane) -> str | None:
         """Return why the operation fails, or None. It cannot repair a node that has failed."""
         if self.node not in plane.machines or any(e.name == self.node for e in all_hosts(plane)):

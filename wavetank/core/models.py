@@ -18,7 +18,7 @@ from wavetank.core.support.errors import errors_at, require_known
 from wavetank.model.client.controller import Controller
 from wavetank.model.custom_faults import custom_fault_rule
 from wavetank.model.faults import FaultStep
-from wavetank.model.interface import Model, Row, Rule
+from wavetank.model.interface import Model, Row, Rule, cedes_name
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:
@@ -289,7 +289,8 @@ def model_named(name: str) -> Model[Any]:
         model = entry.make(tuple(each.what for each in added))
     for each in _added_rules(name):
         is_inherited = each not in _rules.get(name, ())
-        if is_inherited and any(model_rule.name == each.what.name for model_rule in model.rules):
+        reserved_names = (row.name for row in model.rules if not cedes_name(row))
+        if is_inherited and each.what.name in reserved_names:
             continue
         with errors_at(each.place, ValueError):
             model = model.with_rules(_adapt_rule_to_model(each.what, entry, model))
