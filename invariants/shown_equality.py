@@ -7,6 +7,7 @@ from typing import Any
 from weakref import ref
 
 from wavetank.model.api.json_mapping import ApiStruct
+from wavetank.model.api.pod import PodStatus
 from wavetank.model.evolve import evolve
 
 _originals: dict[int, tuple[ref[Any], Any]] = {}
@@ -16,8 +17,8 @@ _originals: dict[int, tuple[ref[Any], Any]] = {}
 def equated_with(original: Any, shown: Any) -> Any:
     """Return ``shown``, which from now on also equals ``original``.
 
-    The same holds for its spec and its status, unless they are plain JSON. Each field in which they
-    can differ must be in its class's ``UNHASHED``.
+    The same holds for its spec, its status and its containers' statuses, unless they are plain
+    JSON. Each field in which they can differ must be in its class's ``UNHASHED``.
     """
     if shown is not original:
         _compare_originals(shown.__class__)
@@ -26,6 +27,10 @@ def equated_with(original: Any, shown: Any) -> Any:
         for name in ("spec", "status"):
             if isinstance(part := getattr(shown, name, None), ApiStruct):
                 equated_with(getattr(original, name), part)
+        if isinstance(shown, PodStatus):
+            for name in ("container_statuses", "init_container_statuses"):
+                for pair in zip(getattr(original, name), getattr(shown, name), strict=True):
+                    equated_with(*pair)
     return shown
 
 

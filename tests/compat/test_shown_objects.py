@@ -48,6 +48,20 @@ def test_equal_copies_of_shown_objects_have_one_hash(cluster):
         assert {evolve(shown.status)} == {shown.status} == {stored.status}
 
 
+def test_shown_container_statuses_equal_the_stored_ones(tank_simulation, tmp_path):
+    web = workload(initContainers=[{"name": "setup", "image": "setup:1"}])
+    cluster = tank_simulation(write(tmp_path, web))
+    (pod,) = cluster.state.pods_of("web")
+    stored = cluster.state.object("Pod", key_of(pod)).status
+    for name in ("container_statuses", "init_container_statuses"):
+        (shown,) = getattr(pod.status, name)
+        assert "started" in shown.rest
+        assert {shown} == set(getattr(stored, name)) == {pickle.loads(pickle.dumps(shown))}
+    assert cluster.inject("container_crashes", key_of(pod))
+    cluster.run_for(20)
+    assert cluster.state.pods_of("web")[0].status.container_statuses != stored.container_statuses
+
+
 def test_a_selector_that_requires_no_label_counts_no_system_object(cluster):
     assert len(cluster.state.objects("Service", labels=LabelSelector())) == 1
     assert cluster.state.objects("Service", labels={"component": "apiserver"})
