@@ -134,8 +134,7 @@ def test_a_mistake_in_a_new_file_is_reported_with_its_line(tmp_path, right, wron
 
 
 def test_a_failed_import_stops_the_run_although_no_claim_is_visible(tmp_path):
-    text = "from absent import declare_claims
-declare_claims()"
+    text = "from absent import declare_claims\ndeclare_claims()"
     command = ("invariants", "--model", "raft")
     done = call_with_new_file(tmp_path, "plot.py", text, lambda: main(command))
     assert done.returncode == 2
