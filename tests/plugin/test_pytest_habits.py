@@ -59,7 +59,7 @@ class Known(Bad): pass
 TestBad = Bad.TestCase
 
 @pytest.mark.parametrize("machine", [Other])
-def test_class_as_parameter(machine, capsys):
+def test_class_as_parameter(machine, capsys, tmp_path):
     run(machine)
 
 @pytest.mark.xfail(False, reason="elsewhere")
@@ -78,7 +78,7 @@ def test_monkeypatch(monkeypatch):
 def test_global():
     run(Base)
 
-def test_other_fixture(tmp_path):
+def test_other_fixture(unrelated):
     run(Bad)
 
 def test_local_class():
@@ -138,7 +138,7 @@ def test_only_unexpected_failures_are_saved_each_with_its_test(records):
         "test_argument[two]": "constructs the machine",
         "test_monkeypatch": "changes Base.size",
         "test_global": "changes LIMITS",
-        "test_other_fixture": "uses tmp_path",
+        "test_other_fixture": "uses unrelated",
         "test_local_class": "creates the class Local",
         "TestAutouse::runTest": "changes $EXTRA_SIZE",
     }

@@ -16,8 +16,11 @@ if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
     from wavetank.stateful.traces.machine_inputs import Input
 
-_OUTPUT_FIXTURES = ("capsys", "capfd", "caplog", "recwarn", "record_property")
-"""Fixtures that cannot configure a machine."""
+_PASSIVE_FIXTURES = (
+    *("capsys", "capfd", "caplog", "recwarn", "record_property"),
+    *("tmp_path", "tmp_path_factory", "tmpdir", "pytestconfig"),
+)
+"""Fixtures that configure a machine only if the test stores their value in one of its inputs."""
 
 _INPUTS_KEY = pytest.StashKey[dict[type, list["Input"]]]()
 _REASONS_KEY = pytest.StashKey[dict[str, str]]()
@@ -50,7 +53,7 @@ def _why_test_is_needed(item: pytest.Item, machine: type[Any]) -> str:
     if isinstance(item, pytest.Function):
         arguments = signature(item.obj).parameters
         names += (name for name in arguments if item.funcargs.get(name, machine) is not machine)
-    return next((f"uses {name}" for name in names if name not in _OUTPUT_FIXTURES), "")
+    return next((f"uses {name}" for name in names if name not in _PASSIVE_FIXTURES), "")
 
 
 def with_origin(item: pytest.Item, trace: Trace) -> Trace:
