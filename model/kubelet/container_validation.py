@@ -12,6 +12,8 @@ from functools import lru_cache
 
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.environment import (
     ConfigMapData,
     container_environment,
@@ -63,8 +65,23 @@ def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:
 def has_invalid_sub_path(container: Container, config_maps: ConfigMapData) -> bool:
     """Return whether a ``subPathExpr`` leaves its volume (``makeMounts``, kubelet_pods.go)."""
     paths = (
-        expand_references(mount["subPathExpr"], container_environment(container, config_maps))
+        expand_references(mount["subPathExpr"], _certain_environment(container, config_maps))
         for mount in container.rest.get("volumeMounts") or ()
         if mount.get("subPathExpr")
     )
     return any(path.startswith("/") or ".." in path.split("/") for path in paths)
+
+
+def _certain_environment(container: Container, config_maps: ConfigMapData) -> FrozenMap[str, str]:
+    """Return the variables, without those that a Secret or an unknown ConfigMap may override.
+
+    The last source in ``envFrom`` wins (``makeEnvironmentVariables``, kubelet_pods.go).
+    """
+    sources = []
+    for source in container.rest.get("envFrom") or ():
+        if (source.get("configMapRef") or {}).get("name") in config_maps:
+            sources.append(source)
+        else:
+            sources.clear()
+    certain = evolve(container, rest=container.rest.set("envFrom", tuple(sources)))
+    return container_environment(certain, config_maps)

@@ -109,11 +109,14 @@ def _known_variables(plane: ControlPlane, namespace: str, container: Container) 
     maps: dict[Any, Any] = {
         each.metadata.name: each.data for each in plane.objects("ConfigMap", namespace)
     }
-    variables = {
-        (source.get("prefix") or "") + key: value
-        for source in container.rest.get("envFrom") or ()
-        for key, value in maps.get((source.get("configMapRef") or {}).get("name"), {}).items()
-    }
+    variables: dict[str, str] = {}
+    for source in container.rest.get("envFrom") or ():
+        data = maps.get((source.get("configMapRef") or {}).get("name"))
+        if data is None:  # it may override any of them
+            variables.clear()
+        else:
+            prefix = source.get("prefix") or ""
+            variables |= {prefix + key: value for key, value in data.items()}
     for each in container.rest.get("env") or ():
         source = each.get("valueFrom") or {}
         reference = source.get("configMapKeyRef") or {}
