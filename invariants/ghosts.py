@@ -23,7 +23,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import Any, Generic, TypeVar
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.invariants.topics import NO_FILTER, Only, build_exact_filter
 from wavetank.invariants.validation import describe_function, with_usage_hint
@@ -93,6 +93,14 @@ def ghost(
         return Ghost(name, component, doc, start, function, sees, when, by, of, exact_filter, needs)
 
     return declare
+
+
+def with_qualified_name(declared: Ghost[V]) -> Ghost[V]:
+    """Give a built-in ghost variable a name that no user's function can have.
+
+    Each new one needs this, because a program of an earlier release may use its plain name.
+    """
+    return evolve(declared, name=f"wavetank.{declared.name}")
 
 
 def empty_map(part: Any) -> FrozenMap[Any, Any]:

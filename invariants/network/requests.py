@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.ghosts import ghost, with_qualified_name
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.endpoints import (
@@ -127,6 +127,7 @@ def _local_policies(versions: Iterable[Service]) -> LocalPolicies:
     return reduce(_keep_local_policies, versions, FrozenMap())
 
 
+@with_qualified_name
 @ghost(
     "network", start=lambda plane: _local_policies(plane.objects(Service.kind)), sees=(ApiEvent,)
 )

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.ghosts import ghost, with_qualified_name
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, NODE_LIFECYCLE_CONTROLLER
@@ -133,6 +133,7 @@ def _absent_nodes(plane: ControlPlane, names: Iterable[str]) -> frozenset[str]:
     )
 
 
+@with_qualified_name
 @ghost("kube", start=lambda plane: _absent_nodes(plane, plane.machines))
 def nodes_to_register(
     names: frozenset[str], before: ControlPlane, event: None, after: ControlPlane
