@@ -12,7 +12,7 @@ from tests.support.apart import run_in_fork, run_pytest_in_fork
 pytestmark = pytest.mark.slow
 
 HEADER = """
-import os, unittest, pytest
+import contextlib, os, unittest, pytest
 from unittest import mock
 from hypothesis import note, settings, strategies as st, target
 from hypothesis.stateful import initialize, invariant, rule, run_state_machine_as_test
@@ -81,6 +81,10 @@ def test_global():
 def test_other_fixture(unrelated):
     run(Bad)
 
+def test_working_directory(tmp_path):
+    with contextlib.chdir(tmp_path):
+        run(Bad)
+
 def test_local_class():
     class Local(Bad): pass
     run(Local)
@@ -117,7 +121,7 @@ def run_tests(folder, source, *options):
 def failed(tmp_path_factory):
     folder = tmp_path_factory.mktemp("habits")
     result = run_tests(folder, HABITS)
-    result.assert_outcomes(failed=10, xfailed=3, passed=1)
+    result.assert_outcomes(failed=11, xfailed=3, passed=1)
     return folder, result
 
 
@@ -139,6 +143,7 @@ def test_only_unexpected_failures_are_saved_each_with_its_test(records):
         "test_monkeypatch": "changes Base.size",
         "test_global": "changes LIMITS",
         "test_other_fixture": "uses unrelated",
+        "test_working_directory": "uses tmp_path",
         "test_local_class": "creates the class Local",
         "TestAutouse::runTest": "changes $EXTRA_SIZE",
     }
@@ -146,9 +151,9 @@ def test_only_unexpected_failures_are_saved_each_with_its_test(records):
 
 def test_a_trace_replays_faithfully_or_is_skipped(records, tmp_path):
     result = run_pytest_in_fork(tmp_path, "traces")
-    result.assert_outcomes(failed=3, skipped=7)
+    result.assert_outcomes(failed=3, skipped=8)
     result.stdout.fnmatch_lines(["skipped traces/*; run: pytest test_habits.py::test_monkeypatch"])
-    run_tests(tmp_path, HABITS + "Bad.size = 0", "traces").assert_outcomes(passed=3, skipped=7)
+    run_tests(tmp_path, HABITS + "Bad.size = 0", "traces").assert_outcomes(passed=3, skipped=8)
 
 
 def test_replay_prints_a_command_that_runs_the_test(records, tmp_path, wavetank):
@@ -166,7 +171,7 @@ def test_replay_prints_a_command_that_runs_the_test(records, tmp_path, wavetank)
 def test_a_trace_follows_a_later_xfail_mark(records, tmp_path, condition, xfailed):
     source = HABITS.replace("= Bad.TestCase", f"= pytest.mark.xfail({condition})(Bad.TestCase)")
     result = run_tests(tmp_path, source, "traces")
-    result.assert_outcomes(failed=3 - xfailed, xfailed=xfailed, skipped=7)
+    result.assert_outcomes(failed=3 - xfailed, xfailed=xfailed, skipped=8)
 
 
 def test_notes_and_labelled_draws_are_shown(failed):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from inspect import signature
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -16,11 +17,11 @@ if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
     from wavetank.stateful.traces.machine_inputs import Input
 
-_PASSIVE_FIXTURES = (
-    *("capsys", "capfd", "caplog", "recwarn", "record_property"),
-    *("tmp_path", "tmp_path_factory", "tmpdir", "pytestconfig"),
-)
+_PASSIVE_FIXTURES = ("capsys", "capfd", "caplog", "recwarn", "record_property", "pytestconfig")
 """Fixtures that configure a machine only if the test stores their value in one of its inputs."""
+
+_FOLDER_FIXTURES = ("tmp_path", "tmp_path_factory", "tmpdir")
+"""These are passive too, unless the test changes the working directory."""
 
 _INPUTS_KEY = pytest.StashKey[dict[type, list["Input"]]]()
 _REASONS_KEY = pytest.StashKey[dict[str, str]]()
@@ -53,6 +54,8 @@ def _why_test_is_needed(item: pytest.Item, machine: type[Any]) -> str:
     if isinstance(item, pytest.Function):
         arguments = signature(item.obj).parameters
         names += (name for name in arguments if item.funcargs.get(name, machine) is not machine)
+    if Path.cwd() == item.config.invocation_params.dir:
+        names = [name for name in names if name not in _FOLDER_FIXTURES]
     return next((f"uses {name}" for name in names if name not in _PASSIVE_FIXTURES), "")
 
 
