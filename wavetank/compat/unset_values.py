@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from functools import wraps
 from typing import Any
 
-from wavetank.model.stated_fields import STATED_DEFAULTS, is_stated
+from wavetank.model.stated_fields import STATED_DEFAULTS, is_stated, setting_fields
 
 _MARKED_FIELDS = (
     *("opens_after", "stops_in", "members", "api_servers", "controller_replicas", "apply_with"),
@@ -19,6 +19,17 @@ _MARKED_FIELDS = (
 
 class UnsetCount(int):
     """The default of a count or a duration."""
+
+    is_in_use = False
+    """Constructors look for such values only after a program has made one."""
+
+    def __init__(self, _value: int = 0) -> None:
+        UnsetCount.is_in_use = True
+
+
+def unless_stated(default: int) -> int:
+    """Return the default of a count that the manifests may replace."""
+    return UnsetCount(default)
 
 
 class UnsetApplyWith(str):
@@ -34,16 +45,35 @@ def without_markers(state: Mapping[str, Any], defaults: Mapping[str, Any]) -> di
     return {**state, **{name: defaults[name] for name in names}, "stated_defaults": tuple(stated)}
 
 
+def _initialize_with_markers(
+    initialize: Any, config: Any, arguments: tuple[Any, ...], keywords: dict[str, Any]
+) -> None:
+    """Store each :class:`UnsetCount` as a plain number, and not as a stated default."""
+
+    def plain(value: Any) -> Any:
+        return int(value) if isinstance(value, UnsetCount) else value
+
+    initialize(config, *map(plain, arguments), **{k: plain(v) for k, v in keywords.items()})
+    positional = (each.name for each in setting_fields(type(config)) if not each.kw_only)
+    given = dict(zip(positional, arguments, strict=False)) | keywords
+    stated = (e for e in config.stated_defaults if not isinstance(given.get(e), UnsetCount))
+    object.__setattr__(config, STATED_DEFAULTS, tuple(stated))
+
+
 def warn_of_rebuilt_defaults(cls: Any) -> None:
     """Make a configuration warn if a program rebuilds it from ``attrs.asdict`` with a default.
 
     The program may have copied that default, or have put it there. Both give the same value.
+    The configuration also accepts an :class:`UnsetCount`.
     """
     initialize = cls.__init__
 
     @wraps(initialize)
     def construct(self: Any, *arguments: Any, **keywords: Any) -> None:
-        initialize(self, *arguments, **keywords)
+        if UnsetCount.is_in_use:
+            _initialize_with_markers(initialize, self, arguments, keywords)
+        else:
+            initialize(self, *arguments, **keywords)
         if STATED_DEFAULTS not in keywords or type(self) is not cls:
             return
         if sys._getframe(1).f_globals.get("__name__", "").partition(".")[0] in ("attr", "wavetank"):

@@ -47,6 +47,7 @@ class InsideCoverage:
       state, and whether that has passed.
     - ``repairs``: the runs in which a fault ends early, under any assumptions.
     - ``kinds``: each rule with each kind of event that it got in any run.
+    - ``sampled_rules``: the rules that got an injection in a repeated random run.
     """
 
     first: Progress = field(factory=Progress)
@@ -58,6 +59,7 @@ class InsideCoverage:
     tried_from_start: dict[str, dict[str, bool]] = field(factory=dict)
     repairs: Progress = field(factory=Progress)
     kinds: set[tuple[str, str]] = field(factory=set)
+    sampled_rules: set[str] = field(factory=set)
 
     @classmethod
     def of_timelines(cls, played: Mapping[Assumptions, TimelineCoverage]) -> InsideCoverage:

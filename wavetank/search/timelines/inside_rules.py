@@ -12,6 +12,7 @@ from wavetank.core.traces.places import Injection, Interruption, Place
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.plurals import format_count
 from wavetank.model.interface import Action
+from wavetank.search.timelines.timeline import RuleChoice
 
 Event: TypeAlias = Action | Interruption
 
@@ -89,6 +90,7 @@ class CallPlaces:
     - ``groups``, ``repairs``: the further injections that are possible, and the early repairs.
     - ``is_procedure``: whether the rule is one, and so does not count as a disturbance.
     - ``has_failed_call``: whether one of its calls has returned an error.
+    - ``call``: the call itself, with the injections that it already has.
     """
 
     path: Hashable
@@ -96,6 +98,7 @@ class CallPlaces:
     repairs: list[Injection]
     is_procedure: bool = False
     has_failed_call: bool = False
+    call: RuleChoice | None = field(default=None, eq=False)
 
 
 @define

@@ -102,7 +102,7 @@ def rerun_script(
 def list_injections(machine: ModelMachine[Any], script: MachineScript) -> list[list[Injection]]:
     """Return, place by place, what could be added inside the call with which a script ends."""
     places = list_places(machine, script)
-    return places.injections() if places else []
+    return [] if places is None else places.injections()
 
 
 def list_places(machine: ModelMachine[Any], script: MachineScript) -> PlaceList | None:

@@ -45,6 +45,17 @@ def _format_of_rules(cluster: KubeConfig) -> int:
     return 9 if cluster.fails_interrupted_runs else 8
 
 
+def with_nodes_of_format(trace_format: int, config: Any, loaded: ManifestModel) -> Any:
+    """Return ``config`` with the nodes that were generated for a trace of this format."""
+    if trace_format > 10 or loaded.manifests.of_kind("Node"):
+        return config
+    running = without_finished_and_hooks(loaded.manifests)
+    nodes = get_or_generate_nodes(running, for_solver=False, for_format_10=True)
+    if trace_format == 10:
+        nodes = with_second_nodes(running, nodes)
+    return with_cluster_config(config, nodes=nodes)
+
+
 class _EarlierDefaults(ClusterDefaults):
     def __init__(self, trace: Trace, cluster: KubeConfig) -> None:
         self._trace = trace
@@ -59,13 +70,7 @@ class _EarlierDefaults(ClusterDefaults):
             config = with_pod_names_of(self._trace, config)
         else:
             config = super().with_manifest_fields(config, given, loaded)
-        if self._format > 10 or loaded.manifests.of_kind("Node"):
-            return config
-        running = without_finished_and_hooks(loaded.manifests)
-        nodes = get_or_generate_nodes(running, for_solver=False, for_format_10=True)
-        if self._format == 10:
-            nodes = with_second_nodes(running, nodes)
-        return with_cluster_config(config, nodes=nodes)
+        return with_nodes_of_format(self._format, config, loaded)
 
     def with_zone_nodes(self, cluster: KubeConfig) -> KubeConfig:
         return cluster if self._format <= 8 else super().with_zone_nodes(cluster)

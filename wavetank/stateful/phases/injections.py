@@ -65,6 +65,7 @@ def inject_inside_rules(machine: ModelMachine[Any]) -> MachineFailure | None:
             return failure
         totals.inside.random += 1
         totals.inside.kinds.add((call.rule, kind_of(each)))
+        totals.inside.sampled_rules.add(call.rule)
     return None
 
 
@@ -109,7 +110,7 @@ def _inject_from_start(
     first = (each for each in script.entries if getattr(each, "rule", "") in initializers)
     script = evolve(script, entries=(*first, call))
     places = list_places(machine, script)
-    groups = places.groups(call.rule) if places else []
+    groups = [] if places is None else places.groups(call.rule)
     inside.counts.expect(groups)
     injections = [(group, number) for group in groups for number in range(len(group.events))]
     injections.sort(key=lambda each: InjectionGroup.priority(*each))
@@ -121,6 +122,7 @@ def _inject_from_start(
         inside.counts.cover(group)
         inside.counts.add(call.rule, each)
         inside.kinds.add((call.rule, kind_of(each)))
+        inside.sampled_rules.add(call.rule)
     inside.first.left += len(injections[MAX_FROM_START:])
     inside.first.is_sample |= bool(call.arguments)
     has_passed[arguments] = True

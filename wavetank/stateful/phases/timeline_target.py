@@ -158,7 +158,9 @@ class MachineTimelineTarget(TimelineTarget):
         groups = [] if only_repairs else log.places.groups(choice.rule)
         repairs = log.places.repairs()
         is_procedure = self._definitions.rule_options[choice.rule].is_procedure
-        return CallPlaces(tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call))
+        return CallPlaces(
+            tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call), choice
+        )
 
     def select(self, actions: list[Action]) -> list[Action]:
         select = self._execution.setup.select
