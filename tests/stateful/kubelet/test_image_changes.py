@@ -2,7 +2,7 @@
 
 import pytest
 
-from wavetank import Behaviour
+from wavetank import Behaviour, KubeConfig
 
 pytestmark = pytest.mark.slow
 
@@ -67,7 +67,8 @@ def test_a_sidecar_restarts_alone_and_an_init_container_not_at_all(with_pod, dur
 @pytest.mark.parametrize("durations", TIMINGS)
 def test_a_bad_image_is_unready_until_it_is_replaced(with_pod, durations):
     pair = [{"name": name, "image": "app:v1", **PROBE} for name in ("other", "main")]
-    cluster = with_pod(spec={"containers": pair}, durations=durations)
+    config = KubeConfig(bad_images=("app:v1-bad",))
+    cluster = with_pod(spec={"containers": pair}, durations=durations, config=config)
     set_image(cluster, "app:v1-bad")
     cluster.run_for(20)
     assert containers(cluster) == [("app:v1", 0, True), ("app:v1-bad", 1, False)]
@@ -76,6 +77,14 @@ def test_a_bad_image_is_unready_until_it_is_replaced(with_pod, durations):
     set_image(cluster, "app:v2")
     cluster.run_for(20)
     assert containers(cluster) == [("app:v1", 1, True), ("app:v2", 2, True)]
+
+
+def test_only_the_image_of_a_workload_has_a_bad_variant(with_pod):
+    images = {"main": "app:v1", "other": "app:v1-bad"}
+    pair = [{"name": name, "image": image, **PROBE} for name, image in images.items()]
+    cluster = with_pod(spec={"containers": pair}, start_converged=False)
+    cluster.run_for(20)
+    assert status(cluster).ready
 
 
 @pytest.mark.parametrize(("policy", "phase"), [("Always", "Running"), ("Never", "Failed")])

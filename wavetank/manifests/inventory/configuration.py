@@ -91,15 +91,13 @@ def build_kube_config(manifests: Manifests, *, for_solver: bool = True) -> tuple
     )
     new_images = tuple(map(next_rollout_image, images))
     bad = tuple(f"{image}-bad" for image in images)
-    pod_images = {each.image for pod in manifests.of_kind("Pod") for each in pod.spec.containers}
-    bad_for_pods = (f"{image}-bad" for image in pod_images.difference(images))
     config = KubeConfig(
         schedulers=build_scheduler_configs(manifests),
         nodes=nodes,
         objects=tuple(mark_if_unattached(manifests, each) for each in objects),
         edits=tuple(generate_spec_variants(manifests.objects)),
         images=(*new_images, *bad, *images),
-        bad_images=(*bad, *sorted({*failing_images(manifests), *bad_for_pods})),
+        bad_images=(*bad, *sorted(failing_images(manifests))),
         extra_controllers=(CORDON_TAINT_CONTROLLER.name,)
         if any(spread_honours_taints(each.spec) for each in all_pod_sources(manifests))
         else (),

@@ -70,20 +70,13 @@ def _stored_keys(model: Model[Any], config: Any) -> Iterable[str]:
 def _without_assumptions(config: Any) -> Iterator[Any]:
     """Yield the configurations that the same manifests may have had in a hunt of 0.7.0."""
     cluster = getattr(config, "kube", config)
-    bad_images = tuple(
-        each for each in cluster.bad_images if each in cluster.images or not each.endswith("-bad")
-    )
     # Assumed volumes may need one more round to converge.
     warm_ups = [cluster.warm_up]
     if cluster.assumed_objects and cluster.warm_up:
         warm_ups.append(cluster.warm_up - 1)
     for schedulers, warm_up in product((cluster.schedulers, ()), warm_ups):
         yield with_cluster_config(
-            config,
-            assumed_objects=(),
-            bad_images=bad_images,
-            schedulers=schedulers,
-            warm_up=warm_up,
+            config, assumed_objects=(), schedulers=schedulers, warm_up=warm_up
         )
 
 
