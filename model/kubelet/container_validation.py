@@ -16,8 +16,10 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.environment import (
     ConfigMapData,
+    SecretKeys,
     container_environment,
     expand_references,
+    source_variables,
 )
 
 INVALID_IMAGE, CONFIG_ERROR = "InvalidImageName", "CreateContainerConfigError"
@@ -62,26 +64,32 @@ def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:
     return context.get("runAsNonRoot") is True and context.get("runAsUser") == 0
 
 
-def has_invalid_sub_path(container: Container, config_maps: ConfigMapData) -> bool:
+def has_invalid_sub_path(
+    container: Container, config_maps: ConfigMapData, secret_keys: SecretKeys
+) -> bool:
     """Return whether a ``subPathExpr`` leaves its volume (``makeMounts``, kubelet_pods.go)."""
     paths = (
-        expand_references(mount["subPathExpr"], _certain_environment(container, config_maps))
+        expand_references(
+            mount["subPathExpr"], _certain_environment(container, config_maps, secret_keys)
+        )
         for mount in container.rest.get("volumeMounts") or ()
         if mount.get("subPathExpr")
     )
     return any(path.startswith("/") or ".." in path.split("/") for path in paths)
 
 
-def _certain_environment(container: Container, config_maps: ConfigMapData) -> FrozenMap[str, str]:
-    """Return the variables, without those that a Secret or an unknown ConfigMap may override.
+def _certain_environment(
+    container: Container, config_maps: ConfigMapData, secret_keys: SecretKeys
+) -> FrozenMap[str, str]:
+    """Return the variables, without those that an unknown ConfigMap or Secret may override.
 
     The last source in ``envFrom`` wins (``makeEnvironmentVariables``, kubelet_pods.go).
     """
     sources = []
     for source in container.rest.get("envFrom") or ():
-        if (source.get("configMapRef") or {}).get("name") in config_maps:
+        if source_variables(source, config_maps, secret_keys) is not None:
             sources.append(source)
         else:
             sources.clear()
     certain = evolve(container, rest=container.rest.set("envFrom", tuple(sources)))
-    return container_environment(certain, config_maps)
+    return container_environment(certain, config_maps, secret_keys)

@@ -20,7 +20,7 @@ from wavetank.model.client.effects import Effect
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
-from wavetank.model.machines.environment import ConfigMapData
+from wavetank.model.machines.environment import ConfigMapData, SecretKeys
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 from wavetank.model.semantic_types import Revision
@@ -59,14 +59,15 @@ class ConfigReference:
 class ResolvedReferences:
     """Result of reading references: the ``versions`` found, and a message if any is ``missing``.
 
-    ``config_maps`` has the data of the ConfigMaps among them. ``is_unknown`` says that the API
-    server gave no answer about one.
+    ``config_maps`` has the data of the ConfigMaps among them, and ``secret_keys`` the keys of the
+    Secrets. ``is_unknown`` says that the API server gave no answer about one.
     """
 
     versions: ResourceVersions = FrozenMap()
     missing: str = ""
     config_maps: ConfigMapData = FrozenMap()
     is_unknown: bool = False
+    secret_keys: SecretKeys = FrozenMap()
 
 
 def has_refreshable_volume(pod: Pod) -> bool:
@@ -142,6 +143,7 @@ def resolve_references(
     """Read the referenced objects. Names in ``granted`` are assumed to exist and are not read."""
     versions: ResourceVersions = FrozenMap()
     config_maps: ConfigMapData = FrozenMap()
+    secret_keys: SecretKeys = FrozenMap()
     for each in dict.fromkeys(references):
         if each.name in granted:
             continue
@@ -155,12 +157,15 @@ def resolve_references(
             versions = versions.set(each.name, answer.resource_version)
             if isinstance(answer.obj, ConfigMap):
                 config_maps = config_maps.set(answer.obj.metadata.name, answer.obj.data)
+            else:
+                keys = frozenset(_data_keys(answer.obj, each))
+                secret_keys = secret_keys.set(answer.obj.metadata.name, keys)
         elif answer.code != 404:
             return ResolvedReferences(versions, f"{each.name}: {answer.reason}", is_unknown=True)
         elif not each.optional:
             name = each.key.partition("/")[2]
             return ResolvedReferences(versions, f'{each.kind.lower()} "{name}" not found')
-    return ResolvedReferences(versions, config_maps=config_maps)
+    return ResolvedReferences(versions, config_maps=config_maps, secret_keys=secret_keys)
 
 
 def refresh_volumes(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, Sandbox | None]:

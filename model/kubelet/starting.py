@@ -225,7 +225,7 @@ def resolve_start_prerequisites(
             blocked_by[run.name] = f"CreateContainerConfigError: {resolved.missing}"
         elif violates_run_as_non_root(pod.spec, container):
             blocked_by[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
-        elif has_invalid_sub_path(container, resolved.config_maps):
+        elif has_invalid_sub_path(container, resolved.config_maps, resolved.secret_keys):
             blocked_by[run.name] = f"{CONFIG_ERROR}: subPathExpr must not be absolute or contain .."
     return StartPrerequisites(
         mounted, FrozenMap(env_versions), FrozenMap(blocked_by), FrozenMap(config_maps)

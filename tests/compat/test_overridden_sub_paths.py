@@ -7,11 +7,20 @@ from wavetank.invariants.kube.oracle.config_references import has_env_sources
 
 DEFAULTS = {"configMapRef": {"name": "defaults"}}
 TENANT = {"secretRef": {"name": "tenant"}}
+UNRELATED = {"secretRef": {"name": "defaults"}}
+EXTERNAL = {"secretRef": {"name": "external"}}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("sources", "starts"), [([DEFAULTS, TENANT], True), ([TENANT, DEFAULTS], False)]
+    ("sources", "starts"),
+    [
+        ([DEFAULTS, TENANT], True),
+        ([TENANT, DEFAULTS], False),
+        ([DEFAULTS, UNRELATED], False),
+        ([DEFAULTS, UNRELATED | {"prefix": "TEN"}], True),
+        ([DEFAULTS, EXTERNAL], True),
+    ],
 )
 def test_the_last_source_decides(tank_simulation, tmp_path, sources, starts):
     mount = {"name": "data", "mountPath": "/data", "subPathExpr": "$(TENANT)/logs"}
@@ -20,6 +29,7 @@ def test_the_last_source_decides(tank_simulation, tmp_path, sources, starts):
     objects = [
         small.obj("ConfigMap", "defaults", data={"TENANT": "/unset"}),
         small.obj("Secret", "tenant", stringData={"TENANT": "shop"}),
+        small.obj("Secret", "defaults", data={"ANT": "c2hvcA=="}),
         small.obj("Pod", "web", spec=spec),
     ]
     path = tmp_path / "app.yaml"
@@ -29,3 +39,6 @@ def test_the_last_source_decides(tank_simulation, tmp_path, sources, starts):
     pod = cluster.state.get("Pod", "web")
     assert pod.status.phase == ("Running" if starts else "Pending")
     assert has_env_sources(cluster.state, "default", *pod.spec.containers) is starts
+    if EXTERNAL in sources:  # the kubelet never reads an object that is assumed to exist
+        assert cluster.kubectl.apply(small.obj("Secret", "external"))
+        assert has_env_sources(cluster.state, "default", *pod.spec.containers)

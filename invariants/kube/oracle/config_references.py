@@ -106,27 +106,31 @@ def _has_escaping_mount(plane: ControlPlane, namespace: str, container: Containe
 
 def _known_variables(plane: ControlPlane, namespace: str, container: Container) -> dict[str, str]:
     """Return the variables that are literal or come from a ConfigMap. A later one overrides."""
-    maps: dict[Any, Any] = {
-        each.metadata.name: each.data for each in plane.objects("ConfigMap", namespace)
-    }
+
+    def read(kind: str, reference: Any) -> Any:
+        key = f"{namespace}/{(reference or {}).get('name', '')}"
+        return None if f"{kind} {key}" in plane.config.granted else plane.object(kind, key)
+
     variables: dict[str, str] = {}
     for source in container.rest.get("envFrom") or ():
-        data = maps.get((source.get("configMapRef") or {}).get("name"))
-        if data is None:  # it may override any of them
+        prefix = source.get("prefix") or ""
+        if config_map := read("ConfigMap", source.get("configMapRef")):
+            variables |= {prefix + key: value for key, value in config_map.data.items()}
+        elif secret := read("Secret", source.get("secretRef")):
+            for key in (*secret.data, *(secret.rest.get("stringData") or ())):
+                variables.pop(prefix + key, None)
+        else:  # it may override any of them
             variables.clear()
-        else:
-            prefix = source.get("prefix") or ""
-            variables |= {prefix + key: value for key, value in data.items()}
     for each in container.rest.get("env") or ():
         source = each.get("valueFrom") or {}
         reference = source.get("configMapKeyRef") or {}
-        data = maps.get(reference.get("name"))
+        config_map = read("ConfigMap", reference)
         if not source:
             variables[each["name"]] = _expanded(str(each.get("value") or ""), variables)
-        elif data is None:
+        elif config_map is None:
             variables.pop(each["name"], None)
-        elif reference["key"] in data:
-            variables[each["name"]] = data[reference["key"]]
+        elif reference["key"] in config_map.data:
+            variables[each["name"]] = config_map.data[reference["key"]]
     return variables
 
 
