@@ -130,6 +130,17 @@ def test_a_node_port_outside_the_default_range_warns_and_is_allocated(start):
         cluster.kubectl.patch("service/a", service("a", 70000))
 
 
+def test_a_service_may_state_the_values_that_a_deleted_namespace_has_freed(start):
+    """The built-in invariants do not take the release for a write of the namespace controller."""
+    first = service("a") | {"metadata": {"name": "a", "namespace": "team"}}
+    second = service("b", 31613, clusterIP="10.0.0.17")
+    cluster = start(named("Namespace", "team"), first)
+    assert_rejected(cluster, second, "it is taken")
+    assert cluster.kubectl.delete("namespace/team")
+    cluster.run_for(10)
+    assert cluster.kubectl.apply(second) is True
+
+
 def test_applying_a_pod_with_tolerations_again_changes_nothing(start):
     cluster = start()
     tolerant = pod(tolerations=[{"key": "spot", "operator": "Exists"}])
