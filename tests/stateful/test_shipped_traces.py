@@ -6,6 +6,8 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from wavetank import RaftConfig, transition
+from wavetank.report.hunt_summary import format_hunt_coverage, hunt_coverage_to_json
+from wavetank.search import shipped_runs
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful import EtcdMachine, RaftMachine
 from wavetank.stateful.statistics import pop_totals
@@ -55,6 +57,22 @@ def test_a_hunt_finds_figure_8():
     transition("raft")(entry_on_a_majority_is_final)
     (trace,) = HuntRequest.of(model="raft", budget="500").carry_out().traces
     assert trace.invariant == "entry_on_a_majority_is_final"
+
+
+@pytest.mark.parametrize(
+    ("total", "expected"), [(1, "1 of 1 played"), (2, "1 of 2 played; a longer search plays more")]
+)
+def test_a_hunt_says_whether_its_budget_left_traces_out(monkeypatch, total, expected):
+    @transition("raft")
+    def members_stay(before, action, after):
+        assert before.ids == after.ids
+
+    opening = shipped_runs._steps_of_traces("raft")[0][:1]
+    monkeypatch.setattr(shipped_runs, "_steps_of_traces", lambda model: (opening,) * total)
+    result = HuntRequest.of(model="raft", budget="1").carry_out()
+    assert format_hunt_coverage(result) == [f"shipped traces: {expected}"]
+    counts = hunt_coverage_to_json(result)["shipped_traces"]
+    assert counts == {"total": total, "played": 1, "whole": 1}
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+from attrs import asdict
+
 from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.models import custom_rules, model_named
@@ -46,8 +48,15 @@ def unreached_user_targets(result: HuntResult) -> list[str]:
 
 
 def format_hunt_coverage(result: HuntResult) -> list[str]:
-    """Report the seeds, or the timelines and faults, that a hunt played, and missed own targets."""
+    """Report the traces, seeds, timelines and faults that a hunt played, and missed own targets."""
     lines = []
+    if (shipped := result.shipped_traces) is not None:
+        line = f"shipped traces: {shipped.played} of {shipped.total} played"
+        if partial := shipped.played - shipped.whole:
+            line += f", {partial} of them without the steps that are impossible here"
+        if shipped.played < shipped.total:
+            line += "; a longer search plays more"
+        lines.append(line)
     if (covered := result.scenarios) is not None:
         seeds, extended_seeds = (
             f"{n:,} of {m:,}" for n, m in zip(covered.played, covered.seeds, strict=True)
@@ -99,6 +108,7 @@ def hunt_coverage_to_json(result: HuntResult) -> dict[str, Any]:
         }
     return {
         "scenarios": scenarios,
+        "shipped_traces": asdict(result.shipped_traces) if result.shipped_traces else None,
         "timelines": timelines,
         "faults_injected": injected_fault_counts(result),
         "own_targets_missed": unreached_user_targets(result),

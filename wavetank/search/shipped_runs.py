@@ -17,12 +17,27 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
 from wavetank.model.interface import Action
+from wavetank.model.values import frozen
 
 TRACE_MODELS = {"raft": ("raft",), "etcd": ("etcd", "raft")}
 """For each model, those whose traces it can play."""
 
 RECOVERY_ROUNDS = 3
 """The fair rounds after a trace. It ends where its bug shows, often before the consequences."""
+
+
+@frozen
+class ShippedCoverage:
+    """How many of the ``total`` traces were ``played``, and how many of those ``whole``."""
+
+    total: int
+    played: int
+    whole: int
+
+
+def shipped_trace_count(model: str) -> int:
+    """Return the number of traces that a model can play."""
+    return sum(len(_steps_of_traces(name)) for name in TRACE_MODELS[model])
 
 
 def shipped_runs(start: Run[Any]) -> Iterator[tuple[tuple[Action, ...], bool]]:

@@ -58,6 +58,7 @@ from wavetank.search.hunts.coverage import ReachedCoverageGoals, ScenarioCoverag
 from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
 from wavetank.search.hunts.model_runs import ModelRuns
 from wavetank.search.hunts.run_shrinker import RunShrinker
+from wavetank.search.shipped_runs import ShippedCoverage
 from wavetank.search.walks.corpus import Corpus, corpus_key, encode_actions, merge_corpora
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk
 
@@ -118,6 +119,7 @@ class HuntResult:
     - ``reached``: coverage targets that some run reached. Those in neither list were impossible.
     - ``trace_causes``: for each trace, its group if findings were sampled and had to be grouped.
     - ``named_faults``: for each fault that the options name, why it could happen in no run, or "".
+    - ``shipped_traces``: how many of them it played for a user's invariants, if any.
     """
 
     model: str
@@ -148,6 +150,7 @@ class HuntResult:
     reached: tuple[str, ...] = ()
     trace_causes: tuple[Cause | None, ...] = ()
     named_faults: dict[str, str] = field(factory=dict)
+    shipped_traces: ShippedCoverage | None = None
 
     @property
     def impossible_faults(self) -> list[str]:
@@ -457,4 +460,5 @@ class _ModelStrategy(SearchStrategy[_FailedRun]):
             is_applicable=runs.is_applicable,
             timelines=None if timelines is None else timelines.coverage(),
             scenarios=None if runs.scenarios is None else runs.scenarios.coverage(),
+            shipped_traces=runs.shipped_traces,
         )

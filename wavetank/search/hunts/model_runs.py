@@ -22,7 +22,7 @@ from wavetank.model.interface import Model
 from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioInterleaver
-from wavetank.search.shipped_runs import shipped_runs
+from wavetank.search.shipped_runs import ShippedCoverage, shipped_runs, shipped_trace_count
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk, strategy_mix_of
 
 if TYPE_CHECKING:
@@ -54,6 +54,7 @@ class ModelRuns:
 
     - ``report``: reports the progress so far, with further fields of ``HuntProgress`` as keywords.
     - ``reached``: for each coverage target that was possible, whether some run reached it.
+    - ``shipped_traces``: those played for the invariants that are still checked.
     """
 
     def __init__(
@@ -66,6 +67,7 @@ class ModelRuns:
         self.is_applicable = False
         self.probes: CoverageRecording | None = None
         self.scenarios: ScenarioRuns | None = None
+        self.shipped_traces: ShippedCoverage | None = None
         self._possible_targets: dict[int, tuple[Any, tuple[Invariant, ...]]] = {}
         self._timeline: Run[Any] | None = None
 
@@ -145,8 +147,12 @@ class ModelRuns:
         """
         steps_left = self.loop.budget.steps or inf
         uncounted = []
-        for steps, _ in shipped_runs(start):
+        total = shipped_trace_count(self.model.name)
+        whole = 0
+        for played, (steps, is_whole) in enumerate(shipped_runs(start), 1):
             run = Run.resume(start).play(steps, recovers=True)
+            whole += is_whole
+            self.shipped_traces = ShippedCoverage(total, played, whole)
             self._note_reached_targets(run)
             uncounted.append(run)
             if run.findings:

@@ -440,5 +440,6 @@ class _ResultMerger:
             is_applicable=any(part.is_applicable for part in parts),
             timelines=next((part.timelines for part in reversed(parts) if part.timelines), None),
             scenarios=self.scenarios,
+            shipped_traces=next(filter(None, (part.shipped_traces for part in parts)), None),
             named_faults=merge_named_faults(part.named_faults for part in parts),
         )
