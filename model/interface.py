@@ -298,6 +298,11 @@ def cedes_name(row: Row[Any]) -> bool:
     return getattr(row.action, "CEDES_NAME", False)
 
 
+def ceded_name(name: str) -> str:
+    """Return what a built-in rule is called once a user's rule has taken its name."""
+    return f"built_in_{name}"
+
+
 def _index_rules_by_action(model: Any) -> Mapping[type[Action], Row[Any]]:
     by_action: dict[type[Action], Row[Any]] = {}
     names: dict[str, type[Action]] = {}
@@ -446,7 +451,7 @@ class Model(Generic[W]):
         """
         taken = {each.name for each in rules}
         present = (
-            evolve(each, name=f"built_in_{each.name}")
+            evolve(each, name=ceded_name(each.name))
             if each.name in taken and cedes_name(each)
             else each
             for each in self.rules

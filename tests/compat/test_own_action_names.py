@@ -4,6 +4,7 @@ import pytest
 
 import wavetank
 from wavetank import KUBE, Action, CrashNode, add_rule, fault_rule, frozen, model_named
+from wavetank.stateful.statistics import count_timeline, pop_totals
 
 
 @frozen
@@ -38,3 +39,7 @@ def test_a_registered_fault_works_beside_the_built_in_operation(tank_simulation)
     assert cluster.workers.reboot("n2")
     assert cluster.workers.wait_until_ready("n2")
     assert not cluster.state.has_power("n1")
+    count_timeline(cluster)
+    totals = pop_totals()[-1]
+    assert totals.faults["reboot_worker"] == 1
+    assert totals.operations["built_in_reboot_worker"] == 1

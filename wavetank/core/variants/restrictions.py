@@ -21,7 +21,7 @@ from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS, fault_rule_label, snake_case
 from wavetank.model.faults import fault_label as fault_label
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Model
+from wavetank.model.interface import Model, ceded_name
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.values import frozen
 
@@ -75,7 +75,7 @@ HOST_OPERATIONS = (
 
 OPERATION_NAMES = {action: name for name, action in USER_OPERATIONS.items()} | {
     "drain_once": "drain",
-    **{name: name for name in HOST_OPERATIONS},
+    **{name: name for name in (*HOST_OPERATIONS, *map(ceded_name, HOST_OPERATIONS))},
 }
 """The operation of each action of a user, including one that only a test's own code takes."""
 
