@@ -24,7 +24,7 @@ from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import component_name_of
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import ALLOCATION_KINDS, ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
@@ -58,7 +58,7 @@ class UnpromptedWrites:
 
 NO_WRITES = UnpromptedWrites()
 
-BOOKKEEPING_KINDS = ("Lease", "ResourceQuota", "RangeAllocation", "IPAddress")
+BOOKKEEPING_KINDS = ("Lease", "ResourceQuota", *ALLOCATION_KINDS)
 """Kinds that heartbeats write, or that the API server writes even for a request that then fails."""
 
 EVICTING_CONTROLLERS = ("scheduler", "node-lifecycle-controller")

@@ -33,9 +33,6 @@ from wavetank.model.semantic_types import ProcessName
 
 NAMESPACE_FINALIZER = "kubernetes"
 
-BOOKKEEPING_KINDS = ("RangeAllocation", "IPAddress")
-"""Kinds that the API server writes when it deletes a Service."""
-
 
 @eventually(
     "kube",
@@ -81,7 +78,7 @@ def namespace_emptied_only_when_terminating(
     etcd.
     """
     for event in observed:
-        if event.by != NAMESPACE_CONTROLLER or not event.before or event.kind in BOOKKEEPING_KINDS:
+        if event.by != NAMESPACE_CONTROLLER or not event.before:
             continue
         if (
             has_process(before, CLIENTS_PROCESS)

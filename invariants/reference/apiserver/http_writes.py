@@ -37,6 +37,7 @@ from wavetank.model.api.schema.openapi import FieldSchema, struct_fields
 from wavetank.model.apiserver.range_allocator import IP_RANGE_NAMES, SERVICE_CIDRS
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ALLOCATION_KINDS
 from wavetank.model.interface import Action
 
 API_CONCEPTS_DOCS = "Kubernetes API concepts"
@@ -57,8 +58,6 @@ _DROP_SERVER_FIELDS_PATCH = {
     }
 }
 """A merge patch that removes the metadata that the API server sets itself."""
-
-_ALLOCATION_KINDS = ("RangeAllocation", "IPAddress")
 
 
 def _comparable_managed_fields(obj: Any) -> list[str]:
@@ -281,7 +280,7 @@ def dry_run_rejected_and_noop_requests_store_nothing(
     A quota stays charged for an object whose name turns out to be taken.
     """
     exchange = http_exchange_of(observed[0], before)
-    exempt_kinds = list(_ALLOCATION_KINDS)
+    exempt_kinds = list(ALLOCATION_KINDS)
     if exchange.is_create and exchange.seen.code == 409:
         exempt_kinds.append("ResourceQuota")
     changed = [
