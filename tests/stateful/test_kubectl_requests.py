@@ -141,11 +141,20 @@ def test_a_service_may_state_the_values_that_a_deleted_namespace_has_freed(start
     assert cluster.kubectl.apply(second) is True
 
 
-def test_applying_a_pod_with_tolerations_again_changes_nothing(start):
+@pytest.mark.parametrize(
+    "obj",
+    [
+        pod(tolerations=[{"key": "spot", "operator": "Exists"}]),
+        service("a", clusterIP=None, ports=[{"port": 80, "nodePort": None}]),
+        manifest("v1", "Namespace", "a", {"finalizers": ["example.com/keep"]}),
+        named("ServiceAccount", "a") | {"secrets": [{"name": "key", "namespace": "other"}]},
+    ],
+    ids=lambda obj: obj["kind"],
+)
+def test_an_apply_that_the_api_server_undoes_changes_nothing(start, obj):
     cluster = start()
-    tolerant = pod(tolerations=[{"key": "spot", "operator": "Exists"}])
-    assert cluster.kubectl.apply(tolerant) is True
-    assert cluster.kubectl.apply(tolerant) is False
+    assert cluster.kubectl.apply(obj) is True
+    assert cluster.kubectl.apply(obj) is False
     assert cluster.kubectl.last_error is None
 
 

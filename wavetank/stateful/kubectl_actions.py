@@ -90,12 +90,11 @@ def apply_manifest(
         manifest = with_webhook_backends(execution, manifest, batch)
     if obj.kind == "Pod":
         manifest = with_possible_placement(plane, manifest)
+    if not isinstance(obj, Node):
         result = _take(execution, *grant_apply(execution, manifest, batch))
-        # Admission can undo the patch, as it restores the default tolerations.
+        # The API server can undo the patch, as it restores default tolerations or a cluster IP.
         stored = execution.plane.stored_object(obj.kind, key_of(obj))
         return result and (stored is None or stored != plane.stored_object(obj.kind, key_of(obj)))
-    if not isinstance(obj, Node):
-        return _take(execution, *grant_apply(execution, manifest, batch))
     if (machine := plane.machines.get(obj.metadata.name)) is None:
         like = plane.machines[plane.nodes[0]].node if plane.nodes else obj
         return join_node(execution, as_registered(obj, like))
