@@ -3,10 +3,11 @@
 import sys
 
 import pytest
-from hypothesis.stateful import rule
+from hypothesis.stateful import invariant, rule
 
 from tests.checks.small_inputs import as_text, workload
 from tests.compat.test_former_internals import former
+from tests.stateful.apps import run_test
 from wavetank import FullConfig, KubeConfig, RaftConfig
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.input_warnings import listen_for_warnings
@@ -194,3 +195,19 @@ def test_an_execution_takes_a_listed_fault_and_reports_a_failure(web):
     error = AssertionError()
     assert execution.failure_from(error).error is execution.end_timeline(error).error is error
     assert execution.end_timeline(None) is None
+
+
+@pytest.mark.slow
+def test_a_target_lists_places_without_arguments(web, monkeypatch):
+    listed = MachineTimelineTarget.places_of_last_call
+    monkeypatch.setattr(MachineTimelineTarget, "places_of_last_call", lambda self: listed(self))
+
+    class Checked(web):
+        max_disturbances = 2
+        vary = ()
+
+        @invariant()
+        def has_a_deployment(self):
+            assert self.state.objects("Deployment")
+
+    assert "inside rules: " in run_test(Checked)

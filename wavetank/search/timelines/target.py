@@ -123,9 +123,13 @@ class TimelineTarget:
     def watch_next_call(self, on_last_injection: Callable[[], None]) -> None:
         """Have the next call list its places, and announce the last injection that it plans."""
 
-    def places_of_last_call(self, *, only_repairs: bool = False) -> CallPlaces | None:
+    def places_of_last_call(self) -> CallPlaces | None:
         """Return the places of a call that was watched, or None if it is atomic."""
         return None
+
+    def repairs_of_last_call(self) -> CallPlaces | None:
+        """Like :meth:`places_of_last_call`, but the result may lack its costly ``groups``."""
+        return self.places_of_last_call()
 
     def select(self, actions: list[Action]) -> list[Action]:
         """Return those of the possible disturbances that are worth playing now, best first."""

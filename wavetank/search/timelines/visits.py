@@ -258,7 +258,9 @@ class VisitPlayer:
         result = self.result
         points = None
         if self._visit.stage is SearchStage.INSIDE:
-            result.places = subject.places_of_last_call(only_repairs=slot.is_last)
+            result.places = (
+                subject.repairs_of_last_call() if slot.is_last else subject.places_of_last_call()
+            )
             points = InjectionPoints(subject) if subject.schedule.outages.ends_in(0) else None
         settle_and_recover_briefly(subject, points)
         subject.finish(False)

@@ -149,7 +149,13 @@ class MachineTimelineTarget(TimelineTarget):
         # It has no span if an argument had no value. The steps of invariants add further ones.
         return next((each.log for each in self._execution.spans[position:]), None)
 
-    def places_of_last_call(self, *, only_repairs: bool = False) -> CallPlaces | None:
+    def places_of_last_call(self) -> CallPlaces | None:
+        return self._list_places(only_repairs=False)
+
+    def repairs_of_last_call(self) -> CallPlaces | None:
+        return self._list_places(only_repairs=True)
+
+    def _list_places(self, *, only_repairs: bool) -> CallPlaces | None:
         assert self._last_call is not None
         choice, _ = self._last_call
         log = self._log_of_last_call()
