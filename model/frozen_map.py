@@ -67,7 +67,9 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         if isinstance(entries, FrozenMap):
             return entries
         pairs = dict(entries)
-        return _from_sorted_entries(dict(sorted(pairs.items())) if len(pairs) > 1 else pairs)
+        if len(pairs) <= 1:
+            return _new_small_map(pairs)
+        return _from_sorted_entries(dict(sorted(pairs.items())))
 
     if TYPE_CHECKING:
 
@@ -118,7 +120,9 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
             for key, value in changes.items():
                 result = result.set(key, value)
             return result
-        return FrozenMap({**self, **changes})
+        merged = {**self, **changes}
+        has_new_key = len(merged) > len(self)
+        return FrozenMap(merged) if has_new_key else _from_sorted_entries(merged)
 
     def discard(self, key: K) -> FrozenMap[K, V]:
         """Return a copy without ``key``, or ``self`` if the key is absent."""

@@ -112,6 +112,8 @@ def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]
                 key = id(args[0])
             elif len(args) == 2:
                 key = id(args[0]), id(args[1])
+            elif len(args) == 3:
+                key = id(args[0]), id(args[1]), id(args[2])
             else:
                 key = tuple(map(id, args))
             found = results.get(key)

@@ -148,11 +148,11 @@ def fields_repr(self: Any) -> str:
     The class has its stored name: messages quote this text, and etcd takes its length as the size
     of a value.
     """
-    shown = (
+    shown = [
         f"{each.alias}={(repr if each.repr is True else each.repr)(getattr(self, each.name))}"
         for each in attrs.fields(type(self))
         if each.repr is not False
-    )
+    ]
     return f"{stored_qualified_name(type(self)).rpartition('>.')[2]}({', '.join(shown)})"
 
 
@@ -206,7 +206,7 @@ def _has_plain_constructor(cls: Any, fields: Sequence[Any]) -> bool:
 
 
 def _add_construction(cls: Any, fields: Sequence[Any]) -> None:
-    scope: dict[str, Any] = {"_frozen": cls, "_set_class": _set_class, "_new": object.__new__}
+    scope: dict[str, Any] = {"_frozen": cls, "_set_class": _set_class}
     cls.__init__ = _LazyMethod(cls, "__init__", partial(_build_constructor, cls, fields, scope))
     WRITABLE_COPIERS[cls] = partial(_build_copier_and_copy, cls, fields, scope)
 
@@ -214,7 +214,8 @@ def _add_construction(cls: Any, fields: Sequence[Any]) -> None:
 def _add_writable_class(cls: Any, scope: dict[str, Any]) -> None:
     if "_writable" not in scope:
         unguarded = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
-        scope["_writable"] = type(cls)(cls.__name__, (cls,), {"__slots__": (), **unguarded})
+        empty = {"__slots__": (), "__new__": object.__new__, "__init__": object.__init__}
+        scope["_writable"] = type(cls)(cls.__name__, (cls,), {**empty, **unguarded})
 
 
 def _build_copier_and_copy(
@@ -304,7 +305,7 @@ def _short_init_source(fields: Sequence[str], caches_hash: bool) -> str:
 
 def _copy_source(fields: Sequence[str], caches_hash: bool) -> str:
     return f"""def writable_copy(self):
-        copy = _new(_writable)
+        copy = _writable()
         {"; ".join(f"copy.{f} = self.{f}" for f in fields)}
         {f"copy.{CACHED_HASH_SLOT} = None" if caches_hash else ""}
         return copy"""

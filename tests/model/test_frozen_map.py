@@ -161,3 +161,12 @@ def test_large_maps_differing_in_one_entry_are_unequal() -> None:
     moved = large.discard(MAX_UNCHUNKED_SIZE).set(4 * MAX_UNCHUNKED_SIZE, 0)
     assert moved != large
     assert moved.discard(4 * MAX_UNCHUNKED_SIZE) != large
+
+
+@pytest.mark.parametrize("size", [3, 300])
+@pytest.mark.parametrize("lowest", [0, -1])
+def test_update_keeps_key_order_with_and_without_a_new_key(size, lowest):
+    changes = dict.fromkeys(reversed(range(lowest, size)), "new")
+    updated = FrozenMap(dict.fromkeys(range(size), "old")).update(changes)
+    assert list(updated.items()) == sorted(changes.items())
+    assert updated == FrozenMap(changes)
