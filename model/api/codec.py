@@ -127,6 +127,12 @@ def field_codecs(cls: Hashable) -> tuple[FieldCodec, ...]:
     return tuple(codecs)
 
 
+@cache
+def _typed_keys(cls: Hashable) -> frozenset[str]:
+    """Return the JSON names of the fields that the class has an attribute for."""
+    return frozenset(codec.key for codec in field_codecs(cls))
+
+
 def _attribute_default(attribute: attrs.Attribute[Any]) -> Any:
     factory = getattr(attribute.default, "factory", None)
     return attribute.default if factory is None else factory()
@@ -148,9 +154,7 @@ def decode(cls: type[T], data: Any, path: str = "") -> T:
     any_cls: Any = cls
     values: dict[str, Any] = {}
     rest: dict[str, Any] = {}
-    typed_keys = set()
     for codec in field_codecs(any_cls):
-        typed_keys.add(codec.key)
         raw = data.get(codec.key, ABSENT)
         if raw is ABSENT or raw is None:
             if codec.absent is attrs.NOTHING:
@@ -165,7 +169,10 @@ def decode(cls: type[T], data: Any, path: str = "") -> T:
         is_explicit_default = value == codec.absent and not codec.written
         if is_explicit_default or (codec.plain and not same_json(codec.encode(value, False), raw)):
             rest[codec.key] = freeze(raw)
-    rest.update((key, freeze(item)) for key, item in data.items() if key not in typed_keys)
+    typed_keys = _typed_keys(any_cls)
+    for key in data:
+        if key not in typed_keys:
+            rest[key] = freeze(data[key])
     obj: T = any_cls(**values, rest=FrozenMap(rest) if rest else NO_UNTYPED_FIELDS)
     # Encoding adds the implied defaults, so record only where the data differs from them.
     for key, item in implied_defaults_of(obj).items():
@@ -200,19 +207,18 @@ def encode(value: Any, terse: bool = False) -> dict[str, Any]:
     """
     out: dict[str, Any] = {}
     if not terse:
-        out.update((key, thaw(item)) for key, item in implied_defaults_of(value).items())
+        for key, item in implied_defaults_of(value).items():
+            out[key] = thaw(item)
     rest: UntypedFields = value.rest
-    typed_keys = set()
     for codec in field_codecs(value.__class__):
-        typed_keys.add(codec.key)
         current = getattr(value, codec.name)
-        if codec.key in rest and _spelling_matches_value(codec, rest[codec.key], current):
+        if rest and codec.key in rest and _spelling_matches_value(codec, rest[codec.key], current):
             if rest[codec.key] is not ABSENT:
                 out[codec.key] = thaw(rest[codec.key])
         elif (codec.written and not (terse and codec.filled)) or current != codec.absent:
             out[codec.key] = codec.encode(current, terse)
     for key, item in rest.items():
-        if key in typed_keys:
+        if key in _typed_keys(value.__class__):
             continue
         if item is ABSENT:
             out.pop(key, None)
@@ -285,9 +291,11 @@ def _rest_after_defaulting(value: Any) -> dict[str, Any]:
         if item is ABSENT or item is None:
             del kept[key]
     for codec in field_codecs(value.__class__):
-        original = value.rest.get(codec.key, ABSENT)
+        if codec.key not in value.rest:
+            continue
+        original = value.rest[codec.key]
         # The API server does not add this field, so it stays omitted or null.
-        if not codec.filled and codec.key in value.rest:
+        if not codec.filled:
             kept[codec.key] = original
         if codec.key in kept and not _spelling_matches_value(
             codec, original, getattr(value, codec.name)
@@ -438,12 +446,11 @@ def uninterpreted_field_paths(value: Any, path: str = "") -> Iterator[str]:
             yield from uninterpreted_field_paths(item, path)
     if not attrs.has(type(value)) or not hasattr(value, "rest"):
         return
-    codecs = field_codecs(value.__class__)
-    typed_keys = {codec.key for codec in codecs}
+    typed_keys = _typed_keys(value.__class__)
     for key, item in value.rest.items():
         if key not in typed_keys and item is not ABSENT:
             yield join_field_path(path, key)
-    for codec in codecs:
+    for codec in field_codecs(value.__class__):
         if not codec.plain:
             yield from uninterpreted_field_paths(
                 getattr(value, codec.name), join_field_path(path, codec.key)

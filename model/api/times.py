@@ -7,6 +7,7 @@ the original text as well, so nothing is lost.
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 
 _RFC3339_RE = re.compile(
     r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,]\d+)?(?:[Zz]|([+-])(\d\d):(\d\d))\Z"
@@ -33,6 +34,7 @@ def parse_time(text: str) -> int | None:
     return seconds - offset if match[7] == "+" else seconds + offset
 
 
+@lru_cache(1024, typed=True)
 def format_time(seconds: int, *, micro: bool = False) -> str:
     """Format as ``2026-11-28T13:00:00Z``, or with ``micro`` as ``2026-11-28T13:00:00.000000Z``."""
     days, day_seconds = divmod(seconds, 86400)
