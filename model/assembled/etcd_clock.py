@@ -8,6 +8,7 @@ from wavetank.model.cluster.hosts import infrastructure_of, is_timed, with_infra
 from wavetank.model.etcd.quiescence import Replicate, is_quiescent
 from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Row, Rule, Schedule, Steps, Transition
 from wavetank.model.raft.group.clocks import TICK_RULE, Tick
 from wavetank.model.semantic_types import MemberId
@@ -59,6 +60,7 @@ def _count_tick(state: FullState, action: CountTick) -> FullTransition:
     return Transition(evolve(state, plane=with_infrastructure(state.plane, ticks_due=ticks)))
 
 
+@memoize_last_call
 def _next_due_action(state: FullState) -> Action | None:
     if not is_quiescent(state.etcd):
         return Replicate()

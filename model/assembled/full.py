@@ -13,6 +13,7 @@ action. A ``why_not`` function returns the reason why an action is not enabled, 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
 from operator import attrgetter
 
 from attrs import evolve
@@ -75,6 +76,7 @@ from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.snapshot_actions import LATE_HEAL_SCHEDULE
 from wavetank.model.etcd.ticks import can_commit_through
 from wavetank.model.etcd.watch_actions import FILL_STREAM_RULE, PROGRESS_RULE
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import (
     Action,
     Component,
@@ -150,6 +152,9 @@ RAFT_ACTION_WEIGHTS = {
     raft.Crash: 1,
 }
 
+_catch_up_action = lru_cache(4096)(CatchUp)
+_work_off_action = lru_cache(4096)(WorkOff)
+
 _get_raft_group: Callable[[FullState], RaftGroup] = attrgetter("plane.etcd.group")
 _get_etcd_state: Callable[[FullState], EtcdState] = attrgetter("plane.etcd")
 _get_control_plane: Callable[[FullState], ControlPlane] = attrgetter("plane")
@@ -213,9 +218,9 @@ def _catch_up_and_commit(
     """Alternate between running the process up to its next write and replicating that write."""
     name = action.process
     for _ in range(MAX_CATCH_UP_WRITES):
-        if catch_up.why_not(state.plane, CatchUp(name)) is not None:
+        if catch_up.why_not(state.plane, _catch_up_action(name)) is not None:
             return
-        state = yield CatchUp(name)
+        state = yield _catch_up_action(name)
         process = state.plane.processes[name]
         if any(waits_for_etcd(state.plane, name, number) for number in process.running):
             if not is_quiescent(state.etcd):
@@ -325,7 +330,7 @@ def full_model_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
             WorkOff,
             lambda state, action: _catch_up_and_commit(catch_up, state, action),
             processes,
-            lambda state, action: catch_up.why_not(state.plane, CatchUp(action.process)),
+            lambda state, action: catch_up.why_not(state.plane, _catch_up_action(action.process)),
             weight=24,
         ),
         Schedule(
@@ -374,7 +379,7 @@ def full_recovery_round(state: FullState) -> tuple[Action, ...]:
         if waits_for_etcd(state.plane, name, number)
     ]
     plane_actions = (
-        WorkOff(action.process) if isinstance(action, CatchUp) else action
+        _work_off_action(action.process) if isinstance(action, CatchUp) else action
         for action in recovery_round(state.plane)
     )
     voters = newest_configuration(state.etcd.group).voters
@@ -399,7 +404,7 @@ def full_recovery_round(state: FullState) -> tuple[Action, ...]:
 
 def _timed_recovery_round(state: FullState) -> tuple[Action, ...]:
     """Return one fair round in which etcd follows the clock, and nothing times out early."""
-    group, run_etcd = state.etcd.group, RunEtcd()
+    group = state.etcd.group
     links = [(one, two) for one in group.leaders() for two in group.ids if one != two]
     actions: list[Action] = [
         *outage_repairs(state.plane),
@@ -407,12 +412,20 @@ def _timed_recovery_round(state: FullState) -> tuple[Action, ...]:
         *(raft.Restart(member) for member in group.ids if member not in group.gone()),
         *(raft.ReportSnapshot(*link, lost=True) for link in links),
         ElectFirst(MemberId(topology_of(state.plane).first_leader)),
-        run_etcd,
+        RunEtcd(),
         *background_actions(state.etcd),
     ]
+    return (*actions, *_with_etcd_turns(recovery_round(state.plane)))
+
+
+@memoize_recent_calls(16)
+def _with_etcd_turns(plane_round: tuple[Action, ...]) -> tuple[Action, ...]:
+    """Adapt a round of the control plane to an etcd that follows the clock."""
+    run_etcd = RunEtcd()
+    actions: list[Action] = []
     gives_etcd_work = PassTime, RestartServer
-    for action in recovery_round(state.plane):
-        actions.append(WorkOff(action.process) if isinstance(action, CatchUp) else action)
+    for action in plane_round:
+        actions.append(_work_off_action(action.process) if isinstance(action, CatchUp) else action)
         if isinstance(action, gives_etcd_work):
             actions.append(run_etcd)
     return (*actions, run_etcd)

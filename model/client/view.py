@@ -25,6 +25,7 @@ from wavetank.model.values import frozen
 
 Obj = TypeVar("Obj")
 EMPTY_CACHE = InformerCache()
+NO_CPU_CAPACITIES: FrozenMap[Uid, int] = FrozenMap()
 
 
 def _warn_deprecated(usage: str) -> None:
@@ -47,7 +48,7 @@ class View(Queries):
     caches: tuple[InformerCache, ...] = ()
     now: Moment = 0
     flags: FrozenMap[str, int] = field(default=FrozenMap(), repr=False, metadata={"digest": False})
-    cpu_capacities: FrozenMap[Uid, int] = field(default=FrozenMap(), repr=False)
+    cpu_capacities: FrozenMap[Uid, int] = field(default=NO_CPU_CAPACITIES, repr=False)
     template_hashes: FrozenMap[str, str] = field(
         default=FrozenMap(), repr=False, metadata={"digest": False}
     )

@@ -42,7 +42,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.client.election_state import LEADER_LEASE_NAMESPACE
 from wavetank.model.client.index import InformerCache
 from wavetank.model.client.process import Process
-from wavetank.model.client.view import View
+from wavetank.model.client.view import NO_CPU_CAPACITIES, View
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.control_plane_config import Host
 from wavetank.model.cluster.delivery import is_powered_off as is_node_powered_off
@@ -67,7 +67,7 @@ from wavetank.model.etcd.requests import KeyValue, prefix_range
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.interface import Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.listening import is_serving
@@ -575,13 +575,15 @@ class ControlPlane(ClusterQueries):
         for stream in streams:
             caches.append(informers[stream][name].objects)
         now = self.clock + self.processes[name].skew
+        config = self.config
         return View(
             kinds,
             tuple(caches),
             now,
-            self.config.flags,
-            template_hashes=self.config.template_hashes,
-            feature_gates=self.config.feature_gates,
+            config.flags,
+            NO_CPU_CAPACITIES,
+            config.template_hashes,
+            config.feature_gates,
         )
 
 
@@ -593,15 +595,22 @@ def _streams_at_risk(
     servers: Mapping[Any, Any], informers: Mapping[str, Mapping[ProcessName, Informer]]
 ) -> list[str]:
     """Return the streams of which a watch may be closed."""
-    caches, streams = [each.cache for each in servers.values()], []
+    caches = [each.cache for each in servers.values()]
+    streams = []
     for stream, watching in informers.items():
-        all_open = all(map(_is_connected, watching.values()))
+        # The informer that is furthest behind is the first whose position is too old.
+        position = _lowest_position(watching)
         for cache in caches:
-            if cache is None:
-                all_open = False
-            elif all_open and watching:
-                # The informer that is furthest behind is the first whose position is too old.
-                all_open = not cache.is_too_old(stream, min(map(_position, watching.values())))
-        if not all_open:
-            streams.append(stream)
+            if cache is None or position is None or cache.is_too_old(stream, position):
+                streams.append(stream)
+                break
     return streams
+
+
+@memoize_recent_calls(128)
+def _lowest_position(watching: Mapping[ProcessName, Informer]) -> Revision | None:
+    """Return the lowest position of a stream's informers, or None unless all are connected."""
+    if not watching or not all(map(_is_connected, watching.values())):
+        return None
+    position: Revision = min(map(_position, watching.values()))
+    return position

@@ -16,7 +16,6 @@ from wavetank.model.apiserver.watch_cache import WatchCacheEvent
 from wavetank.model.cluster.cluster import ControlPlane, Propagation
 from wavetank.model.cluster.request_cache import ROUTING_STREAMS
 from wavetank.model.evolve import evolve
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment, ProcessName, Revision
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
@@ -71,7 +70,8 @@ def _arrival_time(plane: ControlPlane, revision: Revision) -> Moment:
 def _undelivered_events(plane: ControlPlane) -> Iterator[tuple[WatchCacheEvent, ...]]:
     """Yield the undelivered events of each lagging informer that has any."""
     for stream in ROUTING_STREAMS if plane.config.endpoint_lag else ():
-        for process, informer in plane.informers.get(stream, FrozenMap()).items():
-            cache = plane.cache_for(process) if is_lagging(plane, process) else None
-            if cache is not None and plane.next_change(process, stream) is not None:
-                yield cache.pending(stream, informer.position)
+        for process in plane.informers.get(stream, ()):
+            if is_lagging(plane, process) and plane.next_change(process, stream) is not None:
+                cache = plane.cache_for(process)
+                assert cache is not None
+                yield cache.pending(stream, plane.informers[stream][process].position)

@@ -13,6 +13,7 @@ from wavetank.model.cluster.hosts import infrastructure_of, member_host_names, t
 from wavetank.model.cluster.infrastructure import MEMBER_PAUSE, PARTITION, PAUSE, POWER_LOSS
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.ticks import can_commit_through
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.semantic_types import MemberId, Moment
 from wavetank.model.values import frozen
 
@@ -60,6 +61,7 @@ def etcd_members(plane: ControlPlane) -> tuple[MemberId, ...]:
     return tuple(plane.store.membership.peers) or founders.members()
 
 
+@memoize_recent_calls(16)
 def endpoints_of(plane: ControlPlane, server: str) -> tuple[MemberId, ...]:
     """Return the voters at the addresses in an API server's ``--etcd-servers``."""
     topology = topology_of(plane)
@@ -139,6 +141,7 @@ def _seems_open(
     return replicated_etcd_of(plane).server(member) is not None
 
 
+@memoize_recent_calls(16)
 def working_endpoints(plane: ControlPlane, server: str) -> tuple[MemberId, ...]:
     """Return the members through which an API server can read and write now."""
     group = replicated_etcd_of(plane).group

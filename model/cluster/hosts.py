@@ -109,5 +109,7 @@ def is_on_sole_host(plane: ControlPlane, process: ProcessName) -> bool:
 
 def why_api_server_is_silent(plane: ControlPlane, process: ProcessName) -> str | None:
     """Return why a process gets no reply from its API server, not even a refusal, or None."""
+    if plane.infrastructure is None or not plane.infrastructure.outages:
+        return None
     host = plane.host_of(plane.connections[process])
     return f"host {host} is paused" if has_outage(plane, PAUSE, host) else None

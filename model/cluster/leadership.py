@@ -106,8 +106,9 @@ def why_not_campaign(plane: ControlPlane, action: Campaign) -> str | None:
         return "the process does not use leader election"
     if not process.up:
         return "the process is down"
-    if any(each.key == LEADER_ELECTION_KEY for each in process.running.values()):
-        return "a Lease request is still pending"
+    for program in process.running.values():
+        if program.key == LEADER_ELECTION_KEY:
+            return "a Lease request is still pending"
     return None if process.candidacy.again <= plane.clock else "the retry period has not elapsed"
 
 

@@ -338,11 +338,11 @@ def _why_not_catch_up(
 def _has_pending_work(controller: Controller, plane: ControlPlane) -> bool:
     name = controller.name
     process = plane.processes[name]
-    if process.running and PROGRAMS_WITH_REQUEST.refuse(plane, Send(name)) is None:
+    if process.running and PROGRAMS_WITH_REQUEST.refuse(plane, _send_action(name)) is None:
         return True
     if process.queue and _why_not_reconcile_key(controller, plane) is None:
         return True
-    if process.candidacy is not None and why_not_campaign(plane, Campaign(name)) is None:
+    if process.candidacy is not None and why_not_campaign(plane, _campaign_action(name)) is None:
         return True
     if plane.has_news(controller) and (
         not is_lagging(plane, name)
@@ -367,7 +367,9 @@ def _receive_event_action(name: ProcessName, stream: str) -> Receive:
     return Receive(f"{name}/{stream}")
 
 
+_campaign_action = lru_cache(4096)(Campaign)
 _reconcile_action = lru_cache(4096)(Reconcile)
+_send_action = lru_cache(4096)(Send)
 
 
 def _catch_up(
@@ -391,7 +393,7 @@ def _catch_up(
             while has_deliverable_event(plane, name, stream):
                 plane = yield _receive_event_action(name, stream)
     if plane.processes[name].candidacy is not None:
-        campaign = Campaign(name)
+        campaign = _campaign_action(name)
         if why_not_campaign(plane, campaign) is None:
             plane = yield campaign
     for _ in range(MAX_CATCH_UP_RECONCILES):

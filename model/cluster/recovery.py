@@ -83,10 +83,9 @@ def recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
         *to_recover, plane.names, plane.streams, waiting_programs, *_container_action_inputs(plane)
     )
     if plane.config.control_plane is not None:
-        actions = (
-            *outage_repairs(plane),
-            *_paced(plane.config.control_plane, plane.names, actions),
-        )
+        actions = _paced(plane.config.control_plane, plane.names, actions)
+        if repairs := tuple(outage_repairs(plane)):
+            actions = (*repairs, *actions)
     if not plane.node_operations and not plane.config.node_pools:
         return actions
     restored = map(RestoreCapacity, plane.pools_out_of_capacity)

@@ -311,12 +311,12 @@ class Router:
             is_local = _is_local(service, _EXTERNAL)
             destination = node_port_destination(port) or (destination if is_shared else "")
         chains: dict[NodeName, ServiceChain | None] = {}
-        shared = _endpoints(self.shared_view, service, port)
         for node in nodes:
             machine = self._plane.machines[node]
             proxy = self._plane.processes.get(ProcessName(KUBE_PROXY_PREFIX + node))
             if proxy is None or not destination:
-                endpoints = _endpoints(self._proxy_view(node), service, port) if proxy else shared
+                view = self._proxy_view(node) if proxy else self.shared_view
+                endpoints = _endpoints(view, service, port)
                 chains[node] = _chain_for(service, endpoints, machine.node, is_local)
             elif chain := machine.forwarding.chains.get(destination):
                 chains[node] = chain
@@ -340,7 +340,7 @@ class Router:
         """The Ready nodes that have power or, if the API server has lost them all, the others."""
         plane = self._plane
         powered = [n for n in plane.nodes if not is_powered_off(plane, n)]
-        ready = {node.metadata.name for node in plane.objects(Node) if node.status.ready == "True"}
+        ready = _ready_node_names(plane.objects(Node))
         return [node for node in powered if node in ready] or powered
 
     @cached_property
@@ -376,6 +376,11 @@ class Router:
         return View(
             _ROUTING_KINDS, tuple(_cache_of(self._plane.objects(k)) for k in _ROUTING_KINDS)
         )
+
+
+@memoize_recent_calls(8)
+def _ready_node_names(nodes: tuple[Node, ...]) -> frozenset[str]:
+    return frozenset(node.metadata.name for node in nodes if node.status.ready == "True")
 
 
 @memoize_recent_calls(4096)

@@ -185,6 +185,14 @@ def _watch_fill_action(etcd: EtcdState, server: str) -> Action | None:
 
 def can_catch_up_with_etcd(plane: ControlPlane, server: str) -> bool:
     """Return whether :func:`etcd_catch_up_actions` has any action to yield."""
+    if plane.etcd is None:
+        return can_receive_etcd_event(plane, server)
+    return _can_catch_up_with_member(plane, server)
+
+
+@memoize_recent_calls(16)
+def _can_catch_up_with_member(plane: ControlPlane, server: str) -> bool:
+    """Cached, because each idle process of an API server asks in the same state."""
     if plane.etcd is not None and _watch_fill_action(plane.etcd, server) is not None:
         return plane.servers[server].cache is not None
     return can_receive_etcd_event(plane, server)

@@ -195,11 +195,9 @@ class Store:
             if isinstance(request, Range) and request.revision < 0:
                 return ""  # a negative revision counts as unset, except in a transaction
             return select_txn_error(tuple(self._operation_errors(request)), alone=True)
-        refusals = [
-            each
-            for operation in self._chosen_operations(request)
-            for each in self._operation_errors(operation)
-        ]
+        refusals: list[str] = []
+        for operation in self._chosen_operations(request):
+            refusals += self._operation_errors(operation)
         return select_txn_error(tuple(refusals), alone=False)
 
     def _chosen_operations(self, txn: Txn) -> Iterator[Operation]:
@@ -239,6 +237,8 @@ class Store:
         found = tuple(keys_in_range(self.keys, compare.key, compare.range_end))
         if not found:  # a value compare on a missing key always fails, even with !=
             return compare.target != "value" and _compare_holds(compare, 0)
+        if len(found) == 1:
+            return _compare_holds(compare, getattr(found[0], compare.target))
         return all(_compare_holds(compare, getattr(kv, compare.target)) for kv in found)
 
     def events_after(self, revision: int, until: int | None = None) -> tuple[Event, ...]:

@@ -11,12 +11,14 @@ from typing import Any
 
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.subjects import OfServer
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Schedule
 from wavetank.model.raft.group.background_work import (
     MAX_QUIESCENCE_PASSES,
     is_action_enabled,
     raft_background_actions,
 )
+from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import Apply
 from wavetank.model.values import frozen
 
@@ -44,9 +46,14 @@ class ReplicateAround(OfServer):
 
 def is_quiescent(state: EtcdState, but: Action | None = None) -> bool:
     """Return whether no background action is enabled, ignoring the action ``but``."""
+    return _is_group_quiescent(state.group, but)
+
+
+@memoize_last_call
+def _is_group_quiescent(group: RaftGroup, but: Action | None) -> bool:
     return not any(
-        is_action_enabled(state.group, action) and action != but
-        for action in raft_background_actions(state.group)
+        is_action_enabled(group, action) and action != but
+        for action in raft_background_actions(group)
     )
 
 
@@ -60,7 +67,7 @@ def replicate_until_quiescent(
     for _ in range(MAX_QUIESCENCE_PASSES):
         progressed = False
         for action in tuple(raft_background_actions(state.group)):
-            if is_action_enabled(state.group, action) and action != but:
+            if is_action_enabled(state.group, action) and (but is None or action != but):
                 state = yield action
                 progressed = True
         if not progressed:

@@ -15,13 +15,15 @@ MAX_QUIESCENCE_PASSES = 12
 
 _RULES_BY_ACTION: dict[type[Action], Row[RaftGroup]] = {row.action: row for row in RAFT_RULES}
 
+_deliver_action = lru_cache(256)(Deliver)
+
 
 def raft_background_actions(group: RaftGroup) -> Iterator[Action]:
     """Yield the background actions to try: a delivery per link, then each disk and state
     machine.
     """
     for source, target in group.network.queues:
-        yield Deliver(source, target)
+        yield _deliver_action(source, target)
     yield from _local_background_actions(tuple(group.members), group.config.async_storage_writes)
 
 
