@@ -28,7 +28,8 @@ class Action:
     @classmethod
     def kind(cls) -> str:
         """Return the stored name in snake_case: ``deliver_message`` for ``DeliverMessage``."""
-        return _snake_case(stored_name(cls))
+        action_type: type = cls
+        return _kind_of(action_type)
 
     def sentence(self) -> str:
         """Describe the action in one short English clause, without a full stop."""
@@ -51,5 +52,5 @@ class Observation:
 
 
 @lru_cache(1024)
-def _snake_case(name: str) -> str:
-    return re.sub(r"(?<!^)(?=[A-Z])", "_", name).lower()
+def _kind_of(action_type: type) -> str:
+    return re.sub(r"(?<!^)(?=[A-Z])", "_", stored_name(action_type)).lower()
