@@ -46,6 +46,7 @@ from attrs import evolve, field, frozen
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.renamed import (
     builtin_name,
+    in_released_order,
     present_name,
     released_name,
     reserve_name_for_user,
@@ -357,9 +358,7 @@ def declared_invariants() -> tuple[Invariant, ...]:
 
     They are sorted by component and by their name before any renaming (``released_name``).
     """
-    return tuple(
-        sorted(_declared.values(), key=lambda inv: (inv.component, released_name(inv.name)))
-    )
+    return in_released_order(tuple(_declared.values()))
 
 
 def is_user_declared(invariant: Invariant) -> bool:

@@ -9,8 +9,12 @@ Every former name is accepted wherever a name is read.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from wavetank.invariants.invariant import Invariant
 
 FIRST_RELEASE = "07ac9cd9"
 """Its names were replaced in the next release's JSON too, so they are not released names."""
@@ -98,6 +102,12 @@ def released_name(name: str) -> str:
     return name if found is None or name in _names_reserved_by_users else _released_name_of(found)
 
 
+@lru_cache(maxsize=8)
+def in_released_order(invariants: tuple[Invariant, ...]) -> tuple[Invariant, ...]:
+    """Return the invariants, sorted by component and by released name."""
+    return tuple(sorted(invariants, key=lambda inv: (inv.component, released_name(inv.name))))
+
+
 def builtin_name(function_name: str) -> str:
     """Return the name of the built-in invariant that a function of this name declares."""
     found = _present_names_table().get(function_name)
@@ -118,6 +128,7 @@ def reserve_name_for_user(name: str) -> bool:
     ):
         return False
     _names_reserved_by_users.add(name)
+    in_released_order.cache_clear()
     return True
 
 
