@@ -146,11 +146,13 @@ def _watched(name: str) -> Callable[..., Any]:
         module = frame.f_globals.get("__name__", "")
         if module.startswith(ignored):
             return result
-        call = Query(name, state, args, options, result)
+        call = shown = Query(name, state, args, options, result)
         if name in _PRESENTED_QUERIES and not module.startswith("wavetank."):
             for present in _presenters:
-                result = present(Query(name, state, args, options, result), frame)
-            if result_size(shown := Query(name, state, args, options, result)) != result_size(call):
+                result = present(shown, frame)
+                if result is not shown.result:
+                    shown = Query(name, state, args, options, result)
+            if _listeners and result_size(shown) != result_size(call):
                 call = shown  # otherwise the listeners get the same objects as they are stored
         for listener in _listeners:
             listener(call, frame)

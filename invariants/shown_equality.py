@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from functools import cache, partial
+from functools import partial
 from typing import Any
 from weakref import ref
 
@@ -13,6 +13,9 @@ from wavetank.model.evolve import evolve
 _originals: dict[int, tuple[ref[Any], Any]] = {}
 """By the identity of each shown object that is still in use, the stored one."""
 
+_wrapped_kinds: set[type] = set()
+"""The classes that compare originals. It is no cache, because injecting a defect clears those."""
+
 
 def equated_with(original: Any, shown: Any) -> Any:
     """Return ``shown``, which from now on also equals ``original``.
@@ -20,7 +23,7 @@ def equated_with(original: Any, shown: Any) -> Any:
     The same holds for its spec, its status and its containers' statuses, unless they are plain
     JSON. Each field in which they can differ must be in its class's ``UNHASHED``.
     """
-    if shown is not original:
+    if _original_of(shown) is not _original_of(original):
         _compare_originals(shown.__class__)
         forget = partial(_originals.pop, id(shown))
         _originals[id(shown)] = ref(shown, forget), _original_of(original)
@@ -38,9 +41,11 @@ def _original_of(obj: Any) -> Any:
     return _originals[id(obj)][1] if id(obj) in _originals else obj
 
 
-@cache
 def _compare_originals(cls: Any) -> None:
     """Wrap the methods of a kind. Their results for stored objects stay the same."""
+    if cls in _wrapped_kinds:
+        return
+    _wrapped_kinds.add(cls)
     has_equal_fields = cls.__eq__
 
     def is_equal(self: Any, other: Any) -> Any:
