@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from attrs import field
 
 from wavetank.invariants.applicability import outlasts_restore, restarts_with_etcd
-from wavetank.invariants.dispatch import Dispatcher, Subscribers
+from wavetank.invariants.dispatch import Dispatcher, Subscribers, dispatcher_for
 from wavetank.invariants.evaluation import (
     EvidenceList,
     Finding,
@@ -120,7 +120,8 @@ class Checker(Generic[W]):
     def _build_dispatcher(self) -> Dispatcher:
         for invariant in self.invariants:
             reject_private_reads(invariant)
-        return Dispatcher({part.name: part.of for part in self.model.components}, self.invariants)
+        parts = {part.name: part.of for part in self.model.components}
+        return dispatcher_for(parts, self.invariants)
 
     @_stopwatch.default
     def _build_deadline_tracker(self) -> DeadlineTracker | None:

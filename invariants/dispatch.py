@@ -11,6 +11,7 @@ whether it applies to a state at all.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
+from copy import copy
 from functools import lru_cache
 from operator import attrgetter, itemgetter
 from typing import Any
@@ -34,6 +35,7 @@ from wavetank.invariants.topics import (
 )
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_pairs
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Observation
 from wavetank.model.memo_table import MemoTable
 from wavetank.model.values import frozen
@@ -444,3 +446,19 @@ class Dispatcher:
                 else issubclass(observation_type, inv.sees)
             )
         ]
+
+
+def dispatcher_for(parts: Mapping[str, Projection], invariants: Iterable[Invariant]) -> Dispatcher:
+    """Return a new dispatcher, which shares its tables with others of the same arguments.
+
+    The tables depend only on the declarations. Each dispatcher has its own last step and targets.
+    """
+    keys = tuple((name, IdentityKey(select)) for name, select in parts.items())
+    return copy(_unused_dispatcher(keys, tuple(invariants)))
+
+
+@lru_cache(maxsize=32)
+def _unused_dispatcher(
+    parts: tuple[tuple[str, IdentityKey[Projection]], ...], invariants: tuple[Invariant, ...]
+) -> Dispatcher:
+    return Dispatcher({name: key.it for name, key in parts}, invariants)

@@ -38,3 +38,11 @@ def test_a_run_keeps_looking_for_the_targets_that_no_other_has_reached():
     run.skip_targets({first: True, second: False}.get)
     assert run.readings.unreached == (second, *others)
     assert first in Run(KUBE, config, checker).readings.unreached
+
+
+def test_equal_checkers_share_their_tables_but_not_their_last_step():
+    one, other = (Checker.of(KUBE, invariants_for(KUBE)) for _ in range(2))
+    assert one._turns.due is other._turns.due
+    Run(KUBE, KUBE.config(), one)
+    assert one._turns._last.after is not None
+    assert other._turns._last.after is None

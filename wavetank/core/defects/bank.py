@@ -13,7 +13,7 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Set
 from contextlib import ExitStack, contextmanager
-from functools import cache, wraps
+from functools import cache, lru_cache, wraps
 from importlib import import_module
 from types import ModuleType
 from typing import Any
@@ -30,6 +30,7 @@ _NON_DEFECT_MODULES = ("bank", "confirmations", "defect", "former_text", "source
 
 _TABLE_MODULES = frozenset(
     {
+        "wavetank.invariants.dispatch",
         "wavetank.invariants.renamed",
         "wavetank.model.api.codec",
         "wavetank.model.api.schema.openapi",
@@ -38,7 +39,7 @@ _TABLE_MODULES = frozenset(
         "wavetank.model.values",
     }
 )
-"""They describe classes and data files. No built-in defect changes what they have cached."""
+"""They describe classes, declarations and data files. No built-in defect changes their caches."""
 
 _user_defects: dict[str, tuple[Defect, str]] = {}
 """User-defined defects by id, each with the source location that added it."""
@@ -126,7 +127,13 @@ def _model_modules() -> list[ModuleType]:
 
 
 def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
-    return [m for name, m in sys.modules.copy().items() if m and f"{name}.".startswith(prefixes)]
+    names = _names_in(prefixes, tuple(sys.modules))
+    return list(filter(None, map(sys.modules.get, names)))
+
+
+@lru_cache(maxsize=4)
+def _names_in(prefixes: tuple[str, ...], names: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(name for name in names if f"{name}.".startswith(prefixes))
 
 
 def _is_built_in(defect: Defect) -> bool:
@@ -228,11 +235,12 @@ def put_back(defect: Defect | None) -> Iterator[None]:
         return
     pairs = [(_original_function(r), _with_all_parameters(r)) for r in defect.replaces]
     replacements = {id(original): by for original, by in pairs}
-    already_imported = set(_model_modules())
+    already_imported = set(_model_modules() if pairs else ())
     _clear_caches(defect)  # first, because a replaced function's cache can no longer be found
     with ExitStack() as undo:
         if defect.replaces or defect.edits:
             undo.callback(_clear_caches, defect)
+        if pairs:
             undo.callback(_restore_late_imports, pairs, already_imported)
         for module, name, original in _globals_among(already_imported, replacements.keys()):
             by = replacements[id(original)]
