@@ -83,12 +83,23 @@ def _is_submodule(package: str, name: str) -> bool:
     return any(Path(folder, file).is_file() for folder in folders for file in files)
 
 
+@cache
+def _aliased_names() -> dict[str, list[str]]:
+    """Return the former names in the alias table, by their module."""
+    names: dict[str, list[str]] = {}
+    for old in aliases():
+        module, _, name = old.partition(":")
+        if name:
+            names.setdefault(module, []).append(name)
+    return names
+
+
 def _former_members(module: str) -> list[str]:
     """Return the public names that were moved out of a module, or renamed in it."""
     from wavetank.invariants.renamed import load_rename_table
 
-    present, prefix = vars(sys.modules[module]), f"{module}:"
-    names = {old.removeprefix(prefix) for old in aliases() if old.startswith(prefix)}
+    present = vars(sys.modules[module])
+    names = set(_aliased_names().get(module, ()))
     for section in load_rename_table().values():
         for old, new in section.items():
             if new.rpartition("/")[2] in present:
@@ -225,8 +236,7 @@ class _AdaptedModule(ModuleType):
 def _under_old_name(old: str, present: ModuleType) -> ModuleType:
     """Return the module to bind to an old name: the present one, unless the old has adapters."""
     add_former_keywords(present)
-    prefix = f"{old}:"
-    adapted = [each.removeprefix(prefix) for each in aliases() if each.startswith(prefix)]
+    adapted = _aliased_names().get(old)
     return _AdaptedModule(old, present, adapted) if adapted else present
 
 

@@ -248,7 +248,9 @@ def _is_imported(name: str) -> bool:
         for module in list(sys.modules.values())
         if isinstance(module, ModuleType)
     )
-    same_name = (file for file in files if file and Path(file).name == Path(name).name)
+    wanted = Path(name).name
+    similar = (file for file in files if str(file).endswith(wanted))  # a Path for each is slow
+    same_name = (file for file in similar if file and Path(file).name == wanted)
     return any("site-packages" not in file and not is_wavetank_file(file) for file in same_name)
 
 

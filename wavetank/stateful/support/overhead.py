@@ -10,6 +10,7 @@ import gc
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from functools import lru_cache
 from random import Random
 from time import perf_counter
 from typing import Any, TypeVar
@@ -52,8 +53,12 @@ def skip_wavetank_constant_scan() -> None:
     """
     seen = getattr(sys.modules.get(_PROVIDERS_MODULE), "_seen_modules", None)
     if isinstance(seen, set):
-        modules = sys.modules.copy().items()
-        seen.update(id(module) for name, module in modules if name.startswith("wavetank."))
+        seen.update(_wavetank_module_ids(tuple(sys.modules)))
+
+
+@lru_cache(maxsize=1)
+def _wavetank_module_ids(names: tuple[str, ...]) -> frozenset[int]:
+    return frozenset(id(sys.modules.get(name)) for name in names if name.startswith("wavetank."))
 
 
 def skip_random_registration() -> None:
