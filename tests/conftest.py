@@ -27,6 +27,7 @@ from tests.support.selection import (  # noqa: F401
     pytest_ignore_collect,
     pytest_terminal_summary,
 )
+from tests.support.source_caches import cache_source_analysis
 from tests.support.time_slices import request_long_time_slices
 from wavetank.cli import GC_THRESHOLD, main
 from wavetank.core.runs.run import rebuild_initial_states
@@ -36,6 +37,7 @@ from wavetank.stateful.support.overhead import call_in_large_stack_chunk
 
 gc.set_threshold(GC_THRESHOLD)  # as in a command
 request_long_time_slices()
+cache_source_analysis()
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job starts without it
 
 settings.register_profile(  # the machine may be busy

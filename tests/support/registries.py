@@ -40,7 +40,7 @@ for _module in adapters._ADAPTER_MODULE_BY_GROUP.values():
 def restored_registries():
     """Undo the registrations of the block, and forget the users' modules that made them."""
     snapshots = [copy(container) for container in _CONTAINERS]
-    imported = set(sys.modules)
+    imported = list(sys.modules)
     try:
         yield
     finally:
