@@ -8,13 +8,13 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.traces.places import Injection, Place, When
+from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
 from wavetank.search.timelines.inside_rules import CallPlaces, InjectionGroup, LineEvent, Tier
 from wavetank.search.timelines.timeline import RuleChoice
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.rule_places import PlaceList, _name_of
+from wavetank.stateful.execution.rule_places import PlaceList
 from wavetank.stateful.execution.scripts import RuleLog
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.support.call_sites import CallSite
@@ -77,7 +77,8 @@ def init_call_places(
     for choice in (each for place in choices for each in place):
         call = evolve(choice, inside=choice.inside[:-1])
         last = choice.inside[-1]
-        line = LineEvent(choice.rule, (), last.place.call.partition("(")[0], _name_of(last.event))
+        event_name = last.event.value if isinstance(last.event, Interruption) else last.event.kind()
+        line = LineEvent(choice.rule, (), last.place.call.partition("(")[0], event_name)
         groups.append(InjectionGroup(line, last.place, (last.event,), max(Tier), len(groups)))
     present(places, path, groups, [], is_procedure, call=call)
 
