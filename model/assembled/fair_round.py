@@ -13,5 +13,7 @@ def run_fair_round(model: Model[W], state: W) -> W:
     """Return the state after one round of the model's fair schedule."""
     for action in model.recovery(state):
         if model.why_not(state, action) is None:
-            state = model.step(state, action).state
+            steps = model.transitions(state, action, is_enabled=True)
+            for _, transition in steps:
+                state = transition.state
     return state

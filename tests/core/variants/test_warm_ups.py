@@ -1,6 +1,7 @@
 """A warm-up runs once, and gives the state that ``Model.start`` would."""
 
 from functools import partial
+from itertools import islice
 
 import pytest
 from attrs import evolve
@@ -21,6 +22,8 @@ from wavetank.model.assembled.network import NETWORK
 from wavetank.model.assembled.operations import OPERATIONS_MODEL
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.digest import make_caching_digest
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.behaviour import Durations
 from wavetank.search.assumptions.assumptions import LUCKIEST, VARIABLE, Assumptions, AssumptionSpace
 
 CONVERGED = Restrictions(start_converged=True)
@@ -45,21 +48,33 @@ def first_state(model, config):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("assumptions", "repeated"),
-    [(LUCKIEST, 0), (Assumptions(("startup", "shutdown", "endpoints")), 1)],
+    "assumptions", [LUCKIEST, Assumptions(("startup", "shutdown", "endpoints"))]
 )
 @pytest.mark.parametrize("model", [KUBE, FULL], ids=["kube", "full"])
-def test_rounds_are_taken_once(rounds, model, assumptions, repeated):
+def test_rounds_are_taken_once(rounds, model, assumptions):
     shared = WarmUps(model)
     restrict = partial(CONVERGED.apply, model, warm_ups=shared)
     given = with_control_plane(model.config())
     space = AssumptionSpace(model, given, restrict, {}, VARIABLE, shared)
     config = space.config_under(assumptions)
     state, digest = first_state(model, config), make_caching_digest()
-    assert len(rounds) == cluster_config(config).warm_up + repeated
+    assert len(rounds) == cluster_config(config).warm_up
     expected = model.start(config)
     assert state == expected
     assert digest(state) == digest(expected)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("warm_up", [1, 3])
+def test_a_container_that_starts_in_the_last_round_is_slow(warm_up):
+    def slow_from(clock):
+        durations = Durations(startup=30, creation=3, startup_from=clock)
+        return KubeConfig(durations=FrozenMap({"*": durations}))
+
+    shared = WarmUps(KUBE)
+    states = list(islice(shared.states(slow_from(1000)), warm_up + 1))
+    config = evolve(slow_from(states[-1].clock), warm_up=warm_up)
+    assert shared.start(config) == KUBE.start(config)
 
 
 @pytest.mark.slow

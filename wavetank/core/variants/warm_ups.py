@@ -83,6 +83,9 @@ class WarmUps:
             return None
         durations = _cluster(config).durations
         machines = FrozenMap({k: evolve(v, durations=durations) for k, v in plane.machines.items()})
+        last = self._states[rounds]
+        if _has_started_no_container(plane, getattr(last, "plane", last)):
+            return _with_config(last, config, machines=machines)
         return run_fair_round(self.model, _with_config(state, config, machines=machines))
 
 
@@ -108,6 +111,12 @@ def _with_config(state: Any, config: Any, **changes: Any) -> Any:
     if isinstance(state, ControlPlane):
         return evolve(state, config=config, **changes)
     return evolve(state, config=config, plane=_with_config(state.plane, config.kube, **changes))
+
+
+def _has_started_no_container(before: ControlPlane, after: ControlPlane) -> bool:
+    """Return whether a round certainly began no start, which alone depends on ``startup_from``."""
+    is_busy = any(process.running for process in after.processes.values())
+    return after.machines is before.machines and not is_busy
 
 
 def _differ_only_after(plane: ControlPlane, other: Any) -> bool:
