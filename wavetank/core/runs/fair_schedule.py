@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import chain, takewhile
+from itertools import chain, groupby, takewhile
 from random import Random
 from typing import Any, TypeVar
 
@@ -257,18 +257,30 @@ class FairSchedule:
 
     def _enabled(self, actions: Iterable[Action]) -> Iterator[Action]:
         current, held, enabled = self._current, self.outages.held, self._guards.rule_if_enabled
+        state = current()
         for action in actions:
-            if enabled(current(), action) and not (held and action in held):
+            if enabled(state, action) and not (held and action in held):
                 yield action
+                state = current()
 
-    def _repairs(self) -> list[Action]:
+    def _has_closed_watch(self) -> bool:
+        return self._memoized(ControlPlane.has_closed_watch, self._plane)
+
+    def _without_needless_relists(self, actions: Iterable[Action]) -> Iterator[Action]:
+        """Skip each series of relists if all watches are open when its turn comes."""
+        for kind, series in groupby(actions, type):
+            if kind is not Relist or self._has_closed_watch():
+                yield from series
+
+    def _repairs(self) -> Iterable[Action]:
         plane, late = self._plane, self.outages.late
         repairs = self._memoized(control_plane_repairs, plane)
         held = self.outages.held
-        if all(each in held for each in repairs) and not plane.has_closed_watch():
+        if all(each in held for each in repairs) and not self._has_closed_watch():
             return []
         relists = action_for_each(Relist, plane.streams)
-        return [*repairs, *(e for e in relists if not (late and e in late))]
+        due = [each for each in relists if each not in late] if late else relists
+        return self._without_needless_relists(chain(repairs, due))
 
     def _work_actions(self) -> Sequence[Action]:
         """Return each process's turn. Kubelets are first, so that heartbeats are on time."""
@@ -288,9 +300,8 @@ class FairSchedule:
     ) -> Iterator[Iterable[Action]]:
         """Yield groups of actions. The first that has an effect is followed by another pass."""
         plane = self._plane
-        actions = (
-            spontaneous_container_actions(plane) if has_pending_container_action(plane) else ()
-        )
+        is_pending = self._memoized(has_pending_container_action, plane)
+        actions = spontaneous_container_actions(plane) if is_pending else ()
         if self.order.containers == "together":
             yield actions
             return
@@ -326,7 +337,8 @@ class FairSchedule:
             plane = control_plane_of(state)
             actions = self._memoized(self._model.recovery, state)
             if plane is not state and plane.infrastructure is not None:  # elections take time
-                yield takewhile(lambda action: not isinstance(action, PassTime), actions)
+                needed = self._without_needless_relists(actions)
+                yield takewhile(lambda action: not isinstance(action, PassTime), needed)
                 return
             plane_actions = recovery_round(plane)
             yield (
@@ -347,7 +359,11 @@ class FairSchedule:
         end = self._plane.clock + seconds
         while (remaining := end - self._plane.clock) > 0:
             yield from self.work()
-            tick = self._tick(min((remaining, *self._timer_delays()[:1])))
+            if remaining == 1:  # no timer is due sooner
+                self._note_changes()
+                tick = self._tick(remaining)
+            else:
+                tick = self._tick(min((remaining, *self._timer_delays()[:1])))
             if self.before_time_passes is None:
                 yield tick
             else:
@@ -397,14 +413,19 @@ class FairSchedule:
             ticks += 1
             yield self._tick(waits[0])
 
-    def _timer_delays(self) -> tuple[int, ...]:
-        """Return the seconds until each timer that matters in an idle cluster, ascending."""
+    def _note_changes(self) -> None:
+        """Record whether the cluster has changed since it was last idle."""
         plane = self._plane
         if self._has_changed(plane):
             self._changed_at = plane.clock
             self._polled_at = plane.clock + self._memoized(seconds_until_all_polled, plane)
             self._changes += 1
         self._last_plane = plane
+
+    def _timer_delays(self) -> tuple[int, ...]:
+        """Return the seconds until each timer that matters in an idle cluster, ascending."""
+        self._note_changes()
+        plane = self._plane
         is_polling = plane.clock < self._polled_at
         waits = self._memoized(pending_timer_delays if is_polling else seconds_until_timers, plane)
         ends = [*self.outages.ends_in(plane.clock).values()]
@@ -416,8 +437,9 @@ class FairSchedule:
         return self._last_plane is None or has_cluster_changed(self._last_plane, plane)
 
     def _tick(self, seconds: int) -> PassTime:
-        if self._memoized(has_lease_traffic, self._plane):
-            seconds = min(seconds, *LEADER_ELECTION_TIME_STEPS)
+        lease_step = min(LEADER_ELECTION_TIME_STEPS)
+        if seconds > lease_step and self._memoized(has_lease_traffic, self._plane):
+            seconds = lease_step
         return PassTime(self.limit_jump(seconds) if seconds > 1 else seconds)
 
 
