@@ -21,6 +21,7 @@ from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS, fault_rule_label, snake_case
 from wavetank.model.faults import fault_label as fault_label
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Model, ceded_name
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.values import frozen
@@ -91,19 +92,24 @@ def fault_labels(model: Model[Any]) -> list[str]:
     return sorted({fault_rule_label(rule.name, rule.fault) for rule in model.rules if rule.fault})
 
 
+@memoize_last_call
+def _faults_by_name(model: Model[Any]) -> Mapping[str, str]:
+    fault_rules = [(rule.name, rule.fault) for rule in model.rules if rule.fault]
+    known = {snake_case(action).rpartition(".")[2]: fault for action, fault in fault_rules}
+    known |= {snake_case(action): fault for action, fault in fault_rules}
+    return known | {
+        label: fault
+        for _, fault in fault_rules
+        for label in (snake_case(fault), fault_label(fault))
+    }
+
+
 def fault_named(model: Model[Any], name: str) -> str:
     """Return the fault budget that ``name`` means. Raises ``BadInput`` if there is none.
 
     The name of the budget and the name of any action that uses it are accepted.
     """
-    fault_rules = [(rule.name, rule.fault) for rule in model.rules if rule.fault]
-    known = {snake_case(action).rpartition(".")[2]: fault for action, fault in fault_rules}
-    known |= {snake_case(action): fault for action, fault in fault_rules}
-    known |= {
-        label: fault
-        for _, fault in fault_rules
-        for label in (snake_case(fault), fault_label(fault))
-    }
+    known = _faults_by_name(model)
     if (fault := known.get(snake_case(str(name)))) is None:
         raise BadInput(
             f"unknown fault {truncate_name(str(name))!r} in the {model.name} model"

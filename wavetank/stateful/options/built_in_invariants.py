@@ -124,6 +124,8 @@ def select_user_invariants(machine: Any, available: Sequence[Invariant]) -> list
 
 def _select_invariants(machine: Any, available: Sequence[Invariant]) -> list[Invariant]:
     """Apply ``only_invariants`` and ``skip_invariants``. Coverage targets are always kept."""
+    if machine.only_invariants is None and machine.skip_invariants == ():
+        return list(available)
 
     def names(invariant: Invariant) -> set[str]:
         levels = (level.selector for level in invariant.selecting_levels)
