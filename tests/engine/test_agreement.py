@@ -13,6 +13,7 @@ import yaml
 
 from tests.checks.phases import FIX_TRIALS, HUNT, leave_out
 from tests.checks.small_inputs import as_text, workload
+from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.docs.pages import PAGES, blocks
 from tests.support.paths import ROOT
 from wavetank import check
@@ -52,6 +53,8 @@ def applications():
 
 
 APPLICATIONS = applications()
+
+pytestmark = pytest.mark.usefixtures("shared_starts")
 
 PASSING = ("survives", "pods Pending")
 """A drain that leaves a replacement Pending is complete, and the Service still answers."""
