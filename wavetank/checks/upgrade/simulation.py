@@ -34,7 +34,7 @@ from wavetank.core.runs.run import Run, initial_state
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
 from wavetank.engine.acceptance.finding_ids import FindingType
-from wavetank.engine.operations.runs import MAX_WARM_UP_ROUNDS
+from wavetank.engine.operations.runs import settle_and_warm_up
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.operations.upgrades import depends_on_object
 from wavetank.invariants.statements import (
@@ -172,13 +172,8 @@ class _UpgradeSimulation:
         self.upgrade, self.cluster = upgrade, cluster
         self.model, self.config = model_named(OPERATIONS_MODEL), cluster.config
         first = self._start("upgrade_rollouts_complete")
-        self.stuck = set(_stall_evidence_by_workload(first)) if first.settle() else set()
-        rounds = (
-            MAX_WARM_UP_ROUNDS
-            if first.recovery is None or first.findings
-            else first.recovery.rounds
-        )
-        self.config = evolve(self.config, warm_up=rounds)
+        self.config = settle_and_warm_up(first)
+        self.stuck = set(_stall_evidence_by_workload(first)) if first.findings else set()
 
     def _start(self, invariant: str) -> Run[Any]:
         checker = Checker.of(self.model, [lookup_invariant(self.model, invariant)])

@@ -72,7 +72,7 @@ class OperationPlayer:
         )
         while True:
             run = Run(checker.model, config, checker)
-            states = _settle(run)
+            warm = settle_and_warm_up(run)
             if not run.findings:
                 break
             if run.findings[0].invariant in IMPLICIT_INVARIANTS:
@@ -83,10 +83,6 @@ class OperationPlayer:
             if len(remaining) == len(config.objects):
                 break
             config = evolve(config, objects=_without_orphaned_budgets(remaining, config, stuck))
-        rounds = MAX_WARM_UP_ROUNDS if run.recovery is None or run.findings else run.recovery.rounds
-        warm = evolve(config, warm_up=rounds)
-        if rounds < len(states) and warms_up_by_own_rounds(run.model, states[:rounds]):
-            remember_initial_state(run.model, warm, evolve(states[rounds], config=warm))
         return warm
 
     def failing_runs(self, start: Run[Any], plan: RoutineOperation) -> Iterator[Run[Any]]:
@@ -112,6 +108,17 @@ class OperationPlayer:
             else:
                 others = (e for e in start.checker.invariants if e is not run.findings[0].invariant)
                 start = Run(start.model, start.config, Checker.of(start.model, others))
+
+
+def settle_and_warm_up(run: Run[Any]) -> KubeConfig:
+    """Settle a new run that has no warm-up. Return its configuration with those rounds as one."""
+    config: KubeConfig = run.config
+    states = _settle(run)
+    rounds = MAX_WARM_UP_ROUNDS if run.recovery is None or run.findings else run.recovery.rounds
+    warm = evolve(config, warm_up=rounds)
+    if rounds < len(states) and warms_up_by_own_rounds(run.model, states[:rounds]):
+        remember_initial_state(run.model, warm, evolve(states[rounds], config=warm))
+    return warm
 
 
 def _settle(run: Run[Any]) -> list[Any]:
