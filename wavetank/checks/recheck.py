@@ -12,7 +12,7 @@ from wavetank.checks.answer_findings import OPERATIONS
 from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.operation_findings import merge_findings
-from wavetank.checks.reproduction import reproduce_finding
+from wavetank.checks.reproduction import run_experiment
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.rules import collect_rule_declarations
 from wavetank.checks.rules.operations import DRAIN_OUTAGE, NODE_OUTAGE, ROLLOUT_STUCK, ZONE_OUTAGE
@@ -207,13 +207,12 @@ def _repeat_experiment(
     finding: ManifestFinding, edits: Sequence[Edit], config: KubeConfig
 ) -> FixEffect:
     experiment = finding.experiment
-    if experiment is None or reproduce_finding(finding, config).shown is None:
+    if experiment is None or (finding.shown is None and run_experiment(experiment, config) is None):
         return FixEffect.UNKNOWN
     objects = edit_objects(experiment.objects, edits)
     # Without an expected reason, any violation of the invariant counts against the fix.
     experiment = evolve(experiment, objects=objects, says="")
-    rerun = reproduce_finding(evolve(finding, shown=None, experiment=experiment), config)
-    return FixEffect.WORKS if rerun.shown is None else FixEffect.NONE
+    return FixEffect.WORKS if run_experiment(experiment, config) is None else FixEffect.NONE
 
 
 def _finding_recurs(

@@ -47,9 +47,19 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
     experiment = cause.experiment
     if experiment is None or cause.shown is not None:
         return cause
+    if (run := run_experiment(experiment, config)) is None:
+        return cause
+    trace = build_trace(run, None, "experiment", None)
+    happened = summarize_run(run, with_evidence=True)
+    triggers = cause.triggers.union(_observed_triggers(experiment, run))
+    return evolve(cause, shown=trace, happened=happened, triggers=triggers)
+
+
+def run_experiment(experiment: Experiment, config: KubeConfig) -> Run[Any] | None:
+    """Return the run of an experiment if it has the expected violation."""
     trial_config = _build_experiment_config(experiment, with_present_rules(config))
     if estimate_pod_count(trial_config) > MAX_EXPERIMENT_PODS:
-        return cause
+        return None
     invariant = next(
         each for each in declared_invariants() if each.name == experiment.invariant.__name__
     )
@@ -60,13 +70,10 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
             break
     run.play(recovers=True)
     if not run.findings or run.findings[0].invariant is not invariant:
-        return cause
+        return None
     if not any(_message_mentions(each, experiment.says) for each in run.findings[0].evidence):
-        return cause
-    trace = build_trace(run, None, "experiment", None)
-    happened = summarize_run(run, with_evidence=True)
-    triggers = cause.triggers.union(_observed_triggers(experiment, run))
-    return evolve(cause, shown=trace, happened=happened, triggers=triggers)
+        return None
+    return run
 
 
 def _observed_triggers(experiment: Experiment, failed: Run[Any]) -> Iterator[str]:
