@@ -8,6 +8,8 @@ from wavetank.manifests.inventory.cascades import has_load_or_need
 
 FIX_TRIALS = "try_fixes"
 HUNT = "hunt"
+ROUTINES = "simulate_operations"
+"""Without this phase the cluster does not start, so no pairs or questions are played either."""
 UPGRADE = "simulate_upgrade"
 QUESTIONS = "answer_questions"
 """Even with ``--no-questions``, this phase plays each rollout for ``rollout-drops-requests``."""

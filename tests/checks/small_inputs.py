@@ -3,6 +3,7 @@
 import json
 
 from wavetank.checks.advice import review_findings
+from wavetank.checks.findings import Severity
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.rules import collect_rule_declarations
 from wavetank.checks.runner import run_static_checks
@@ -95,7 +96,7 @@ def suspected_findings(manifests):
     ]
 
 
-def findings(*objects):
+def findings(*objects, verify=Severity.WARNING):
     """The findings of the static checks and of the rules' experiments, by id."""
     manifests = read_manifests_text([("input.yaml", as_text(objects))])
     config, _ = build_kube_config(manifests)
@@ -104,11 +105,11 @@ def findings(*objects):
     found += (each for each in tried if each.shown is not None)
     for simulate in collect_rule_declarations("SIMULATED_CHECKS"):
         found += simulate(manifests, config)
-    return {each.type.id: each for each in review_findings(found, manifests, config)}
+    return {each.type.id: each for each in review_findings(found, manifests, config, verify)}
 
 
 def severity(finding_id, *objects):
-    found = findings(*objects).get(finding_id)
+    found = findings(*objects, verify=None).get(finding_id)
     return found and found.weight.value
 
 

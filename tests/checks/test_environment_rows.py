@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.checks.git_inputs import commit, git, write_files
+from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.small_inputs import as_text
 from tests.checks.test_regressions import app, resilient_app
 from wavetank.checks.answer_table import AnswerTable
@@ -16,7 +17,7 @@ from wavetank.engine.questions import answer_questions
 from wavetank.manifests.read import read_manifests_text
 
 WEB = "Service default/web"
-QUICK = ("--steps=1", "--no-save", "--no-timelines", "--no-patch")
+QUICK = ("--steps=1", "--jobs=1", "--no-save", "--no-timelines", "--no-patch")
 
 
 def table_of(objects=None, assumed="start-up 30 s", service=WEB, **fields):

@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from tests.checks.harmless_edits import BYSTANDER, with_former_names, with_harmless_edits
+from tests.checks.phases import FIX_TRIALS, leave_out
 from tests.checks.small_inputs import as_text, claim, node, workload
 from tests.checks.zone_inputs import TIED_TO_A_ZONE, in_values, volume, with_claim
 from tests.support.paths import ROOT, TESTS
@@ -73,7 +74,7 @@ def subject_of(finding):
 def static_findings(objects):
     manifests = read_manifests_text([("app.yaml", as_text(objects))])
     config, _ = build_kube_config(manifests)
-    found = review_findings(list(run_static_checks(manifests, config)), manifests, config)
+    found = review_findings(list(run_static_checks(manifests, config)), manifests, config, None)
     return sorted(
         (each.type.id, each.weight.value, with_former_names(subject_of(each)))
         for each in found
@@ -88,8 +89,9 @@ def test_the_static_findings_stay(name):
 
 
 @pytest.fixture
-def check(tmp_path, capsys):
+def check(tmp_path, capsys, monkeypatch):
     """Return the findings as (id, severity, subject), and the cells by Service and question."""
+    leave_out(monkeypatch, FIX_TRIALS)
 
     def run(objects):
         (path := tmp_path / "app.yaml").write_text(as_text(objects))

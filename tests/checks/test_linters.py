@@ -38,10 +38,15 @@ def finding_names(tmp_path: Path, pair: Pair, text: str) -> set[str]:
             if reproduce_finding(cause, config).shown
         }
     if pair.is_asked:
-        return {cause.name for cause in check_rollout_traffic(manifests, config)}
+        return {
+            cause.name
+            for cause in check_rollout_traffic(manifests, config, needs_trace=lambda _: False)
+        }
     if not pair.is_run:
         return {cause.name for cause in run_static_checks(manifests, config)}
-    days = simulate_operations(config, None, lambda progress: None, plan_trials(manifests, config))
+    days = simulate_operations(
+        config, None, lambda progress: None, plan_trials(manifests, config), all_traces=False
+    )
     return {cause.name for cause in merge_findings((), days.outcomes)}
 
 

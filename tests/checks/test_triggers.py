@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.checks.git_inputs import commit, git, write_files
-from tests.checks.phases import FIX_TRIALS, HUNT, QUESTIONS, UPGRADE, leave_out
+from tests.checks.phases import FIX_TRIALS, HUNT, QUESTIONS, ROUTINES, UPGRADE, leave_out
 from tests.checks.shared_simulations import own_simulations as own_simulations
 from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from tests.checks.small_inputs import (
@@ -22,6 +22,7 @@ from tests.checks.small_inputs import (
     workload,
 )
 from wavetank.checks import entry_point
+from wavetank.checks.operation_findings import FINDING_TEMPLATES
 from wavetank.cli import main
 
 # Their traces have no digests, so other tests must not get them.
@@ -30,6 +31,11 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("own_simulations")]
 HANGS, EXITS, LEAKS = "hangs_after=60", "ends_after=5", "memory=10Mi leaks=100Ki"
 STARVES = "cronjob-starves-workload"
 ONLY_TIMELINES = ("--format=json", "--no-save", "--steps=1", "--jobs=1", "--no-questions")
+TYPES_OF_ROUTINES = {each.type.id for each in FINDING_TEMPLATES.values()} | {
+    *("drain-stuck", "pod-churn", "pods-rejected", "pods-unschedulable", "pvc-unbound"),
+    "quota-rejects-pods",
+}
+"""The types of finding that a routine operation can report or add to."""
 NETWORKING = {"apiVersion": "networking.k8s.io/v1"}
 
 
@@ -220,6 +226,8 @@ def only_type(monkeypatch, type_id):
     """Leave out the phases that report only other types of finding."""
     if type_id != "rollout-drops-requests":
         leave_out(monkeypatch, QUESTIONS)
+        if type_id not in TYPES_OF_ROUTINES:
+            leave_out(monkeypatch, ROUTINES)
     if not type_id.startswith("upgrade-"):
         leave_out(monkeypatch, UPGRADE)
 

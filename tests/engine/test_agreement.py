@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.checks.phases import FIX_TRIALS, HUNT, leave_out
+from tests.checks.phases import FIX_TRIALS, HUNT, ask_only, leave_out
 from tests.checks.small_inputs import as_text, workload
 from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.docs.pages import PAGES, blocks
@@ -107,12 +107,14 @@ def test_the_readme_needs_no_search_because_it_has_the_application_of_the_tutori
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(APPLICATIONS.keys() - {"README"}))
-def test_check_and_machines_agree(name, checked):
+def test_check_and_machines_agree(name, checked, monkeypatch):
+    compared = set(Question) - {Question.COLD_START}
+    ask_only(monkeypatch, *compared)
     result = checked(APPLICATIONS[name])
     assert result.table.rows
     for row in result.table.rows:
         written = runpy.run_path(str(write_test_file(result, row.name)))
-        answers = [each for each in row.answers[:-1] if each.undecided != NO_ZONES]
+        answers = [e for e in row.answers if e.question in compared and e.undecided != NO_ZONES]
         machines = [written[each.question.value.title().replace(" ", "")] for each in answers]
         found = {
             each.question: fails(machine, each)
