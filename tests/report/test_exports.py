@@ -1,6 +1,8 @@
 """Mermaid and ITF exports, read by those formats' own parsers."""
 
 import json
+from collections import namedtuple
+from functools import cache
 
 import pytest
 from attrs import evolve
@@ -39,7 +41,11 @@ def parse_itf():
         from itf_py import trace_from_json
     except ImportError:
         skip_for_missing_tool("itf-py is not installed: pip install itf-py")
-    return lambda text: trace_from_json(json.loads(text))
+    # The parser creates a class for each record, which takes most of its time.
+    record_class = cache(namedtuple)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("itf_py.itf.namedtuple", lambda name, keys: record_class(name, tuple(keys)))
+        yield lambda text: trace_from_json(json.loads(text))
 
 
 @pytest.mark.parametrize("prefix", SPREAD)
