@@ -167,10 +167,11 @@ def test_a_candidate_that_fails_only_the_whole_test_is_not_printed(app):
 def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
     """Each look at the clock takes a second, so the limits end the search at every stage."""
     monkeypatch.setattr("wavetank.engine.fixes.search.SHORTCUT_SHARE", 1)
+    base = app(node("n1"), deployment(replicas=1, strategy="Recreate"))
     passed = set()
     for seconds in range(2, 100, 3):
         monkeypatch.setattr("wavetank.engine.cpu_limit.process_time", count().__next__)
-        lines = fix_of(recreated(app, fix_seconds=seconds))
+        lines = fix_of(with_claim(base, vary=(), release=rule()(release), fix_seconds=seconds))
         if "--- ./app.yaml" in lines:
             break
         assert lines[0].startswith(f"none was verified within {seconds} CPU-seconds")
