@@ -113,6 +113,12 @@ def only_singles():
 
 
 @pytest.fixture
+def no_climb(monkeypatch):
+    """For a test that needs the pairs or other timings, but asserts nothing about the climb."""
+    monkeypatch.setattr("wavetank.engine.search.climb", lambda *_: TimelineOutcome())
+
+
+@pytest.fixture
 def no_questions(monkeypatch):
     """A fix is not tried against the default questions, which takes most of its search."""
     trials = "wavetank.engine.fixes.question_trials.QuestionTrials"
@@ -146,6 +152,16 @@ def brief_counterexample(machine, **more):
         if not getattr(machine, "fix_seconds", 0):
             patch.setitem(runner._FURTHER_SECTIONS, "listing all failures", lambda *_: None)
         return counterexample(machine, **more)
+
+
+def violated_claim(machine, **more):
+    """Return the name of the claim that fails, without shrinking or explaining the failure."""
+    failures = []
+    with pytest.MonkeyPatch.context() as patch, pytest.raises(AssertionError):
+        patch.setattr(runner, "_explain_failures", lambda _test, _, found: failures.extend(found))
+        run_test(machine, **more)
+    (failure,) = failures
+    return failure.found.name
 
 
 def action_type_names(trace):

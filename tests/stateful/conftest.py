@@ -4,6 +4,7 @@ from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.stateful.apps import (  # noqa: F401
     app,
     in_tmp_path,
+    no_climb,
     no_questions,
     only_singles,
     simulate_documents,

@@ -5,7 +5,7 @@ import warnings
 import pytest
 from attrs import evolve
 
-from tests.stateful.apps import counterexample, deployment, run_test
+from tests.stateful.apps import brief_counterexample, counterexample, deployment, run_test
 from tests.stateful.test_assumptions import PROBE, cron_job, one_pod, released, web
 from tests.stateful.test_margins import SERVICE, pre_stop, sections
 from wavetank import Behaviour, KubeConfig, load_manifest_model
@@ -76,10 +76,10 @@ def test_apply_merges_alike_under_all_assumptions(app):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("no_margins")
+@pytest.mark.usefixtures("no_margins", "only_singles")
 def test_the_image_after_one_with_a_behaviour_has_durations(app):
     options = {"behaviours": {"web:v1": Behaviour(memory="10Mi")}, "vary": ["durations"]}
-    assert counterexample(released(app(one_pod()), **options)).machine.assumptions
+    assert brief_counterexample(released(app(one_pod()), **options)).machine.assumptions
     summary = run_test(released(app(one_pod(PROBE)), **options))
     assert "start-up 0 to 30 s" in summary
     assert "except that" not in summary

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.stateful.apps import playing_only_singles
 from tests.stateful.test_container_timing import run_machine
 from tests.stateful.traffic_apps import app, write
 from wavetank import Behaviour
@@ -104,7 +105,7 @@ def test_a_claim_warns_only_if_the_outage_would_be_too_long(start):
 @pytest.mark.parametrize("vary", [(), ("durations",)])
 @pytest.mark.parametrize(("options", "advice"), UNDECLARED)
 def test_a_machine_warns_only_if_its_pass_depends_on_accepting(tmp_path, options, advice, vary):
-    with pytest.warns(WeakPassWarning, match=advice):
+    with playing_only_singles(), pytest.warns(WeakPassWarning, match=advice):
         run_machine(tmp_path, app(sleep=0), vary=vary, **options)
     run_machine(tmp_path, app(sleep=5), vary=vary, **options)
 

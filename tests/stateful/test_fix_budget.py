@@ -76,7 +76,7 @@ def test_a_fix_for_all_needed_workloads_is_verified_before_it_is_minimised(app):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("no_time_for_shortcuts", "no_questions")
+@pytest.mark.usefixtures("no_climb", "no_questions", "no_time_for_shortcuts")
 def test_the_time_that_is_left_makes_a_verified_fix_smaller(app, monkeypatch):
     results, verify = [], _MachineTrials.verify
     monkeypatch.setattr(

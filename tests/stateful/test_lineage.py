@@ -57,6 +57,7 @@ def test_nothing_is_added_if_only_pairs_are_allowed(app, options):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_climb")
 def test_a_margin_claims_all_pairs_only_if_they_were_played(app, request):
     options = {"faults": {"lose_readiness": 3}, "max_disturbances": 2, "margins": True}
     found = "the smallest failing set that was found has 3 disturbances: the readiness probe"

@@ -6,12 +6,12 @@ from hypothesis.stateful import invariant
 
 from tests.docs.output import assert_documented
 from tests.stateful.apps import (
-    brief_counterexample,
     counterexample,
     deployment,
     node,
     playing_only_singles,
     run_test,
+    violated_claim,
 )
 from tests.stateful.test_assumptions import PROBE, one_pod, released, web
 from wavetank.report.terminal import format_explanation
@@ -50,7 +50,7 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
         margin = sections(counterexample(machine(margins=True)))["Margin"]
     assert margin == ("holds if web starts in under 17 s; this run assumes 30 s",)
     run_test(machine(startup=(0, 16)))
-    assert brief_counterexample(machine(startup=(0, 17)))
+    assert violated_claim(machine(startup=(0, 17))) == "serves"
 
 
 @pytest.mark.slow
@@ -70,6 +70,7 @@ def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_climb")
 def test_the_lag_is_compared_with_the_pre_stop_hook(app):
     options = {"ok": requests_succeed("web"), "durations": {"endpoints": (0, 9)}, "margins": True}
     trace = counterexample(
@@ -91,6 +92,7 @@ def test_a_failure_that_needs_no_assumption_has_no_margin(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_climb")
 def test_a_pass_reports_its_margins_on_request(app):
     options = {"margins": True, "vary": ["durations"], "durations": {"shutdown": 0, "startup": 9}}
     base = app(web(pre_stop(4)), SERVICE, node("n1"))

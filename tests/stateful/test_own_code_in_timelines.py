@@ -279,6 +279,7 @@ def test_bad_input_in_a_precondition_is_not_lost(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_attributes_with_common_names_are_left_to_the_user(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1

@@ -3,7 +3,7 @@
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import brief_counterexample, counterexample, deployment, run_test
+from tests.stateful.apps import counterexample, deployment, run_test, violated_claim
 from tests.stateful.test_fixes import applied_fix
 from tests.stateful.test_reduction import IDLE, machine, names, nodes, plan_for_web, workload
 from wavetank.stateful import within_seconds
@@ -133,4 +133,7 @@ def test_a_slice_and_the_whole_cluster_agree(app, other, operations, holds, redu
             assert all(pod.spec.node_name for pod in self.state.pods_of("web"))
 
     Crowded.reduce = reduce
-    (run_test if holds else brief_counterexample)(Crowded)
+    if holds:
+        run_test(Crowded)
+    else:
+        assert violated_claim(Crowded) == "is_scheduled"

@@ -17,6 +17,7 @@ from wavetank.engine.slices import ReducedSetups, Reduction, Scope
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.reduction.contention import Contention, Room
 from wavetank.search.reduction.reads import ClaimReads, OutsideSlice, ReadWatcher
+from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import WeakPassWarning, operations_finish, requests_succeed, within_seconds
 from wavetank.stateful.options.setup import load_machine_setup
 
@@ -404,6 +405,7 @@ DELETES = {"user_operations": ["delete_pod"], "max_user_operations": 1}
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_pass_says_what_was_left(app):
     summary = run_test(machine(app(*nodes(), workload("web", 2), *IDLE), **DELETES))
     assert "timelines: all 4 single disturbances" in summary
@@ -554,6 +556,7 @@ def test_pair_at_a_later_time_is_moved_to_a_contended_cluster(app, monkeypatch):
     def has_both(self):
         assert len(self.state.serving_pods("web")) == 2
 
+    monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
     idle = [workload(f"idle{n}", 3) for n in range(3)]
     base = app(*nodes(4), workload("web", 2), *idle)
     monkeypatch.setattr(reduction, "play_search", lambda *_: pytest.fail("searched again"))
@@ -566,6 +569,7 @@ def test_pair_at_a_later_time_is_moved_to_a_contended_cluster(app, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_failure_that_the_whole_cluster_does_not_repeat_is_a_warning(app, monkeypatch):
     def is_whole(self):
         assert self.state.serving_pods("web") or len(self._wavetank.run.config.objects) == 4
@@ -576,6 +580,7 @@ def test_failure_that_the_whole_cluster_does_not_repeat_is_a_warning(app, monkey
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_slice_is_widened_by_a_read_that_comes_later(app):
     def has_a_fallback(self):
         assert self.state.serving_pods("web") or self.state.serving_pods("standby")
@@ -620,6 +625,7 @@ def test_request_claim_has_the_services_that_it_needs(app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
 def test_failure_through_displaced_neighbours_is_found(app):
     """No workload of the slice is enough: the pods of a lost node take the last room together."""
 
@@ -643,6 +649,7 @@ def finishing(base, operation, **options):
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("error::wavetank.stateful.WeakPassWarning")
+@pytest.mark.usefixtures("only_singles")
 def test_operations_of_one_service_ignore_the_rollouts_of_others(app):
     stuck = workload("stuck", 3, pod=avoids("stuck"))
     base = app(*nodes(), workload("web", 2), service("web"), stuck, *IDLE)

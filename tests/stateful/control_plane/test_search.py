@@ -50,6 +50,7 @@ def timelines_of(machine):
     return played, summary
 
 
+@pytest.mark.usefixtures("no_climb")
 def test_a_pass_covers_each_host_and_reports_its_margins(whole_search):
     class Survives(ThreeHosts):
         faults = {"crash_host": 1}
