@@ -119,7 +119,7 @@ class HuntResult:
     - ``reached``: coverage targets that some run reached. Those in neither list were impossible.
     - ``trace_causes``: for each trace, its group if findings were sampled and had to be grouped.
     - ``named_faults``: for each fault that the options name, why it could happen in no run, or "".
-    - ``shipped_traces``: how many of them it played for a user's invariants, if any.
+    - ``shipped_traces``: how many shipped traces it played for a user's invariants, if any.
     """
 
     model: str
