@@ -8,7 +8,6 @@ uninterpreted structs are validated in separate modules.
 from __future__ import annotations
 
 from collections.abc import Callable
-from sys import intern
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause, Causes
 from wavetank.model.api.container_validation import validate_container, validate_container_resource
@@ -35,7 +34,6 @@ from wavetank.model.api.placement_validation import (
 from wavetank.model.api.pod import PodSpec, PodTemplate
 from wavetank.model.api.struct_validation import validate_struct, validate_untyped_fields
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
-from wavetank.model.identity_cache import memoize_recent_calls
 
 
 def validate_pod_template(template: PodTemplate, path: str, *, whole: bool = True) -> Causes:
@@ -52,16 +50,6 @@ def validate_pod_template(template: PodTemplate, path: str, *, whole: bool = Tru
 
 def validate_pod_spec(spec: PodSpec, path: str, *, whole: bool = True) -> Causes:
     """Validate a pod spec. ``whole`` means that no volumes will be added to it later."""
-    yield from _pod_spec_causes(spec, intern(path), whole)
-
-
-@memoize_recent_calls(256)
-def _pod_spec_causes(spec: PodSpec, path: str, whole: bool) -> tuple[Cause, ...]:
-    """Cached, because most updates keep the spec of a pod or of a template."""
-    return tuple(_validate_pod_spec_fields(spec, path, whole=whole))
-
-
-def _validate_pod_spec_fields(spec: PodSpec, path: str, *, whole: bool) -> Causes:
     if spec.rest:
         yield from _validate_untyped_spec_fields(spec.rest, path)
     yield from _validate_containers(spec, path, whole=whole)
