@@ -223,6 +223,9 @@ def _build_copier_and_copy(
 ) -> Any:
     """Build and register the copier of a class, and return a writable copy of the instance."""
     _add_writable_class(cls, scope)
+    writable = scope["_writable"]
+    # Calling the class is faster, but a metaclass may have changed what a call does.
+    scope["_allocate"] = writable if type(cls) is type else partial(object.__new__, writable)
     names, caches_hash = [each.name for each in fields], hasattr(cls, CACHED_HASH_SLOT)
     copier = WRITABLE_COPIERS[cls] = _method_from_template(
         cls, _copy_source, names, scope, caches_hash
@@ -305,7 +308,7 @@ def _short_init_source(fields: Sequence[str], caches_hash: bool) -> str:
 
 def _copy_source(fields: Sequence[str], caches_hash: bool) -> str:
     return f"""def writable_copy(self):
-        copy = _writable()
+        copy = _allocate()
         {"; ".join(f"copy.{f} = self.{f}" for f in fields)}
         {f"copy.{CACHED_HASH_SLOT} = None" if caches_hash else ""}
         return copy"""

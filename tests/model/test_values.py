@@ -170,3 +170,15 @@ def test_methods_are_built_whichever_is_used_first():
     restored = object.__new__(sample)
     restored.__setstate__({"size": 1, "name": "web", "note": "", "code": 255})
     assert {evolve(restored, size=2): "found"}[sample(2)] == "found"
+
+
+def test_a_copy_does_not_call_the_metaclass():
+    class Doubling(type):
+        def __call__(cls, size):
+            return super().__call__(2 * size)
+
+    @frozen
+    class Box(metaclass=Doubling):
+        size: int
+
+    assert evolve(Box(1), size=3).size == 3
