@@ -49,8 +49,11 @@ _SHARED_MEMBERS = {
 
 _AttrsFieldType: type = type(attrs.field())
 
+_CONVERTER_SLOT = "_converter" if hasattr(_AttrsFieldType, "_converter") else "converter"
+"""Since attrs 26.2, ``converter`` is a decorator."""
+
 _get_unsupported_options = attrgetter(
-    "_validator", "alias", "converter", "eq_key", "on_setattr", "order_key", "type"
+    "_validator", "alias", _CONVERTER_SLOT, "eq_key", "on_setattr", "order_key", "type"
 )
 
 _TYPES_NEEDING_ATTRS: tuple[type, ...] = (
