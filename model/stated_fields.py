@@ -58,8 +58,10 @@ def records_stated(*names: str) -> Callable[[C], C]:
 
 def is_stated(config: Any, name: str) -> bool:
     """Return whether a field that :func:`records_stated` lists was given a value."""
-    default = _declared_default(config.__class__, name)
-    return name in config.stated_defaults or getattr(config, name) != default
+    value = getattr(config, name)
+    if getattr(value, "is_default", False):  # a caller's own default, from ``unless_stated``
+        return False
+    return name in config.stated_defaults or value != _declared_default(config.__class__, name)
 
 
 @cache

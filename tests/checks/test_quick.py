@@ -89,8 +89,9 @@ def test_other_services_are_simulated_before_the_single_pods(text):
     manifests = read_manifests_text([("a.yaml", SINGLE.replace("shop", "cart") + text)])
     survey = ServiceSurvey(manifests)
     assert survey.single_pods() == ["Service default/cart"]
+    survey.postpone(survey.single_pods())
     with pytest.raises(KeyboardInterrupt):
-        survey.play(1, interrupt_the_second, last=survey.single_pods())
+        survey.play(1, interrupt_the_second)
     assert {each.service for each in survey.answers if each.assumed} == {SHOP}
 
 

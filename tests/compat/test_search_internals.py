@@ -1,6 +1,8 @@
 """Calls of internals as release 0.7.0 had them. This file also passes on that release."""
 
+import json
 import sys
+from inspect import signature
 
 import pytest
 from hypothesis.stateful import invariant, rule
@@ -8,9 +10,11 @@ from hypothesis.stateful import invariant, rule
 from tests.checks.small_inputs import as_text, workload
 from tests.compat.test_former_internals import former
 from tests.stateful.apps import run_test
+from tests.stateful.control_plane.test_timeouts import configured, static_pod
 from wavetank import FullConfig, KubeConfig, RaftConfig
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.input_warnings import listen_for_warnings
+from wavetank.core.traces.codec import to_json_data
 from wavetank.core.traces.objects_read import Read, recording_reads
 from wavetank.core.traces.places import Place, When
 from wavetank.core.variants.control_plane import with_control_plane
@@ -27,6 +31,7 @@ from wavetank.search.timelines.timeline import RuleChoice
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.execution.endless_loops import MAX_REPEATS, LoopDetector
 from wavetank.stateful.execution.rule_places import PlaceList
+from wavetank.stateful.execution.scripts import RuleLog
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.context import MachineTest
@@ -84,6 +89,26 @@ def test_hosts_replace_an_unstated_count_without_a_warning():
     assert "members=3" in warnings[0]
 
 
+def test_a_dump_replaces_a_default_of_the_caller():
+    def timeout(seconds, *pods):
+        return configured(*pods, request_timeout=seconds).kube.control_plane.request_timeout
+
+    default = former("model.unset_count:unless_stated")(30)
+    server = static_pod("kube-apiserver", "--request-timeout=90s")
+    assert timeout(default, server) == 90
+    assert timeout(default) == timeout(30, server) == 30
+
+
+@pytest.mark.slow
+def test_a_default_of_the_caller_is_stored_as_a_number(web):
+    unless_stated = former("model.unset_count:unless_stated")
+    stored = []
+    for seconds in (30, unless_stated(30)):
+        web.control_plane = ControlPlaneConfig(hosts=1, etcd="external", request_timeout=seconds)
+        stored.append(json.dumps(to_json_data(web().state.config.control_plane)))
+    assert stored[0] == stored[1]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("keywords", "off"),
@@ -100,6 +125,26 @@ def test_keywords_leave_out_the_rules_of_later_formats(web, keywords, off):
     names = ("default_cluster", *CONTAINERS)
     assert {each for each in names if not getattr(config, each)} == off
     assert MachineTest(machine=web, **keywords).setup().start.config == config
+
+
+@pytest.mark.parametrize(
+    ("owner", "method", "parameters"),
+    [
+        ("checks.comparison.environment_check:EnvironmentChange", "check_base", ""),
+        (
+            "checks.comparison.environment_check:EnvironmentChange",
+            "check_head",
+            "is_known inject_faults",
+        ),
+        ("engine.questions:ServiceSurvey", "play", "steps on_progress jobs"),
+        ("report.explanation.failures:Explanation", "lines", "disturbances describe"),
+        ("stateful.execution.endless_loops:LoopDetector", "note_call", "name site clock"),
+        ("stateful.execution.rule_run:RuleRun", "making_call", "name caller"),
+    ],
+)
+def test_an_override_needs_no_further_parameter(owner, method, parameters):
+    found = signature(getattr(former(owner), method)).parameters
+    assert list(found) == ["self", *parameters.split()]
 
 
 @pytest.mark.slow
@@ -150,7 +195,8 @@ def test_reads_have_a_line_and_words(web):
     (read,) = reads
     assert read.line == check.__code__.co_firstlineno + 1
     assert reads.last_statement_words() == {"state", "objects", "Pod"}
-    assert Read(7, read.latest, read.lowest).line == 7
+    assert tuple(read) == (read.line, read.latest, read.lowest)
+    assert Read(7, read.latest, read.lowest) == read._replace(line=7)
     assert Read(line=7, latest=read.latest, lowest=read.lowest).line == 7
 
 
@@ -175,6 +221,8 @@ def test_the_places_of_a_call_are_lists(web):
     target.call(RuleChoice("grow"))
     log = machine._wavetank.spans[-1].log
     assert len(log.places) == 4
+    assert RuleLog().places == []
+    assert RuleLog(places=log.places).places == list(log.places)
     assert log.places[1][0].place == Place("own('n1')", 1, When.BEFORE)
     places = target.places_of_last_call()
     expected = [{RuleChoice("grow", (), (each,)) for each in place} for place in log.places]

@@ -441,12 +441,13 @@ class _CheckRun:
             self.part, None, services, [*Question] if options.questions else [Question.ROLLOUT]
         )
         last = survey.single_pods(changed)
+        survey.postpone(last)
         if options.quick and services is None:
             survey.leave_out(last)
             self.unasked = last
         try:
             with time_limit(self._share_of_time(TRAFFIC_TIME_SHARE)), hang_watchdog():
-                survey.play(QUESTION_STEPS_FACTOR * options.timeline_steps, self._show, jobs, last)
+                survey.play(QUESTION_STEPS_FACTOR * options.timeline_steps, self._show, jobs)
         finally:  # also after an interrupt
             self.answers = survey.answers if options.questions else Answers()
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.traces.objects_read import Query, Read, Reads, Site
+from wavetank.core.traces.objects_read import Reads
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.report.explanation.causes import Cause
 from wavetank.report.explanation.history import History
@@ -19,8 +19,6 @@ REPLACEMENTS = {
     "": "wavetank.report.explanation.topics:Question.is_about",
     "seen_later": "wavetank.report.explanation.history:History.elapsed",
 }
-
-_UNKNOWN_CODE = compile("", "<unknown>", "exec")
 
 
 def asks_about_leases(words: Iterable[str]) -> bool:
@@ -63,15 +61,6 @@ def seen_later(elapsed: int, causes: Sequence[Cause]) -> tuple[Cause, ...]:
         return f"{int(match[1].replace(',', '')) + elapsed:,} s ago"
 
     return tuple(evolve(e, text=re.sub(r"(\d[\d,]*) s ago", shift, e.text)) for e in causes)
-
-
-def new_read(
-    present: Callable[..., Read], cls: type[Read], line: int, latest: Query, lowest: Query
-) -> Read:
-    return present(cls, (Site(_UNKNOWN_CODE, line, 0),), latest, lowest)
-
-
-line = property(lambda read: read.sites[0].line)
 
 
 def last_statement_words(reads: Reads) -> set[str]:

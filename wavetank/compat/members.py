@@ -63,7 +63,7 @@ def _add_former_signature(module: ModuleType, member: str, adapter: str) -> None
                     raise
         return _load(adapter)(present, *arguments, **keywords)
 
-    setattr(owner, name, staticmethod(call) if name == "__new__" else call)
+    setattr(owner, name, call)
 
 
 def _load(adapter: str) -> Any:

@@ -2,47 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator
-from types import FrameType
+from collections.abc import Callable, Hashable
 from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.traces.places import Injection, Interruption, Place, When
+from wavetank.core.traces.places import Injection, Place, When
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
 from wavetank.search.timelines.inside_rules import CallPlaces, InjectionGroup, LineEvent, Tier
 from wavetank.search.timelines.timeline import RuleChoice
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.rule_places import PlaceList
+from wavetank.stateful.execution.rule_places import event_name
 from wavetank.stateful.execution.scripts import RuleLog
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.support.call_sites import CallSite
-
-
-def _targets_in(name: str) -> tuple[str, ...]:
-    return tuple(name.split("'")[1::2])
-
-
-def note_call(
-    present: Callable[..., str], loops: Any, name: str, site: CallSite, clock: int
-) -> str:
-    return present(loops, _targets_in(name), site, clock)
-
-
-def making_call(present: Callable[..., Any], run: Any, name: str, caller: FrameType) -> Any:
-    return present(run, name, _targets_in(name), caller)
 
 
 def take_injected_fault(execution: Execution[Any], fault: Action) -> None:
     execution.advance_within_call(fault)
-
-
-def init_coverage(present: Callable[..., None], coverage: Any, *values: Any, **named: Any) -> None:
-    """``sampled_rules`` was the seventh field."""
-    if len(values) > 6:
-        named["sampled_rules"] = values[6]
-    present(coverage, *values[:6], *values[7:], **named)
 
 
 def init_place_list(present: Callable[..., None], places: Any, execution: Execution[Any]) -> None:
@@ -50,19 +27,6 @@ def init_place_list(present: Callable[..., None], places: Any, execution: Execut
 
 
 found = property(lambda places: {each: places._events_at(each) for each in places._found})
-
-
-def iterate_places(places: PlaceList) -> Iterator[list[Injection]]:
-    """``RuleLog.places`` was the list of injections, and is the ``PlaceList`` now."""
-    return iter(places.injections())
-
-
-def count_places(places: PlaceList) -> int:
-    return len(places.injections())
-
-
-def injections_at(places: PlaceList, index: Any) -> Any:
-    return places.injections()[index]
 
 
 def init_call_places(
@@ -77,8 +41,7 @@ def init_call_places(
     for choice in (each for place in choices for each in place):
         call = evolve(choice, inside=choice.inside[:-1])
         last = choice.inside[-1]
-        event_name = last.event.value if isinstance(last.event, Interruption) else last.event.kind()
-        line = LineEvent(choice.rule, (), last.place.call.partition("(")[0], event_name)
+        line = LineEvent(choice.rule, (), last.place.call.partition("(")[0], event_name(last.event))
         groups.append(InjectionGroup(line, last.place, (last.event,), max(Tier), len(groups)))
     present(places, path, groups, [], is_procedure, call=call)
 

@@ -20,6 +20,7 @@ _MARKED_FIELDS = (
 class UnsetCount(int):
     """The default of a count or a duration."""
 
+    is_default = True
     is_in_use = False
     """Constructors look for such values only after a program has made one."""
 
@@ -48,7 +49,7 @@ def without_markers(state: Mapping[str, Any], defaults: Mapping[str, Any]) -> di
 def _initialize_with_markers(
     initialize: Any, config: Any, arguments: tuple[Any, ...], keywords: dict[str, Any]
 ) -> None:
-    """Store each :class:`UnsetCount` as a plain number, and not as a stated default."""
+    """Store each :class:`UnsetCount` as unstated, and the field's own default as a plain number."""
 
     def plain(value: Any) -> Any:
         return int(value) if isinstance(value, UnsetCount) else value
@@ -58,6 +59,9 @@ def _initialize_with_markers(
     given = dict(zip(positional, arguments, strict=False)) | keywords
     stated = (e for e in config.stated_defaults if not isinstance(given.get(e), UnsetCount))
     object.__setattr__(config, STATED_DEFAULTS, tuple(stated))
+    for name in _MARKED_FIELDS:
+        if isinstance(given.get(name), UnsetCount) and is_stated(config, name):
+            object.__setattr__(config, name, given[name])
 
 
 def warn_of_rebuilt_defaults(cls: Any) -> None:

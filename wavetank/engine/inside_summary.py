@@ -43,11 +43,11 @@ class InsideCoverage:
     - ``pairs``: those with a second injection, or with a disturbance before the rule.
     - ``random``: those that repeat a random run, with one injection.
     - ``rules``: the rules that got an injection in a timeline.
+    - ``sampled_rules``: those that got one in a repeated random run.
     - ``tried_from_start``: for each rule, the arguments with which such runs call it in the initial
       state, and whether that has passed.
     - ``repairs``: the runs in which a fault ends early, under any assumptions.
     - ``kinds``: each rule with each kind of event that it got in any run.
-    - ``sampled_rules``: the rules that got an injection in a repeated random run.
     """
 
     first: Progress = field(factory=Progress)
@@ -56,10 +56,10 @@ class InsideCoverage:
     pairs: Progress = field(factory=Progress)
     random: int = 0
     rules: set[str] = field(factory=set)
+    sampled_rules: set[str] = field(factory=set)
     tried_from_start: dict[str, dict[str, bool]] = field(factory=dict)
     repairs: Progress = field(factory=Progress)
     kinds: set[tuple[str, str]] = field(factory=set)
-    sampled_rules: set[str] = field(factory=set)
 
     @classmethod
     def of_timelines(cls, played: Mapping[Assumptions, TimelineCoverage]) -> InsideCoverage:

@@ -126,6 +126,7 @@ class ServiceSurvey:
             name: {each: Answer(name, each, undecided=LIMIT_REACHED) for each in self._questions}
             for name in self._backends
         }
+        self._postponed: set[str] = set()
         self._steps = 0
         self._clusters = QuestionClusters(manifests, self._config)
 
@@ -150,22 +151,21 @@ class ServiceSurvey:
             if not (others or workload.scaled_by or notable & {name, workload.kind_and_key})
         ]
 
+    def postpone(self, services: Collection[str]) -> None:
+        """Ask about these Services after all others."""
+        self._postponed.update(services)
+
     def leave_out(self, services: Collection[str]) -> None:
         """Give these Services no answers."""
         for name in services:
             del self._backends[name], self._played_for[name]
 
     def play(
-        self,
-        steps: float,
-        on_progress: Callable[[str], None] = lambda text: None,
-        jobs: int = 1,
-        last: Collection[str] = (),
+        self, steps: float, on_progress: Callable[[str], None] = lambda text: None, jobs: int = 1
     ) -> None:
         """Ask the questions in ``jobs`` processes, for the most exposed Services first.
 
         Each distinct workload has a limit of ``steps`` small steps, and its rollout comes first.
-        The Services in ``last`` wait for all others.
         """
         if not self._backends:
             return
@@ -178,7 +178,7 @@ class ServiceSurvey:
         by_backends = group_by(
             first.values(), lambda name: tuple(each.kind_and_key for each in self._backends[name])
         )
-        groups = sorted(by_backends.values(), key=lambda names: names[0] in last)
+        groups = sorted(by_backends.values(), key=lambda names: names[0] in self._postponed)
         with forked_map(partial(self._answer, steps), groups, jobs) as outcomes:
             for number in range(len(groups)):
                 on_progress(f"disturbing workload {number + 1:,} of {len(groups):,}")

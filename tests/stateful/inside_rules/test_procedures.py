@@ -16,6 +16,7 @@ from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, WeakPassWarning, procedure
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.support.call_sites import CallName
 
 slow = pytest.mark.slow
 
@@ -335,7 +336,8 @@ def test_a_short_poll_after_a_long_wait_is_no_endless_loop(base, tank_simulation
 def test_only_repetitions_without_a_new_target_are_an_endless_loop(call_number, calls):
     loops = LoopDetector(RuleOptions(is_procedure=True))
     made = enumerate(map(call_number, range(2000)), 1)
-    assert next((n for n, (names, at) in made if loops.note_call(names, (), at)), None) == calls
+    endless = (n for n, (names, at) in made if loops.note_call(CallName("get()", names), (), at))
+    assert next(endless, None) == calls
 
 
 def test_a_generator_is_no_procedure():

@@ -76,9 +76,9 @@ def check_environment_change(
 
     ``touched``: the changed unread input. ``caches``: one for each of the ``versions``.
     """
-    change = EnvironmentChange.of(pair, versions, options, tool)
-    base = change.check_base(caches[0])
-    head = change.check_head(Baseline(base, change.new, pair.renamed).has, cache=caches[1])
+    change = evolve(EnvironmentChange.of(pair, versions, options, tool), caches=caches)
+    base = change.check_base()
+    head = change.check_head(Baseline(base, change.new, pair.renamed).has)
     return compare_results(change, base, head, touched)
 
 
@@ -102,6 +102,7 @@ class EnvironmentChange:
     services: set[str]
     options: CheckOptions
     affected: set[str]
+    caches: Sequence[RuleCache | None] = (None, None)
 
     @classmethod
     def of(
@@ -138,7 +139,7 @@ class EnvironmentChange:
         # The upgrade rolls a new image out, and no other operation depends on the image.
         return () if self.pair.is_routine and not self.options.is_custom else tuple(OperationKind)
 
-    def check_base(self, cache: RuleCache | None = None) -> CheckResult:
+    def check_base(self) -> CheckResult:
         """Check the old version. If that is invalid, no upgrade is simulated from then on."""
         try:
             base = check_manifests(
@@ -150,7 +151,7 @@ class EnvironmentChange:
                 inject_faults=False,
                 operations=self._operations,
                 services=self.services,
-                cache=cache,
+                cache=self.caches[0],
             )
         except BadInput:  # the change may well be the repair
             self.upgrades.clear()
@@ -160,11 +161,7 @@ class EnvironmentChange:
         return base
 
     def check_head(
-        self,
-        is_known: Callable[[ManifestFinding], bool],
-        *,
-        inject_faults: bool = True,
-        cache: RuleCache | None = None,
+        self, is_known: Callable[[ManifestFinding], bool], *, inject_faults: bool = True
     ) -> CheckResult:
         """Check the new version, and the upgrade to it."""
         changed = self.pair.changed
@@ -178,7 +175,7 @@ class EnvironmentChange:
             operations=self._operations,
             touched=changed | dependency_graph_of(self.new).dependents(changed),
             services=self.services,
-            cache=cache,
+            cache=self.caches[1],
         )
 
 

@@ -99,13 +99,13 @@ def _running_functions(_query: Query, frame: FrameType | None) -> set[str]:
 
 
 class Read(NamedTuple):
-    """A query that a check may have repeated. ``sites`` lead from the check through its helpers.
+    """A query that a check may have repeated, made while the check was at ``line``.
 
     ``latest`` is its last call, and ``lowest`` the last of those that returned the fewest objects,
     or in which a request failed.
     """
 
-    sites: tuple[Site, ...]
+    line: int
     latest: Query
     lowest: Query
 
@@ -118,7 +118,8 @@ class Reads:
         self._call: FrameType | None = None
         self._failed_lines: list[tuple[FrameType, int]] = []
         self.last_state: Any = None
-        self._reads: dict[tuple[object, ...], Read] = {}
+        # A key has the sites from the check through its helpers, the query and its arguments.
+        self._reads: dict[tuple[tuple[Site, ...], str, tuple[object, ...]], Read] = {}
 
     def __iter__(self) -> Iterator[Read]:
         return iter(list(self._reads.values()))
@@ -154,10 +155,10 @@ class Reads:
                 asserted.add_statement(frame, each)
         codes = {frame.f_code for frame in ended}
         own, earlier = [], []
-        for read in self:
-            if read.latest.state is not self.last_state or any(e.is_in_message for e in read.sites):
+        for (sites, _, _), read in self._reads.items():
+            if read.latest.state is not self.last_state or any(e.is_in_message for e in sites):
                 continue
-            statements = [each.statement for each in read.sites if each.code in codes]
+            statements = [each.statement for each in sites if each.code in codes]
             last = statements[-1] if statements else None
             is_outcome = read.latest.name in (FAILED_WAIT, REJECTED_CALL, FAILED_ETCD_CALL)
             if is_outcome and isinstance(last, ast.Expr) and last not in ended.values():
@@ -218,11 +219,11 @@ class Reads:
             query = query._replace(state=self.last_state)
         self.last_state = query.state
         arguments = map(_identify, (*query.args, *query.options.values()))
-        key = (sites, query.name, *arguments)
+        key = (sites, query.name, tuple(arguments))
         earlier = self._reads.pop(key, None)
         is_lowest = earlier is None or result_size(query) <= result_size(earlier.lowest)
         lowest = query if earlier is None or is_lowest else earlier.lowest
-        self._reads[key] = Read(sites, query, lowest)
+        self._reads[key] = Read(sites[0].line, query, lowest)
         if len(self._reads) > MAX_OBJECTS_READ:
             del self._reads[next(iter(self._reads))]
 

@@ -46,6 +46,7 @@ class Explanation:
     - ``advice``: like that of a cause, for a headline that says the cause itself.
     - ``past``: the obstacles that have passed, but have prolonged the failure.
     - ``outage``: the lines that divide a missed deadline into its parts.
+    - ``has_remedy``: whether the usual remedy of a cause applies.
     """
 
     headline: str
@@ -53,13 +54,12 @@ class Explanation:
     advice: str = ""
     past: tuple[Cause, ...] = ()
     outage: tuple[str, ...] = ()
+    has_remedy: bool = True
 
     def lines(
         self,
         disturbances: Sequence[Sequence[Action]] = (),
         describe: Callable[[Action], str] = lambda action: "",
-        *,
-        has_remedy: bool = True,
     ) -> tuple[str, ...]:
         """Return the headline, the main causes with their details, and what triggered them.
 
@@ -84,7 +84,7 @@ class Explanation:
         sentences = [_with_count(e.sentence(), counts[e]) for e in triggers if e not in named]
         if sentences := [*dict.fromkeys(sentences)]:
             lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")
-        if has_remedy and (remedy := self._remedy()):
+        if self.has_remedy and (remedy := self._remedy()):
             lines.append(f"usual remedy: {remedy}")
         return tuple(re.sub(r"(?<=\S)\s+", " ", each).rstrip() for each in lines)
 

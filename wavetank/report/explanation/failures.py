@@ -513,7 +513,7 @@ def with_cause(
         else:  # an injected defect is the cause, and not a workload
             found = explain_no_convergence(run) if trace.defect is None else None
             found = found or _explain_guarantee(run, defect_of(trace))
-        lines = _format_cause(trace, run, found, has_remedy) if found else ()
+        lines = _format_cause(trace, run, evolve(found, has_remedy=has_remedy)) if found else ()
     except Exception as error:  # the failure itself must still be reported
         return with_section(trace, CAUSE_TITLE, [f"unknown: wavetank raised {error!r:.200}"])
     if found is None:
@@ -521,18 +521,14 @@ def with_cause(
     return with_section(with_section(trace, CAUSE_TITLE, lines), OUTAGE_TITLE, found.outage)
 
 
-def _format_cause(
-    trace: Trace, run: Run[Any], found: Explanation, has_remedy: bool
-) -> tuple[str, ...]:
+def _format_cause(trace: Trace, run: Run[Any], found: Explanation) -> tuple[str, ...]:
     """Return the lines of a trace's cause, which mention each disturbance that it needs."""
     history = cache(partial(History.of_run, run))  # most causes do not need it
     workloads = {
         e.workload for cause in (*found.causes, *found.past) for e in (cause, *cause.details)
     }
     return found.lines(
-        surviving_disturbances(trace),
-        lambda each: describe_effect(history(), each, workloads),
-        has_remedy=has_remedy,
+        surviving_disturbances(trace), lambda each: describe_effect(history(), each, workloads)
     )
 
 

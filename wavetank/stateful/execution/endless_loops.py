@@ -14,7 +14,7 @@ from types import FrameType
 
 from wavetank.core.traces.source_tree import source_tree_of
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.support.call_sites import CallSite
+from wavetank.stateful.support.call_sites import CallName, CallSite
 
 MAX_REPEATS = 1000
 """Most repetitions of one call. With ``within``, only those in one simulated second count."""
@@ -68,9 +68,10 @@ class LoopDetector:
         self._clock_reads[site] += 1
         return self._clock_reads[site] == MIN_CLOCK_POLLS
 
-    def note_call(self, targets: tuple[str, ...], site: CallSite, clock: int) -> str:
+    def note_call(self, name: str, site: CallSite, clock: int) -> str:
         """Count a call with targets such as ``n1``. Return why it is one too many, or ""."""
         self._reads = 0
+        targets = name.targets if isinstance(name, CallName) else tuple(name.split("'")[1::2])
         is_new = (site, targets) not in self._known and len(self._known) < MAX_DISTINCT_CALLS
         if is_new:
             self._known.add((site, targets))

@@ -110,7 +110,7 @@ class PlaceList:
         for place, moment in self._found.items():
             stack = self._log.records[moment.call].stack
             lines = tuple(f"{Path(each.file).name}:{each.number}" for each in stack)
-            for kind, found in group_by(self._events_at(place), _name_of).items():
+            for kind, found in group_by(self._events_at(place), event_name).items():
                 events = tuple(shared.setdefault(each, each) for each in found)
                 line = LineEvent(rule, lines, place.call.partition("(")[0], kind)
                 yield line, Candidates(place, moment.call, shared.setdefault(events, events))
@@ -206,5 +206,6 @@ class PlaceList:
         return faults if select is None else select(faults)
 
 
-def _name_of(event: Event) -> str:
+def event_name(event: Event) -> str:
+    """Return the kind of an action or an interruption."""
     return event.value if isinstance(event, Interruption) else event.kind()

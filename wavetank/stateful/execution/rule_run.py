@@ -136,7 +136,7 @@ class RuleRun:
         self.log.seconds = execution.clock - self._began
         if is_procedure and not self.log.injected:
             self._note_effect()
-        self.log.places = self._list
+        self.log.place_list = self._list
         return result
 
     def _note_effect(self) -> None:
@@ -259,14 +259,14 @@ class RuleRun:
         return self._options.is_procedure and not is_injected
 
     @contextmanager
-    def making_call(self, name: str, targets: tuple[str, ...], caller: FrameType) -> Iterator[None]:
+    def making_call(self, name: str, caller: FrameType) -> Iterator[None]:
         """Run the block as one call of the rule, after what is planned before it."""
         __tracebackhide__ = True
         self._continue_unwinding(caller)
         site = call_site(caller, self._code)
-        self._check_progress(targets, site)
+        self._check_progress(name, site)
         try:
-            with self._in_call(name, site) as call:
+            with self._in_call(str(name), site) as call:
                 self.log.records[-1].stack = call_stack(caller, self._code)
                 place = call.place(When.BEFORE)
                 while (fault := self._visit(place)) is not None:
@@ -452,13 +452,13 @@ class RuleRun:
         if limit is not None and seconds > limit:
             self._stop(AssertionError(f"it takes {seconds:,} s or more, and within={limit}"))
 
-    def _check_progress(self, targets: tuple[str, ...], site: CallSite) -> None:
+    def _check_progress(self, name: str, site: CallSite) -> None:
         """End a procedure that loops forever, or a plain rule that an injection makes do so."""
         __tracebackhide__ = True
         if not (self._options.is_procedure or self.log.injected):
             return
         self._check_deadline()
-        if problem := self._loops.note_call(targets, site, self._execution.clock):
+        if problem := self._loops.note_call(name, site, self._execution.clock):
             self._stop(AssertionError(f"it never finishes: {problem}"))
 
     def _is_violation(self, error: BaseException) -> bool:

@@ -115,7 +115,7 @@ def list_places(machine: ModelMachine[Any], script: MachineScript) -> PlaceList 
 
     rerun_script(machine, evolve(script, ends=False), on_start=watch)
     spans = (each for each in executions[0].spans if each.entry is script.entries[-1])
-    return next((each.log.places for each in spans if each.log is not None), None)
+    return next((each.log.place_list for each in spans if each.log is not None), None)
 
 
 def run_script_on_new_machine(

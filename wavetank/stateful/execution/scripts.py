@@ -182,10 +182,10 @@ class RuleLog:
     - ``failed_call``: the last call of a procedure that returned an error, as a sentence.
     - ``last_change``: the last call of a procedure that changed the cluster, and its site.
     - ``faults_left``: the faults that were in place when a procedure failed, as sentences.
-    - ``places``: those after the last injection, listed on request (``Execution.lists_places``).
     - ``records``: its calls and its real sleeps. Those of a procedure have their results.
     - ``seconds``: how long it took, or None if it has not returned.
     - ``warnings``: what its code does that a simulation cannot follow, by topic.
+    - ``place_list``: the places after the last injection, if ``Execution.lists_places``.
     """
 
     calls: list[str] = field(factory=list)
@@ -193,10 +193,22 @@ class RuleLog:
     failed_call: str = ""
     last_change: tuple[str, CallSite] | None = None
     faults_left: tuple[str, ...] = ()
-    places: PlaceList | None = None
+    _places: list[list[Injection]] = field(factory=list)
     records: list[CallRecord] = field(factory=list)
     seconds: int | None = None
     warnings: dict[str, str] = field(factory=dict)
+    place_list: PlaceList | None = None
+
+    @property
+    def places(self) -> list[list[Injection]]:
+        """The injections of each place. A long procedure has many, so they are listed on demand."""
+        if not self._places and self.place_list is not None:
+            self._places = self.place_list.injections()
+        return self._places
+
+    @places.setter
+    def places(self, places: list[list[Injection]]) -> None:
+        self._places = places
 
 
 @frozen

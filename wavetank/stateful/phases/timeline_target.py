@@ -159,10 +159,10 @@ class MachineTimelineTarget(TimelineTarget):
         assert self._last_call is not None
         choice, _ = self._last_call
         log = self._log_of_last_call()
-        if log is None or log.places is None:
+        if log is None or log.place_list is None:
             return None
-        groups = [] if only_repairs else log.places.groups(choice.rule)
-        repairs = log.places.repairs()
+        groups = [] if only_repairs else log.place_list.groups(choice.rule)
+        repairs = log.place_list.repairs()
         is_procedure = self._definitions.rule_options[choice.rule].is_procedure
         return CallPlaces(
             tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call), choice

@@ -15,6 +15,17 @@ _WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_", "
 """How the names of the calls that only wait begin."""
 
 
+class CallName(str):
+    """The name of a call, with its ``targets``: all text arguments, also those that it omits."""
+
+    targets: tuple[str, ...]
+
+    def __new__(cls, text: str, targets: tuple[str, ...] = ()) -> CallName:
+        name = super().__new__(cls, text)
+        name.targets = targets
+        return name
+
+
 class SourceLine(NamedTuple):
     """A line of the user's code."""
 

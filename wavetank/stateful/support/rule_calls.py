@@ -15,6 +15,7 @@ from itertools import takewhile
 from typing import Any, TypeAlias, TypeVar
 
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.stateful.support.call_sites import CallName
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
@@ -50,7 +51,7 @@ def rule_call(
         named = tuple(takewhile(_is_number_or_name, args[:MAX_NAMED_ARGUMENTS]))
         name = f"{prefix}{method.__name__}({', '.join(map(repr, named))})"
         targets = tuple(each for each in (*args, *kwargs.values()) if isinstance(each, str))
-        with rule.making_call(name, targets, sys._getframe(1)):
+        with rule.making_call(CallName(name, targets), sys._getframe(1)):
             rule.log.records[-1].note_arguments(args, kwargs)
             if lost_request and rule.loses_request():
                 arguments = signature(method).bind(self, *args, **kwargs).arguments
