@@ -147,6 +147,19 @@ def test_an_override_needs_no_further_parameter(owner, method, parameters):
     assert list(found) == ["self", *parameters.split()]
 
 
+@pytest.mark.parametrize(
+    ("name", "length"),
+    [
+        ("checks.answer_cell:Cell", 5),
+        ("checks.answer_table:AnswerTable", 7),
+        ("engine.acceptance.outages:Disturbance", 2),
+        ("stateful.kubectl_apply:AppliedManifest", 2),
+    ],
+)
+def test_a_named_tuple_unpacks_to_as_many_values(name, length):
+    assert [*former(name)(*range(length))] == [*range(length)]
+
+
 @pytest.mark.slow
 def test_an_untimed_machine_has_no_default_control_plane(web):
     web.config = KubeConfig(controller_replicas=2)

@@ -52,7 +52,6 @@ class Cell(NamedTuple):
 
     ``finding`` says that its operation never ends. ``before`` is the answer in the base revision,
     and ``owed_to_node_size`` says that it survived there only because of the generated nodes' size.
-    ``is_unblocked``: its outage is the price of an operation that never ended there.
     """
 
     answer: Answer
@@ -60,7 +59,10 @@ class Cell(NamedTuple):
     finding: ManifestFinding | None = None
     before: Answer | None = None
     owed_to_node_size: bool = False
-    is_unblocked: bool = False
+
+    @property
+    def is_unblocked(self) -> bool:
+        return isinstance(self, UnblockedCell)
 
     def is_unblocked_by(self, new: Cell) -> bool:
         """Return whether its operation now ends, with an outage that neither version can avoid."""
@@ -141,6 +143,10 @@ class Cell(NamedTuple):
         if flaw or self.is_regression:
             return Health.DEGRADED
         return Health.GOOD if self.answer.survives else Health.NEUTRAL
+
+
+class UnblockedCell(Cell):
+    """Its outage is the price of an operation that never ended in the base revision."""
 
 
 def _flaw(answer: Answer) -> _Flaw:

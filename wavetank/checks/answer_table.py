@@ -14,7 +14,7 @@ from attrs import evolve
 from wavetank.checks.answer_cell import ARROW as ARROW
 from wavetank.checks.answer_cell import Cell as Cell
 from wavetank.checks.answer_cell import Health as Health
-from wavetank.checks.answer_cell import badness, encode_cell
+from wavetank.checks.answer_cell import UnblockedCell, badness, encode_cell
 from wavetank.checks.assumed_startups import AssumedStartup, assumed_startups, describe_startups
 from wavetank.checks.cell_limits import depends_on_node_size, describe_limits
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -123,7 +123,7 @@ class AnswerTable(NamedTuple):
 
     ``steps`` is what the answers have cost, in small steps. ``startups`` has the start-ups that
     differ from the default. ``accepting`` names the workloads that are assumed to accept
-    connections during a declared shutdown. ``storage`` is as in ``Answers``.
+    connections during a declared shutdown.
 
     If there are several ``environments``, that has the table of each by name, and ``rows`` has
     their worst cells. ``is_printed`` says that the report has shown those tables already.
@@ -136,7 +136,6 @@ class AnswerTable(NamedTuple):
     accepting: tuple[str, ...] = ()
     environments: tuple[tuple[str, AnswerTable], ...] = ()
     is_printed: bool = False
-    storage: tuple[str, ...] = ()
 
     @classmethod
     def of(
@@ -172,7 +171,6 @@ class AnswerTable(NamedTuple):
             answers.steps,
             tuple(assumed_startups(manifests, backends)),
             tuple(_assumed_to_accept(backends)),
-            storage=answers.storage,
         )
 
     @classmethod
@@ -188,10 +186,7 @@ class AnswerTable(NamedTuple):
         accepting = tuple(name for each in tables for name in each.accepting)
         steps = sum(each.steps for each in tables)
         environments = tuple(named for each in tables for named in each.environments)
-        storage = tuple(dict.fromkeys(note for each in tables for note in each.storage))
-        return cls(
-            tuple(ranked), tuple(assumed), steps, startups, accepting, environments, storage=storage
-        )
+        return cls(tuple(ranked), tuple(assumed), steps, startups, accepting, environments)
 
     def compared_with(self, base: AnswerTable, renamed: Mapping[str, str]) -> AnswerTable:
         """Return the table with the base's answers in its cells. ``renamed`` has the new names."""
@@ -210,10 +205,10 @@ class AnswerTable(NamedTuple):
                 return cell._replace(before=None)
             question = cell.answer.question
             operation = Question.ROLLOUT if question is Question.BAD_RELEASE else question
-            return cell._replace(
+            kind = UnblockedCell if (cell.answer.service, operation) in unblocked else Cell
+            return kind(*cell)._replace(
                 before=old.answer,
                 owed_to_node_size=depends_on_node_size(old.answer, old.manifests),
-                is_unblocked=(cell.answer.service, operation) in unblocked,
             )
 
         rows = (row._replace(cells=tuple(map(compared, row.cells))) for row in self.rows)

@@ -276,6 +276,7 @@ def merge_results(
         is_quick=any(each.is_quick for each in parts),
         unasked=tuple(dict.fromkeys(name for each in parts for name in each.unasked)),
         timelines=TimelineScope.merged(timelines) if timelines else None,
+        storage=tuple(dict.fromkeys(note for _, each in results for note in each.storage)),
         table=AnswerTable.merged([each.table.in_environment(name) for name, each in results]),
     )
 

@@ -41,6 +41,7 @@ class CheckResult:
     - ``parts``: the result of each environment by its name, before acceptances.
     - ``is_quick``, ``unasked``: whether the check was quick, and the Services that have no row in
       the table because of that.
+    - ``storage``: the storage that the answers of the table have assumed.
     """
 
     paths: tuple[str, ...]
@@ -64,6 +65,7 @@ class CheckResult:
     parts: dict[str, CheckResult] = field(factory=dict, kw_only=True, repr=False, eq=False)
     is_quick: bool = field(default=False, kw_only=True)
     unasked: tuple[str, ...] = field(default=(), kw_only=True)
+    storage: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def problems(self) -> int:

@@ -251,6 +251,7 @@ def check_manifests(
         workloads=len(all_pod_sources(manifests)),
         timelines=run.timelines,
         table=AnswerTable.of(run.answers, ranked, part),
+        storage=run.answers.storage,
         is_quick=options.quick,
         unasked=tuple(run.unasked),
     )

@@ -65,7 +65,7 @@ def describe_unmodelled_input(checked: CheckResult) -> Iterator[tuple[str, str]]
     if checked.problems:
         return
     yield from describe_unmodelled(_unmodelled(checked), "succeed at once, or after hook_takes")
-    storage = checked.table.storage or describe_assumed_storage(checked.config)
+    storage = checked.storage or describe_assumed_storage(checked.config)
     yield from (("simulated storage", note) for note in storage)
 
 

@@ -44,14 +44,14 @@ from wavetank.stateful.options.paths import applied_path
 
 
 class AppliedManifest(NamedTuple):
-    """An object to apply, and the ``json`` of the fields that its author wrote.
-
-    ``is_converted`` says that it is a ReplicaSet which was written as a ReplicationController.
-    """
+    """An object to apply, and the ``json`` of the fields that its author wrote."""
 
     obj: Any
     json: str
-    is_converted: bool = False
+
+
+class _ConvertedManifest(AppliedManifest):
+    """A ReplicaSet that was written as a ReplicationController."""
 
 
 def load_applied_manifests(
@@ -107,10 +107,8 @@ def _read_objects(
         )
     sources = source_documents(manifests)
     applied = tuple(
-        AppliedManifest(
-            obj,
-            written_json(obj, source and source.plain()),
-            kind_and_key_of(obj) in manifests.converted,
+        (_ConvertedManifest if kind_and_key_of(obj) in manifests.converted else AppliedManifest)(
+            obj, written_json(obj, source and source.plain())
         )
         for obj in map(_as_applied_object, manifests.objects)
         if kind_and_key_of(obj) not in borrowed
@@ -183,7 +181,7 @@ def grant_apply(
     """
     config, coming = control_plane_of(execution.run.state).config, [each.obj for each in batch]
     stand_ins = map(kind_and_key_of, config.objects)
-    if manifest.is_converted and kind_and_key_of(manifest.obj) not in stand_ins:
+    if isinstance(manifest, _ConvertedManifest) and kind_and_key_of(manifest.obj) not in stand_ins:
         original = as_replication_controller(manifest.obj)
         manifest = AppliedManifest(original, written_json(original))
     obj, title = manifest.obj, kind_and_key_of(manifest.obj)

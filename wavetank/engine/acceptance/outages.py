@@ -53,7 +53,14 @@ class Disturbance(NamedTuple):
 
     before: ControlPlane
     action: Action
-    is_by_procedure: bool = False
+
+    @property
+    def is_by_procedure(self) -> bool:
+        return isinstance(self, ProcedureDisturbance)
+
+
+class ProcedureDisturbance(Disturbance):
+    """One that a procedure causes itself, so that no acceptance covers its outage."""
 
 
 class Outage(NamedTuple):
@@ -190,7 +197,7 @@ class RunOutages:
 
 def _type_of(disturbance: Disturbance, after: ControlPlane, service: str) -> ids.FindingType | None:
     """Return the type of the outage that it may cause. A rollout is any change of a template."""
-    before, action, _ = disturbance
+    before, action = disturbance
     if stops(action, "zone"):
         return ids.ZONE_OUTAGE
     if stops(action, "node") or isinstance(action, SwitchOff):

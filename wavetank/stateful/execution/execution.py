@@ -20,7 +20,7 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.secrets import SecretRedactor
-from wavetank.engine.acceptance.outages import Disturbance, RunOutages
+from wavetank.engine.acceptance.outages import Disturbance, ProcedureDisturbance, RunOutages
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.apiserver.requests import Response
@@ -331,7 +331,8 @@ class Execution(Generic[W]):
             schedule.note(before, action, self.run.state)
         if self.outages is not None and is_disturbance(self.run.model, action):
             is_own = self.rule_run is not None and self.rule_run.is_procedures_step
-            self.outages.disturbances.append(Disturbance(control_plane_of(before), action, is_own))
+            kind = ProcedureDisturbance if is_own else Disturbance
+            self.outages.disturbances.append(kind(control_plane_of(before), action))
         self.events.note_step(before, self.run)
         if self.meter is not None:
             self.meter.observe(self.plane)
