@@ -282,6 +282,13 @@ class ControlPlane(ClusterQueries):
         """Stand in for ``repr``, which pytest calls for every failed ``assert`` on a state."""
         return f"<ControlPlane with {len(self.store.keys)} objects>"
 
+    def __copy__(self) -> ControlPlane:
+        """Return this frozen state, whose identity links it to its test and the test's Events."""
+        return self
+
+    def __deepcopy__(self, memo: object) -> ControlPlane:
+        return self
+
     def now(self, process: Process) -> int:
         """Return the time on the process's own clock, in seconds."""
         return self.clock + process.skew

@@ -1,7 +1,7 @@
 """Programs of 0.7.0 keep their results in a cluster that shows more, and has more controllers."""
 
 import pickle
-from copy import deepcopy
+from copy import copy, deepcopy
 
 import pytest
 
@@ -35,6 +35,16 @@ def test_a_shown_object_equals_the_stored_one_of_its_own_state(cluster, kind):
     assert cluster.kubectl.patch(shown, {"metadata": {"labels": {"team": "a"}}})
     assert shown != cluster.state.object(kind, key_of(shown))
     assert stored != cluster.state.objects(kind)[0]
+
+
+@pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
+def test_a_copy_of_a_state_shows_the_same_fields(tank_simulation, tmp_path, machine):
+    cluster = tank_simulation(write(tmp_path, workload()), machine=machine)
+    copies = copy(cluster.state), deepcopy(cluster.state)
+    cluster.run_for(5)
+    (pod,) = cluster.state.pods_of("web")
+    for each in copies:
+        assert each.pods_of("web")[0].status.conditions == pod.status.conditions
 
 
 def test_equal_copies_of_shown_objects_have_one_hash(cluster):
