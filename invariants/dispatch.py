@@ -18,7 +18,7 @@ from typing import Any
 
 from wavetank.invariants.evaluation import InvariantGroup, MonitorDeliveries, NamedValues
 from wavetank.invariants.ghosts import Ghost
-from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.invariants.invariant import Invariant, Kind, reads_as_client
 from wavetank.invariants.step_diff import (
     ComponentViews,
     Projection,
@@ -122,6 +122,18 @@ def _tuple_getter(indexes: tuple[int, ...]) -> Projection:
     )
 
 
+def _observer(reader: Invariant | Ghost[Any]) -> Callable[..., Any]:
+    """Return the function to call with a reader's observations."""
+    function = reader.fold if isinstance(reader, Ghost) else reader.check
+    if not reads_as_client(function, reader.component):
+        return function
+    from wavetank.invariants.shown_events import with_shown_events  # not for Raft
+
+    if isinstance(reader, Ghost):
+        return with_shown_events(function, 2)
+    return with_shown_events(function, 1 if reader.kind is Kind.HISTORY else 3)
+
+
 def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
     """Return the distinct ghost variables that the invariants read.
 
@@ -217,7 +229,7 @@ class Dispatcher:
             i: sum({self._ghost_bits[g.name] for g in i.ghosts}) for i in state_checks
         }
         self._indexed_ghosts = {
-            g: (g.name, g.fold, self._view_index[g], self._ghost_bits.get(g.name, 0))
+            g: (g.name, _observer(g), self._view_index[g], self._ghost_bits.get(g.name, 0))
             for g in self.ghosts
         }
         self._group = lru_cache(_CACHE_SIZE)(InvariantGroup.of)
@@ -419,8 +431,8 @@ class Dispatcher:
         names = tuple([ghost.name for ghost in inv.ghosts])
         ghost_fields = names[0] if len(names) == 1 else None, names if len(names) > 1 else ()
         if inv.kind is Kind.HISTORY:
-            return inv, inv.name, inv.start, inv.check, *ghost_fields, observations
-        return inv, inv.check, self._view_index[inv], observations, *ghost_fields
+            return inv, inv.name, inv.start, _observer(inv), *ghost_fields, observations
+        return inv, _observer(inv), self._view_index[inv], observations, *ghost_fields
 
     def _receivers_of(
         self, observation: Observation, topic: _ObservationTopic

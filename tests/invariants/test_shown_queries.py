@@ -64,3 +64,45 @@ def test_a_machine_shows_them_too_and_warns_of_unsimulated_kinds(tmp_path):
     assert "reads_what_is_missing sees no Events" in output
     assert "create VolumeAttachment objects are not simulated" in output
     assert "1 failed, 1 passed" in output
+
+
+OBSERVERS = """
+from wavetank import ApiEvent, FrozenMap, always, condition, ghost, history, transition
+
+POD_WRITES = {"sees": (ApiEvent,), "of": ("Pod",)}
+
+@ghost("kube", start=lambda state: FrozenMap(), **POD_WRITES)
+def last_written(pods, before, event, after):
+    return pods.set(event.uid, event.obj)
+
+@always("kube", ghosts=(last_written,))
+def queries_match_writes(state, pods):
+    for each in state.objects("Pod"):
+        written = pods.get(each.metadata.uid, each)
+        assert each.spec.tolerations == written.spec.tolerations
+        assert each.status.rest == written.status.rest
+
+@transition("kube", **POD_WRITES)
+def writes_start_from_queries(before, action, after, events):
+    if old := events[0].before:
+        assert old.status.conditions == before.get("Pod", events[0].key).status.conditions
+
+@history("kube", start=0, ghosts=(last_written,), **POD_WRITES)
+def monitors_match_ghosts(state, event, pods):
+    assert {event.before} == {pods.get(event.uid, event.before)}
+    return state
+
+@history("kube", start=0, **POD_WRITES)
+def no_write_has_ready_containers(state, event):
+    assert not condition(event.obj.status.conditions, "ContainersReady")
+    return state
+"""
+
+
+def test_an_observed_write_has_the_fields_of_a_query(tmp_path):
+    machines = MACHINES.replace("containers_are_never_ready", "no_write_has_ready_containers")
+    true_claims = "queries_match_writes, writes_start_from_queries, monitors_match_ghosts"
+    machines = machines.replace("reads_what_is_missing", true_claims)
+    output = output_of(tmp_path, OBSERVERS + machines, "pytest", "--tank-fix-seconds", "0")
+    assert "no_write_has_ready_containers is violated" in output
+    assert "1 failed, 1 passed" in output
