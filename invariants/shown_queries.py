@@ -72,7 +72,7 @@ def shown_objects_of(query: Query) -> tuple[Any, ...]:
     """Return a query's objects as kubectl shows them, as far as its state alone decides that."""
     plane = control_plane_of(query.state)
     stored = stored_objects_of(query)
-    objects = _all_shown(IdentityKey(stored), tuple([address_of(plane, e) for e in stored]))
+    objects = _all_shown(IdentityKey(stored), tuple([_node_address(plane, e) for e in stored]))
     given = arguments_of(query)
     if (kind := kind_name(given["kind"])) in _BOOTSTRAP_KINDS and not _hides_system_objects(query):
         return with_unstored(objects, _bootstrap_objects(kind), given)
@@ -110,7 +110,7 @@ def _bootstrap_objects(kind: str) -> tuple[Any, ...]:
     return tuple(map(decode_object, bootstrap_objects(kind)))
 
 
-def address_of(plane: ControlPlane, obj: Any) -> str:
+def _node_address(plane: ControlPlane, obj: Any) -> str:
     """Return the address of a Node or of a pod's node, or ""."""
     if obj.kind not in ("Pod", "Node"):
         return ""

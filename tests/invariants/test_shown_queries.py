@@ -68,6 +68,7 @@ def test_a_machine_shows_them_too_and_warns_of_unsimulated_kinds(tmp_path):
 
 OBSERVERS = """
 from wavetank import ApiEvent, FrozenMap, always, condition, ghost, history, transition
+from wavetank.invariants.topics import Only
 
 POD_WRITES = {"sees": (ApiEvent,), "of": ("Pod",)}
 
@@ -80,7 +81,8 @@ def queries_match_writes(state, pods):
     for each in state.objects("Pod"):
         written = pods.get(each.metadata.uid, each)
         assert each.spec.tolerations == written.spec.tolerations
-        assert each.status.rest == written.status.rest
+        assert each.status.conditions == written.status.conditions
+        assert {each} == {written}
 
 @transition("kube", **POD_WRITES)
 def writes_start_from_queries(before, action, after, events):
@@ -90,11 +92,17 @@ def writes_start_from_queries(before, action, after, events):
 @history("kube", start=0, ghosts=(last_written,), **POD_WRITES)
 def monitors_match_ghosts(state, event, pods):
     assert {event.before} == {pods.get(event.uid, event.before)}
+    if event.verb == "updated" and event.by.startswith("kubelet"):
+        assert event.before.spec is event.obj.spec
+        assert event.request.obj.spec.tolerations == event.obj.spec.tolerations
     return state
 
-@history("kube", start=0, **POD_WRITES)
+def containers_ready(event):
+    return condition(event.obj.status.conditions, "ContainersReady")
+
+@history("kube", start=0, only=Only(where=containers_ready), **POD_WRITES)
 def no_write_has_ready_containers(state, event):
-    assert not condition(event.obj.status.conditions, "ContainersReady")
+    assert containers_ready(event).status != "True"
     return state
 """
 
@@ -106,3 +114,11 @@ def test_an_observed_write_has_the_fields_of_a_query(tmp_path):
     output = output_of(tmp_path, OBSERVERS + machines, "pytest", "--tank-fix-seconds", "0")
     assert "no_write_has_ready_containers is violated" in output
     assert "1 failed, 1 passed" in output
+
+
+def test_the_replay_that_locates_a_message_observes_the_same_writes(tmp_path):
+    options = ("--model", "kube", "--plain", "--steps", "500", "--seed", "1", "--samples", "2")
+    output = output_of(
+        tmp_path, OBSERVERS, "wavetank", "hunt", "--with", "test_claims.py", *options
+    )
+    assert "no_write_has_ready_containers is violated" in output

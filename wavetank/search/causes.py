@@ -74,6 +74,7 @@ def find_symptoms(
             locations[message] = last = (locate or _format_location)(frame, line)
         return invariant.check(*arguments)
 
+    check.__module__ = invariant.module  # a user's invariant gets shown events
     run = Run(model, config, Checker.of(model, (evolve(invariant, check=check),)))
     if not run.findings and not run.follow(actions) and invariant.kind is Kind.EVENTUALLY:
         if needs_recovery:
