@@ -122,10 +122,17 @@ def _tuple_getter(indexes: tuple[int, ...]) -> Projection:
     )
 
 
+def _observes_as_client(reader: Invariant | Ghost[Any]) -> bool:
+    if isinstance(reader, Ghost):
+        return bool(reader.sees) and reads_as_client(reader.fold, reader.component)
+    observes = bool(reader.sees) or reader.kind is Kind.HISTORY
+    return observes and reads_as_client(reader.check, reader.component)
+
+
 def _observer(reader: Invariant | Ghost[Any]) -> Callable[..., Any]:
     """Return the function to call with a reader's observations."""
     function = reader.fold if isinstance(reader, Ghost) else reader.check
-    if not reads_as_client(function, reader.component):
+    if not _observes_as_client(reader):
         return function
     from wavetank.invariants.shown_events import with_shown_events  # not for Raft
 
@@ -173,6 +180,8 @@ class Dispatcher:
     - ``unmet_places``: the indexes of the views whose values add up to the mask ``unmet``.
     - ``targets``: the last result of ``seek``.
     - ``last_moved``: the last arguments and result of ``moved``.
+    - ``set_observed_state``: is given the state after a step, before a user's readers receive its
+      observations. None if there are no such readers.
     """
 
     def __init__(self, parts: Mapping[str, Projection], invariants: tuple[Invariant, ...]) -> None:
@@ -188,6 +197,11 @@ class Dispatcher:
         views: dict[tuple[str, Projection | None], int] = {}
         readers: tuple[Invariant | Ghost[Any], ...] = (*invariants, *self.ghosts)
         self.parts = {each.component: parts[each.component] for each in readers}
+        self.set_observed_state: Callable[[Any], object] | None = None
+        if any(map(_observes_as_client, readers)):
+            from wavetank.invariants.shown_events import OBSERVED_STATE  # not for Raft
+
+            self.set_observed_state = OBSERVED_STATE.set
         for reader in readers:
             reads = None if isinstance(reader, Ghost) else reader.reads or reader.each
             reads, when = canonical_view(reads), canonical_view(reader.when)

@@ -106,9 +106,35 @@ def _watch(names: Sequence[str]) -> None:
 
 def present_queries_with(presenter: Callable[[Query, FrameType], Any]) -> None:
     """From now on, let ``presenter`` give the result of each query for objects in a user's code."""
+    if not _presenters:
+        _present_lookups()
     if presenter not in _presenters:
         _presenters.append(presenter)
         _watch(_PRESENTED_QUERIES)
+
+
+def _present_lookups() -> None:
+    """Present ``object`` like ``get``. The model calls it often, so the wrapper does little."""
+    from wavetank.model.cluster.cluster import ControlPlane  # listeners do not need it
+
+    lookup = ControlPlane.object
+
+    @wraps(lookup)
+    def present_object(self: ControlPlane, kind: Any, key: str) -> Any:
+        result = lookup(self, kind, key)
+        frame = _caller(sys._getframe(1))
+        if result is not None and not frame.f_globals.get("__name__", "").startswith("wavetank."):
+            for present in _presenters:
+                result = present(Query("get", self, (kind, key), {}, result), frame)
+        return result
+
+    ControlPlane.object = present_object  # type: ignore[method-assign]
+
+
+def _caller(frame: FrameType) -> FrameType:
+    while "FORWARDS_QUERIES" in frame.f_globals and frame.f_back is not None:
+        frame = frame.f_back
+    return frame
 
 
 @contextmanager
@@ -140,9 +166,7 @@ def _watched(name: str) -> Callable[..., Any]:
     @wraps(query)
     def notify(state: Any, /, *args: Any, **options: Any) -> Any:
         result = query(state, *args, **options)
-        frame = sys._getframe(1)
-        while "FORWARDS_QUERIES" in frame.f_globals and frame.f_back is not None:
-            frame = frame.f_back
+        frame = _caller(sys._getframe(1))
         module = frame.f_globals.get("__name__", "")
         if module.startswith(ignored):
             return result

@@ -21,6 +21,7 @@ from wavetank.model.apiserver.shown_objects import as_shown
 from wavetank.model.assembled.served_cluster import bootstrap_objects
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.system_objects import without_system_objects
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey
 
@@ -72,7 +73,7 @@ def shown_objects_of(query: Query) -> tuple[Any, ...]:
     """Return a query's objects as kubectl shows them, as far as its state alone decides that."""
     plane = control_plane_of(query.state)
     stored = stored_objects_of(query)
-    objects = _all_shown(IdentityKey(stored), tuple([_node_address(plane, e) for e in stored]))
+    objects = _all_shown(IdentityKey(stored), tuple([node_address_of(plane, e) for e in stored]))
     given = arguments_of(query)
     if (kind := kind_name(given["kind"])) in _BOOTSTRAP_KINDS and not _hides_system_objects(query):
         return with_unstored(objects, _bootstrap_objects(kind), given)
@@ -87,7 +88,28 @@ def as_result_of(query: Query, objects: tuple[Any, ...]) -> Any:
 @lru_cache(maxsize=256)
 def _all_shown(stored: IdentityKey[tuple[Any, ...]], addresses: tuple[str, ...]) -> tuple[Any, ...]:
     """The same tuple gives the same one, because ``reads=`` and ``when=`` compare identities."""
-    return tuple(map(equated_with, stored.it, map(as_shown, stored.it, addresses)))
+    return tuple(map(shown_object, stored.it, addresses))
+
+
+def shown_object(stored: Any, address: str) -> Any:
+    """Return an object as kubectl shows it, equal to the stored one. ``address`` is its node's."""
+    return _shown_object(IdentityKey(stored), address)
+
+
+@lru_cache(maxsize=4096)
+def _shown_object(key: IdentityKey[Any], address: str) -> Any:
+    stored = key.it
+    shown = as_shown(stored, address)
+    for name in ("spec", "status"):
+        if (part := getattr(shown, name, None)) is not getattr(stored, name, None):
+            shown = evolve(shown, **{name: _interned(IdentityKey(getattr(stored, name)), part)})
+    return equated_with(stored, shown)
+
+
+@lru_cache(maxsize=4096)
+def _interned(stored: IdentityKey[Any], shown: Any) -> Any:
+    """The cache makes a part that a write keeps the same object before and after it."""
+    return shown
 
 
 def _hides_system_objects(query: Query) -> bool:
@@ -110,7 +132,7 @@ def _bootstrap_objects(kind: str) -> tuple[Any, ...]:
     return tuple(map(decode_object, bootstrap_objects(kind)))
 
 
-def _node_address(plane: ControlPlane, obj: Any) -> str:
+def node_address_of(plane: ControlPlane, obj: Any) -> str:
     """Return the address of a Node or of a pod's node, or ""."""
     if obj.kind not in ("Pod", "Node"):
         return ""

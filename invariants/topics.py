@@ -90,7 +90,7 @@ def build_exact_filter(
     declaration can filter some of its types. ``sees_all``: without ``sees``, it gets all types.
     Raises ``TypeError`` for a filter that cannot apply.
     """
-    if not (by or of or only.where) or function.__module__.startswith("wavetank."):
+    if function.__module__.startswith("wavetank."):
         return only
     if only.where is not None:
         only = evolve(only, where=_on_shown_events(only.where))
@@ -119,12 +119,16 @@ def build_exact_filter(
     return evolve(only, where=where)
 
 
+_KUBERNETES_MODULES = ("wavetank.model.client.", "wavetank.model.cluster.")
+"""Modules with observations that can contain API objects."""
+
+
 @cache
 def _on_shown_events(predicate: Callable[[Any], bool]) -> Callable[[Any], bool]:
     """Give a user's predicate what its reader gets. Readers that share one share the result."""
 
     def where(observation: Any) -> bool:
-        if not hasattr(observation, "obj"):
+        if not type(observation).__module__.startswith(_KUBERNETES_MODULES):
             return predicate(observation)
         from wavetank.invariants.shown_events import as_shown_events  # not needed for Raft
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.model.apiserver.kubelet_fields import node_address
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
@@ -22,10 +23,11 @@ from wavetank.model.semantic_types import Revision
 
 
 def _node_identifiers(start: ControlPlane) -> Iterator[tuple[str, ...]]:
-    """Yield the identifiers of each node: its name, and the UIDs of its Node and Lease."""
+    """Yield each node's identifiers: its name, its address, and the UIDs of its Node and Lease."""
     nodes_and_leases = (*start.objects("Node"), *start.objects("Lease"))
-    for name in start.nodes:
-        yield name, *(each.metadata.uid for each in nodes_and_leases if each.metadata.name == name)
+    for index, name in enumerate(start.nodes):
+        uids = (each.metadata.uid for each in nodes_and_leases if each.metadata.name == name)
+        yield name, node_address(index), *uids
 
 
 def _pod_identifiers(start: ControlPlane) -> Iterator[tuple[str, ...]]:

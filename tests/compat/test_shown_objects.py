@@ -8,7 +8,7 @@ import pytest
 from tests.compat.test_former_internals import former, load_former_pickle
 from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
 from tests.stateful.test_unsimulated_use import assert_warns
-from wavetank import Behaviour, Condition, LabelSelector, evolve, key_of
+from wavetank import Behaviour, Condition, LabelSelector, encode_object, evolve, key_of
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import batch_job
 from wavetank.plugin.simulations import SimulationFactory
@@ -27,24 +27,33 @@ def cluster(tank_simulation, tmp_path):
 @pytest.mark.parametrize("kind", ["Pod", "Node", "Service"])
 def test_a_shown_object_equals_the_stored_one_of_its_own_state(cluster, kind):
     shown = cluster.state.objects(kind)[0]
-    stored = cluster.state.object(kind, key_of(shown))
+    stored = cluster.state.stored_object(kind, key_of(shown))
     assert "resourceVersion" in shown.metadata.rest
     assert shown == stored
     assert stored == shown
     assert {shown} == {stored} == {deepcopy(shown)}
     assert cluster.kubectl.patch(shown, {"metadata": {"labels": {"team": "a"}}})
-    assert shown != cluster.state.object(kind, key_of(shown))
+    assert shown != cluster.state.stored_object(kind, key_of(shown))
     assert stored != cluster.state.objects(kind)[0]
 
 
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_a_copy_of_a_state_shows_the_same_fields(tank_simulation, tmp_path, machine):
     cluster = tank_simulation(write(tmp_path, workload()), machine=machine)
-    copies = copy(cluster.state), deepcopy(cluster.state)
+    copies = [cluster.current_run.state]
+    assert "hostIP" in copies[0].pods_of("web")[0].status.rest
+    copies += copy(cluster.state), deepcopy(cluster.state), pickle.loads(pickle.dumps(copies[0]))
     cluster.run_for(5)
     (pod,) = cluster.state.pods_of("web")
     for each in copies:
         assert each.pods_of("web")[0].status.conditions == pod.status.conditions
+
+
+@pytest.mark.parametrize("kind", ["Pod", "Node", "Service"])
+def test_a_lookup_by_key_has_the_fields_of_a_query(cluster, kind):
+    shown = cluster.state.objects(kind)[0]
+    assert encode_object(cluster.state.object(kind, key=key_of(shown))) == encode_object(shown)
+    assert cluster.state.object(kind, "web") is None
 
 
 def test_equal_copies_of_shown_objects_have_one_hash(cluster):
@@ -52,7 +61,7 @@ def test_equal_copies_of_shown_objects_have_one_hash(cluster):
     cluster.run_for(1)
     kinds = ("Deployment", "Job", "Node", "Pod", "Service")
     for shown in (each for kind in kinds for each in cluster.state.objects(kind)):
-        stored = cluster.state.object(shown.kind, key_of(shown))
+        stored = cluster.state.stored_object(shown.kind, key_of(shown))
         assert {evolve(shown)} == {shown} == {stored}
         assert {evolve(shown.spec)} == {shown.spec} == {stored.spec}
         assert {evolve(shown.status)} == {shown.status} == {stored.status}
@@ -62,7 +71,7 @@ def test_shown_container_statuses_equal_the_stored_ones(tank_simulation, tmp_pat
     web = workload(initContainers=[{"name": "setup", "image": "setup:1"}])
     cluster = tank_simulation(write(tmp_path, web))
     (pod,) = cluster.state.pods_of("web")
-    stored = cluster.state.object("Pod", key_of(pod)).status
+    stored = cluster.state.stored_object("Pod", key_of(pod)).status
     for name in ("container_statuses", "init_container_statuses"):
         (shown,) = getattr(pod.status, name)
         assert "started" in shown.rest

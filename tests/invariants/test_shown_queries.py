@@ -41,13 +41,13 @@ TestMissing.settings = settings(TestMissing.settings, max_examples=1)
 """
 
 
-def output_of(folder, source, *command):
+def output_of(folder, source, *command, exit_code=1):
     """Run in a new process, where no earlier test has installed the hooks."""
     (folder / "test_claims.py").write_text(source)
     done = subprocess.run(
         [sys.executable, "-m", *command], cwd=folder, capture_output=True, text=True, check=False
     )
-    assert done.returncode == 1, done.stdout + done.stderr
+    assert done.returncode == exit_code, done.stdout + done.stderr
     return done.stdout + done.stderr
 
 
@@ -68,6 +68,7 @@ def test_a_machine_shows_them_too_and_warns_of_unsimulated_kinds(tmp_path):
 
 OBSERVERS = """
 from wavetank import ApiEvent, FrozenMap, always, condition, ghost, history, transition
+from wavetank import Answered, Asked, Notified, encode_object, key_of
 from wavetank.invariants.topics import Only
 
 POD_WRITES = {"sees": (ApiEvent,), "of": ("Pod",)}
@@ -80,8 +81,8 @@ def last_written(pods, before, event, after):
 def queries_match_writes(state, pods):
     for each in state.objects("Pod"):
         written = pods.get(each.metadata.uid, each)
-        assert each.spec.tolerations == written.spec.tolerations
-        assert each.status.conditions == written.status.conditions
+        assert encode_object(each) == encode_object(written)
+        assert encode_object(each) == encode_object(state.object("Pod", key_of(each)))
         assert {each} == {written}
 
 @transition("kube", **POD_WRITES)
@@ -97,6 +98,18 @@ def monitors_match_ghosts(state, event, pods):
         assert event.request.obj.spec.tolerations == event.obj.spec.tolerations
     return state
 
+@history("kube", start=0, ghosts=(last_written,), sees=(Asked, Answered, Notified))
+def clients_match_writes(state, seen, pods):
+    if isinstance(seen, Asked):
+        found = seen.view.list("Pod") if "Pod" in seen.view.kinds else ()
+    else:
+        found = [each.obj for each in getattr(seen, "events", None) or ()]
+        found += [seen.response.obj] if isinstance(seen, Answered) else []
+    for each in found:
+        if each in pods.values():
+            assert encode_object(each) == encode_object(pods[each.metadata.uid])
+    return state
+
 def containers_ready(event):
     return condition(event.obj.status.conditions, "ContainersReady")
 
@@ -110,6 +123,7 @@ def no_write_has_ready_containers(state, event):
 def test_an_observed_write_has_the_fields_of_a_query(tmp_path):
     machines = MACHINES.replace("containers_are_never_ready", "no_write_has_ready_containers")
     true_claims = "queries_match_writes, writes_start_from_queries, monitors_match_ghosts"
+    true_claims += ", clients_match_writes"
     machines = machines.replace("reads_what_is_missing", true_claims)
     output = output_of(tmp_path, OBSERVERS + machines, "pytest", "--tank-fix-seconds", "0")
     assert "no_write_has_ready_containers is violated" in output
@@ -122,3 +136,27 @@ def test_the_replay_that_locates_a_message_observes_the_same_writes(tmp_path):
         tmp_path, OBSERVERS, "wavetank", "hunt", "--with", "test_claims.py", *options
     )
     assert "no_write_has_ready_containers is violated" in output
+
+
+NODE_GHOST = """
+from wavetank import ApiEvent, FrozenMap, always, ghost
+
+@ghost("kube", start=lambda state: FrozenMap(), sees=(ApiEvent,), of=("Node",))
+def last_written(nodes: FrozenMap[str, tuple], before, event, after):
+    return nodes.set(event.key, (event.obj, after.get("Node", event.key)))
+
+@always("kube", ghosts=(last_written,))
+def addresses_match(state, nodes):
+    for name, pair in nodes.items():
+        assert {each.status.rest for each in pair} == {state.get("Node", name).status.rest}
+"""
+
+
+def test_addresses_in_a_ghost_variable_keep_nodes_symmetric(tmp_path):
+    command = (
+        "wavetank explore --model kube nodes=2 replicas=1 --user-operations cordon --depth 3 "
+        "--max-user-operations 1 --with test_claims.py --invariant addresses_match --symmetry"
+    )
+    output = output_of(tmp_path, NODE_GHOST, *command.split(), exit_code=3)
+    assert "1 invariant holds" in output
+    assert "disabled" not in output

@@ -71,6 +71,7 @@ def _execution_property(name: str, source: str) -> Any:
         if name in vars(machine):
             return vars(machine)[name]
         machine._wavetank.needs_whole_cluster(f"reads self.{name}")
+        hand_out_state(machine._wavetank)
         return getattr(machine._wavetank, source)
 
     def assign(machine: object, value: Any) -> None:

@@ -5,7 +5,10 @@ The state stays the value that the model made, and wavetank's own queries see wh
 
 from __future__ import annotations
 
+import copyreg
+from collections.abc import Callable
 from functools import partial
+from pickle import DEFAULT_PROTOCOL
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 from weakref import WeakSet, ref
@@ -42,7 +45,7 @@ class _Origin(NamedTuple):
     """The ``execution`` that gave a state's ``plane`` to a test, after this many ``steps``."""
 
     plane: ref[Any]
-    execution: ref[Execution[Any]]
+    execution: Callable[[], Execution[Any] | None]
     steps: int
 
 
@@ -55,7 +58,7 @@ _latest_execution: WeakSet[Execution[Any]] = WeakSet()
 
 def show_states(execution: Execution[Any]) -> None:
     """Start to present the results of users' queries. A process without a test is spared this."""
-    present_queries_with(_present)
+    _start_presenting()
     _latest_execution.clear()
     _latest_execution.add(execution)
 
@@ -64,10 +67,34 @@ def hand_out_state(execution: Execution[Any]) -> None:
     """Record that the test gets the present state, which it may also query later."""
     if isinstance(execution.run.state, ClusterQueries):
         plane = control_plane_of(execution.run.state)
-        forget = partial(_origins.pop, id(plane))
-        _origins[id(plane)] = _Origin(
-            ref(plane, forget), ref(execution), len(execution.run.actions)
-        )
+        _with_origin(plane, ref(execution), len(execution.run.actions))
+
+
+def _with_origin(
+    plane: ControlPlane,
+    execution: Callable[[], Execution[Any] | None] = lambda: None,
+    steps: int = 0,
+) -> ControlPlane:
+    forget = partial(_origins.pop, id(plane))
+    _origins[id(plane)] = _Origin(ref(plane, forget), execution, steps)
+    return plane
+
+
+def _unpickle(plane: ControlPlane) -> ControlPlane:
+    """Return a state that shows its objects like one whose test has ended."""
+    _start_presenting()
+    return _with_origin(plane)
+
+
+def _reduce(plane: ControlPlane) -> Any:
+    if id(plane) in _origins:
+        return _unpickle, (evolve(plane),)
+    return plane.__reduce_ex__(DEFAULT_PROTOCOL)
+
+
+def _start_presenting() -> None:
+    present_queries_with(_present)
+    copyreg.pickle(ControlPlane, _reduce)
 
 
 def _present(query: Query, caller: FrameType) -> Any:
