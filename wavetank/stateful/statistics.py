@@ -47,6 +47,7 @@ from wavetank.stateful.options.filters import (
     describe_unmatched,
 )
 from wavetank.stateful.options.machine_setup import MachineSetup
+from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.placement_questions import (
     NO_QUESTIONS,
     confirms_with_z3,
@@ -517,7 +518,9 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     questions = describe_questions(totals_of(type(machine), setup).placement_questions)
     line = "; ".join((line, *accepted, *questions, *_describe_unmodelled(unmodelled)))
     granted = assumed_to_exist(cluster) if (cluster := cluster_config(run.config)) else ()
-    line = "; ".join((line, *(describe_assumed_storage(cluster) if cluster else ())))
+    if cluster:
+        omitted = describe_omitted_parts(type(machine), cluster)
+        line = "; ".join((line, *describe_assumed_storage(cluster), *omitted))
     return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
 
 

@@ -71,16 +71,26 @@ _CONTROLLERS_OF_RARE_DEPENDENTS = frozenset(
 """The controllers whose objects only a garbage collector of all kinds deletes."""
 
 
+def has_fixed_parts(config: KubeConfig) -> bool:
+    """Return whether the cluster's source decides its parts, so that a test adds none."""
+    return any((config.complete, config.is_imported, config.controllers, config.real_components))
+
+
 def complete_fields(
-    config: KubeConfig, named: Collection[str] = (), coming: Sequence[Any] = ()
+    config: KubeConfig,
+    named: Collection[str] = (),
+    coming: Sequence[Any] = (),
+    omitted: Collection[str] = (),
 ) -> dict[str, Any]:
     """Return the fields that have to change for the parts that a test uses, with their values.
 
     ``named`` are the names in its code, and ``coming`` the objects that it is about to apply.
+    The parts in ``omitted`` are left out even if they are named.
     """
-    if config.complete or config.is_imported or config.controllers or config.real_components:
+    if has_fixed_parts(config):
         return {}
     objects = (*config.objects, *config.edits, *coming)
+    named = {*named} - {*omitted}
     controllers: list[str] = [
         each.name for name, each in CONTROLLERS_BY_NAME.items() if name in named
     ]
@@ -98,7 +108,7 @@ def complete_fields(
     added: dict[str, Sequence[Any]] = {
         "extra_controllers": controllers,
         "extra_informers": informers,
-        "assumed_objects": tuple(_system_objects(config, named)),
+        "assumed_objects": [e for e in _system_objects(config, named) if e.kind not in omitted],
     }
     return {
         name: tuple(dict.fromkeys((*getattr(config, name), *values)))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.manifests.inventory.further_parts import CONTROLLERS_BY_NAME
+from wavetank.manifests.inventory.further_parts import CONTROLLERS_BY_NAME, has_fixed_parts
 from wavetank.manifests.unsimulated import (
     STORED_ONLY_KINDS,
     UNCREATED_KINDS,
@@ -60,6 +60,9 @@ def _why_not_created(plane: ControlPlane, kind: str) -> str:
         name = CONTROLLERS_BY_NAME[kind].name
         if name not in plane.processes and name not in plane.config.disabled_controllers:
             return f"nothing creates {kind} objects here; add {name!r} to extra_controllers"
+    if kind == "Namespace" and plane.config.default_cluster and not has_fixed_parts(plane.config):
+        is_left_out = plane.object(kind, "default") is None
+        return "undefined Namespaces are left out; query with system=True" if is_left_out else ""
     return ""
 
 

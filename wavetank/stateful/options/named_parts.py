@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -12,10 +13,11 @@ from wavetank.core.extensions import user_invariants_for
 from wavetank.core.models import model_named
 from wavetank.manifests import Manifests
 from wavetank.manifests.approximations import REPLICATION_CONTROLLER, as_replication_controller
-from wavetank.manifests.inventory.further_parts import ALL_PARTS, complete_fields
+from wavetank.manifests.inventory.further_parts import ALL_PARTS, complete_fields, has_fixed_parts
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.stateful.options.watched_system_objects import SYSTEM_PARTS, omitted_parts
 from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE, is_plain_test
 from wavetank.stateful.support.side_effects import SharedState
 
@@ -49,4 +51,16 @@ def with_named_parts(machine: Any, cluster: KubeConfig, manifests: Manifests) ->
             for obj in cluster.objects
         )
         cluster = evolve(cluster, objects=tuple(objects))
-    return evolve(cluster, **complete_fields(cluster, named))
+    omitted = omitted_parts(machine, cluster, names_in_code(machine))
+    return evolve(cluster, **complete_fields(cluster, named, omitted=omitted))
+
+
+def describe_omitted_parts(machine: Any, cluster: KubeConfig) -> Iterator[str]:
+    """Yield a note of the system objects that the user's controllers and observers do not meet."""
+    omitted = omitted_parts(machine, cluster, names_in_code(machine))
+    if omitted and not has_fixed_parts(cluster):
+        objects = ", ".join(text for part, text in SYSTEM_PARTS.items() if part in omitted)
+        yield (
+            "system objects left out, because your controller or invariant watches their kind: "
+            f"{objects} (a query with system=True adds them)"
+        )

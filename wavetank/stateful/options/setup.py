@@ -76,6 +76,7 @@ from wavetank.stateful.options.filters import check_process_filter
 from wavetank.stateful.options.ineffective import warn_of_ineffective_parts
 from wavetank.stateful.options.machine_setup import MachineSetup, setup_from_run
 from wavetank.stateful.options.mistakes import check_class, check_function
+from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
@@ -169,6 +170,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         config = completed if config is given else evolve(config, kube=completed)
         cluster = cluster_config(config) or cluster
         notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster))
+        notes += tuple(describe_omitted_parts(machine, cluster))
         for warning in describe_rejected_pods(cluster):
             warn_if_test_passes(machine, warning)
     topology = read_option(machine, "control_plane")

@@ -1,0 +1,106 @@
+"""System objects do not change what a user's controller creates, or a ghost variable counts."""
+
+import pytest
+
+from tests.stateful.test_complete_cluster import SERVICE, manifest, names, write
+from tests.stateful.test_unsimulated_use import assert_warns
+from wavetank import (
+    ApiEvent,
+    Create,
+    ObjectMeta,
+    Secret,
+    add_controller,
+    always,
+    controller,
+    ghost,
+)
+from wavetank.plugin.simulations import SimulationFactory
+from wavetank.stateful import KubeMachine
+from wavetank.stateful.options.setup import load_machine_setup
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("registries")]
+
+SHOP = manifest("Namespace", "shop")
+
+
+def create_secret(view, key):
+    name = key.replace("/", "-")
+    if view.get(Secret, f"default/{name}") is None:
+        yield Create(Secret(ObjectMeta(name)))
+
+
+def create_secret_for_each_namespace(view, key):
+    for each in view.list("Namespace"):
+        yield from create_secret(view, each.metadata.name)
+
+
+@pytest.fixture
+def manifests(tmp_path):
+    return write(tmp_path, SERVICE, SHOP, manifest("ConfigMap"), manifest("ServiceAccount"))
+
+
+@pytest.mark.parametrize(
+    "kind", ["Service", "EndpointSlice", "Namespace", "ConfigMap", "ServiceAccount"]
+)
+def test_a_controller_reconciles_the_objects_that_a_query_lists(tank_simulation, manifests, kind):
+    add_controller(controller("mirror", kind, create_secret, owns=(Secret,)))
+    state = tank_simulation(manifests).state
+    assert len(state.objects(Secret)) == len(state.objects(kind)) == 1
+    assert "objects left out" in tank_simulation.describe()[0]
+
+
+def test_a_controller_lists_the_objects_that_a_query_lists(manifests):
+    kinds = (Secret, "Namespace")
+    add_controller(controller("copy", "Service", create_secret_for_each_namespace, watches=kinds))
+    options = {"manifests": manifests, "start_converged": True, "kinds": kinds}
+    setup = load_machine_setup(type("Copies", (KubeMachine,), options))
+    assert names(setup.start.state.objects(Secret)) == ["shop"]
+    assert any("undefined Namespaces" in each for each in setup.notes)
+
+
+def test_a_test_can_ask_for_all_of_them(tank_simulation, manifests):
+    add_controller(controller("mirror", "Namespace", create_secret, owns=(Secret,)))
+    state = tank_simulation(manifests).state
+    assert len(state.objects(Secret)) == len(state.objects("Namespace", system=True)) == 5
+    assert "objects left out" not in tank_simulation.describe()[0]
+
+
+def test_a_test_gets_the_one_that_it_names(tank_simulation, manifests):
+    add_controller(controller("mirror", "Service", create_secret, owns=(Secret,)))
+    state = tank_simulation(manifests).state
+    assert state.get("Service", "kubernetes")
+    assert len(state.objects(Secret)) == 2
+
+
+def test_a_kind_that_a_controller_only_owns_keeps_them(tank_simulation, manifests):
+    add_controller(controller("mirror", "Service", create_secret, owns=(Secret, "ServiceAccount")))
+    assert tank_simulation(manifests).state.get("ServiceAccount", "shop/default")
+
+
+def test_a_query_that_misses_a_namespace_says_why(request, tmp_path):
+    add_controller(controller("mirror", "Namespace", create_secret, owns=(Secret,)))
+    with SimulationFactory(request.node, is_trial=True) as factory:
+        assert factory(write(tmp_path, SERVICE)).state.get("Namespace", "default") is None
+        assert_warns(factory, "undefined Namespaces are left out")
+
+
+@pytest.mark.parametrize("is_filtered", [False, True])
+@pytest.mark.parametrize("kind", ["ConfigMap", "ServiceAccount"])
+def test_a_ghost_counts_the_objects_that_a_query_lists(
+    tank_simulation, manifests, kind, is_filtered
+):
+    filters = {"sees": (ApiEvent,), "of": (kind,) if is_filtered else ()}
+
+    @ghost("kube", start=lambda state: len(state.objects(kind)), **filters)
+    def created(count, before, event, after):
+        return count + (event.kind == kind and event.verb == "created")
+
+    @always("kube", ghosts=(created,))
+    def counts_agree(state, count):
+        assert len(state.objects(kind)) == count
+
+    cluster = tank_simulation(manifests)
+    assert cluster.kubectl.apply(manifest("Namespace", "blog"))
+    assert cluster.kubectl.apply(manifest(kind, meta={"namespace": "blog"}))
+    cluster.run_for(5)
+    assert cluster.current_run.readings.ghosts["created"] == 2
