@@ -125,6 +125,28 @@ def asserts_first(found):
     return "False"
 
 
+def fails_first(found):
+    if not found:
+        pytest.fail("there is none")
+    return found.status
+
+
+def fails_otherwise(found):
+    if found:
+        pass
+    else:
+        assert 0, "there is none"
+    return found.status
+
+
+def leaves_a_loop(given):
+    for found in [given]:
+        if not found:
+            break
+        return found.status
+    return None
+
+
 def assigns(given):
     if found := given:
         return found.status
@@ -140,6 +162,9 @@ def assigns(given):
         lambda found: next(each.status for each in [None, found] if each),
         returns_early,
         asserts_first,
+        fails_first,
+        fails_otherwise,
+        leaves_a_loop,
         assigns,
     ],
 )

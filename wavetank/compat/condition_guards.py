@@ -18,6 +18,9 @@ from wavetank.core.traces.source_tree import SourceTree, source_tree_of
 
 _FIELDS = ("status", "reason", "message", "last_transition_time")
 
+_RAISING_FUNCTIONS = ("fail", "xfail", "skip", "skipTest", "exit", "reject")
+"""Those of pytest, unittest, sys and Hypothesis that never return."""
+
 
 def is_true_or_guard(self: Any) -> bool:
     """Return the truth value of a condition in the calling code."""
@@ -89,12 +92,21 @@ def _guarded_by(node: ast.AST, tree: SourceTree, *, outcome: bool = True) -> Ite
             yield if_true if outcome else if_false
         case ast.If(_, body, orelse):
             yield from body if outcome else orelse
-            if not outcome and isinstance(body[-1], ast.Return | ast.Continue | ast.Raise):
+            if any(map(_leaves_block, orelse if outcome else body)):
                 yield from _siblings_after(parent, outer)
         case ast.Assert(test) if outcome and test is node:
             yield from _siblings_after(parent, outer)
         case ast.comprehension(ifs=tests) if outcome and node in tests:
             yield outer
+
+
+def _leaves_block(statement: ast.stmt) -> bool:
+    match statement:
+        case ast.Expr(ast.Call(ast.Name(name) | ast.Attribute(attr=name))):
+            return name in _RAISING_FUNCTIONS
+        case ast.Assert(ast.Constant(value)):
+            return not value
+    return isinstance(statement, ast.Return | ast.Continue | ast.Break | ast.Raise)
 
 
 def _siblings_after(node: ast.AST, parent: ast.AST) -> list[ast.AST]:
