@@ -5,6 +5,7 @@ import pytest
 from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import WeakPassWarning
+from wavetank.stateful.support.pass_warnings import causes_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
 
@@ -73,3 +74,21 @@ def test_a_failure_says_that_a_secret_has_placeholders(factory, tmp_path):
     with pytest.raises(AssertionError) as raised:
         assert cluster.state.get("Secret", "web").data["key"] == "Zmlyc3Q="
     assert "read as placeholders" in factory.traces_of(raised.value)[0].evidence[-1]
+
+
+@pytest.mark.parametrize("subresources", [{}, {"status": {}}])
+def test_a_patch_of_a_custom_status_warns_only_if_it_is_dropped(factory, tmp_path, subresources):
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": schema}
+    spec = {
+        "group": "example.com",
+        "scope": "Namespaced",
+        "names": {"kind": "Backup", "plural": "backups"},
+        "versions": [version | {"subresources": subresources}],
+    }
+    crd = manifest("CustomResourceDefinition", "backups.example.com", "apiextensions.k8s.io/v1")
+    backup = manifest("Backup", version="example.com/v1")
+    cluster = factory(write(tmp_path, SERVICE, crd | {"spec": spec}, backup))
+    is_stored = cluster.kubectl.patch("backup/web", {"status": {"phase": "Done"}})
+    assert is_stored == (not subresources)
+    assert is_stored != any("status has no effect" in each for each in causes_of(type(cluster)))

@@ -359,7 +359,8 @@ class Kubectl:
             type = "merge"
         with errors_at("patch", ValueError):
             edit = ObjectPatch(kind, key, patch, type, subresource or "")
-        for problem in describe_dropped_fields(edit):
+        crds = self._plane.objects("CustomResourceDefinition")
+        for problem in describe_dropped_fields(edit, crds):
             warn_if_test_passes(self._execution.machine, f"patch of {kind} {key}: {problem}")
         edit = with_shown_tolerations(self._plane, edit)
         if kind == "Secret":  # the patch becomes a step of the trace

@@ -8,7 +8,7 @@ from typing import Any
 from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.model.api.causes import UNKNOWN_FIELD
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.kinds import kind_by_name
+from wavetank.model.api.kinds import kind_by_name, kinds_from_crd
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.api.schema.openapi import validate_against_openapi
@@ -57,9 +57,10 @@ def note_unmodelled(
     execution.kubectl_calls.unmodelled |= found
 
 
-def describe_dropped_fields(edit: ObjectPatch) -> Iterator[str]:
+def describe_dropped_fields(edit: ObjectPatch, crds: Sequence[Any] = ()) -> Iterator[str]:
     """Yield the fields of a patch that the API server drops, since no strict validation applies."""
-    row = kind_by_name(edit.kind)
+    defined = (each for crd in crds for _, each in kinds_from_crd(crd) if each.name == edit.kind)
+    row = next(defined, None) or kind_by_name(edit.kind)
     bodies = [thaw(edit.body)]
     if edit.type == "json":
         writes = (e for e in bodies[0] if isinstance(e, dict) and e.get("op") in ("add", "replace"))
