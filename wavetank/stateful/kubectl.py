@@ -53,6 +53,7 @@ from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use, release_if_unused
 from wavetank.stateful.execution.faults import note_disturbed_node
+from wavetank.stateful.execution.unsimulated_use import note_unchanged
 from wavetank.stateful.kubectl_actions import (
     apply_manifest,
     delete_object,
@@ -190,6 +191,8 @@ class Kubectl:
             before,
             [m.obj for m, r in zip(manifests, results, strict=True) if r is not None],
         )
+        if all(each is False for each in results):
+            note_unchanged(self._execution.gaps, objects)
         return None not in results and any(results)
 
     def scale(

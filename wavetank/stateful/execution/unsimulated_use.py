@@ -24,11 +24,20 @@ _KEY_PREFIX = "unsimulated: "
 _SECRET_VALUES = "the values of Secrets are not simulated, and read as placeholders"
 """Only a failure says this, because a test that passes has probably read just the keys."""
 
+_APPLIED_SECRET = "apply cannot change a Secret's values, which it reads as one constant; use patch"
+"""Only a failure says this too, because the values may really be the same."""
+
 
 def note_write(gaps: Gaps, old: Any, new: Any) -> None:
     """Record a call that has changed the stored object ``old``, or None, to ``new``."""
     for cause in describe_unsimulated_write(old, new):
         note_gap(gaps, _KEY_PREFIX + cause, cause)
+
+
+def note_unchanged(gaps: Gaps, applied: tuple[Any, ...]) -> None:
+    """Record an apply of these objects that has changed nothing."""
+    if any(each.kind == "Secret" for each in applied):
+        note_gap(gaps, _APPLIED_SECRET, "")
 
 
 def note_read(
@@ -48,8 +57,7 @@ def note_read(
 
 def unsimulated_causes(gaps: Gaps) -> Iterator[str]:
     """Yield what a run has used although nothing simulates it."""
-    if _SECRET_VALUES in gaps:
-        yield _SECRET_VALUES
+    yield from (cause for cause in (_SECRET_VALUES, _APPLIED_SECRET) if cause in gaps)
     yield from (cause for key, cause in gaps.items() if cause and key.startswith(_KEY_PREFIX))
 
 
