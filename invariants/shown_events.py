@@ -47,7 +47,7 @@ def with_shown_events(function: Callable[..., Any], position: int) -> Callable[.
 
 def as_shown_events(value: Any) -> Any:
     """Return an observation, a tuple of them or a part of one, with its objects as shown."""
-    cls: type = type(value)
+    cls: Any = type(value)
     if cls is tuple:
         items = tuple(map(as_shown_events, value))
         return value if all(map(is_, items, value)) else items
