@@ -181,6 +181,16 @@ def test_a_false_condition_is_false_where_its_reason_only_explains_that():
         assert found, found.reason
 
 
+def test_a_failure_that_quotes_the_condition_is_no_guard():
+    def status_of(found):
+        if not found:
+            pytest.fail(found.reason)
+        return found.status
+
+    with pytest.raises(pytest.fail.Exception, match="NoPods"):
+        status_of(UNAVAILABLE)
+
+
 def test_pickled_configurations_load():
     one = pickle.loads(b"\x80\x02cwavetank.model.unset_count\nUnsetCount\nK\x01\x85\x81.")
     update = former("model.cluster.config:UnsetApplyWith")("update")

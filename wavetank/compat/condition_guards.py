@@ -9,7 +9,7 @@ from __future__ import annotations
 import ast
 import sys
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any
@@ -62,12 +62,16 @@ def _guards_at(code: CodeType, _file: str, line: int) -> list[ast.expr]:
     guards: list[ast.expr] = []
     for node in (each for each in tree.nodes if isinstance(each, ast.Name | ast.Call)):
         is_in_statement = not is_decorator and tree.statements.get(node.lineno) is statement
-        if is_in_statement or node.lineno == line:
-            guarded = (each for part in _guarded_by(node, tree) for each in ast.walk(part))
-            read = (e.value for e in guarded if isinstance(e, ast.Attribute) and e.attr in _FIELDS)
-            if _lookup_text(node) in map(_lookup_text, read):
-                guards.append(node)
+        is_here = is_in_statement or node.lineno == line
+        if is_here and _reads_field(_guarded_by(node, tree, node), node):
+            guards.append(node)
     return guards
+
+
+def _reads_field(code: Iterable[ast.AST], subject: ast.expr) -> bool:
+    nodes = (each for part in code for each in ast.walk(part))
+    read = (e.value for e in nodes if isinstance(e, ast.Attribute) and e.attr in _FIELDS)
+    return _lookup_text(subject) in map(_lookup_text, read)
 
 
 def _lookup_text(node: ast.expr) -> str:
@@ -77,22 +81,25 @@ def _lookup_text(node: ast.expr) -> str:
     return ast.unparse(node)
 
 
-def _guarded_by(node: ast.AST, tree: SourceTree, *, outcome: bool = True) -> Iterator[ast.AST]:
-    """Yield the code that runs only if an expression has this outcome."""
+def _guarded_by(
+    node: ast.AST, tree: SourceTree, subject: ast.expr, *, outcome: bool = True
+) -> Iterator[ast.AST]:
+    """Yield the code that runs only if an expression around ``subject`` has this outcome."""
     parent, outer, *_ = tree.ancestors(node)
     match parent:
         case ast.NamedExpr() | ast.Call(ast.Name("bool")):
-            yield from _guarded_by(parent, tree, outcome=outcome)
+            yield from _guarded_by(parent, tree, subject, outcome=outcome)
         case ast.UnaryOp(ast.Not()):
-            yield from _guarded_by(parent, tree, outcome=not outcome)
+            yield from _guarded_by(parent, tree, subject, outcome=not outcome)
         case ast.BoolOp(operator) if isinstance(operator, ast.And) == outcome:
             yield from _siblings_after(node, parent)
-            yield from _guarded_by(parent, tree, outcome=outcome)
+            yield from _guarded_by(parent, tree, subject, outcome=outcome)
         case ast.IfExp(test, if_true, if_false) if test is node:
             yield if_true if outcome else if_false
         case ast.If(_, body, orelse):
             yield from body if outcome else orelse
-            if any(map(_leaves_block, orelse if outcome else body)):
+            other = orelse if outcome else body  # if it reads a field, it does not expect None
+            if any(map(_leaves_block, other)) and not _reads_field(other, subject):
                 yield from _siblings_after(parent, outer)
         case ast.Assert(test) if outcome and test is node:
             yield from _siblings_after(parent, outer)
