@@ -100,3 +100,12 @@ def test_a_failure_says_that_apply_cannot_rotate_a_secret(factory, tmp_path):
     with pytest.raises(AssertionError) as raised:
         assert cluster.kubectl.apply(manifest("Secret", stringData={"key": "second"}))
     assert "one constant; use patch" in factory.traces_of(raised.value)[0].evidence[-1]
+
+
+def test_a_rotation_by_apply_warns(factory, tmp_path):
+    web = workload(volumes=[{"name": "key", "secret": {"secretName": "web"}}])
+    cluster = factory(write(tmp_path, web, manifest("Secret", stringData={"key": "first"})))
+    rotated = manifest("Secret", stringData={"key": "second"})
+    assert cluster.kubectl.apply(write(tmp_path, rotated, SERVICE))
+    assert not cluster.state.stale_containers("Secret", "web")
+    assert_warns(factory, "one constant; use patch")

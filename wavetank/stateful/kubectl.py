@@ -53,7 +53,6 @@ from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use, release_if_unused
 from wavetank.stateful.execution.faults import note_disturbed_node
-from wavetank.stateful.execution.unsimulated_use import note_unchanged
 from wavetank.stateful.kubectl_actions import (
     apply_manifest,
     delete_object,
@@ -66,7 +65,12 @@ from wavetank.stateful.kubectl_apply import (
     load_applied_manifests,
 )
 from wavetank.stateful.kubectl_assumptions import warn_of_assumptions
-from wavetank.stateful.kubectl_gaps import describe_dropped_fields, note_unmodelled, table_namespace
+from wavetank.stateful.kubectl_gaps import (
+    describe_dropped_fields,
+    note_applied_secrets,
+    note_unmodelled,
+    table_namespace,
+)
 from wavetank.stateful.kubectl_names import (
     note_names,
     resolve_node,
@@ -191,8 +195,8 @@ class Kubectl:
             before,
             [m.obj for m, r in zip(manifests, results, strict=True) if r is not None],
         )
-        if all(each is False for each in results):
-            note_unchanged(self._execution.gaps, objects)
+        if None not in results and not hasattr(manifest, "metadata"):  # that keeps its values
+            note_applied_secrets(self._execution, before, objects)
         return None not in results and any(results)
 
     def scale(

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.manifests.inventory.further_parts import CONTROLLERS_BY_NAME, has_fixed_parts
+from wavetank.manifests.inventory.further_parts import CONTROLLERS_BY_NAME
 from wavetank.manifests.unsimulated import (
     STORED_ONLY_KINDS,
     UNCREATED_KINDS,
@@ -25,7 +25,6 @@ _SECRET_VALUES = "the values of Secrets are not simulated, and read as placehold
 """Only a failure says this, because a test that passes has probably read just the keys."""
 
 _APPLIED_SECRET = "apply cannot change a Secret's values, which it reads as one constant; use patch"
-"""Only a failure says this too, because the values may really be the same."""
 
 
 def note_write(gaps: Gaps, old: Any, new: Any) -> None:
@@ -34,9 +33,14 @@ def note_write(gaps: Gaps, old: Any, new: Any) -> None:
         note_gap(gaps, _KEY_PREFIX + cause, cause)
 
 
-def note_unchanged(gaps: Gaps, applied: tuple[Any, ...]) -> None:
-    """Record an apply of these objects that has changed nothing."""
-    if any(each.kind == "Secret" for each in applied):
+def note_unchanged_secret(gaps: Gaps, names: frozenset[str], *, is_alone: bool) -> None:
+    """Record an apply that has kept a Secret's data, in code that uses these ``names``.
+
+    The values may really be the same, so a pass warns only if the test is about a rotation.
+    """
+    if names >= {"stale_containers", "Secret"}:
+        note_gap(gaps, _KEY_PREFIX + _APPLIED_SECRET, _APPLIED_SECRET)
+    elif is_alone:
         note_gap(gaps, _APPLIED_SECRET, "")
 
 
@@ -68,9 +72,6 @@ def _why_not_created(plane: ControlPlane, kind: str) -> str:
         name = CONTROLLERS_BY_NAME[kind].name
         if name not in plane.processes and name not in plane.config.disabled_controllers:
             return f"nothing creates {kind} objects here; add {name!r} to extra_controllers"
-    if kind == "Namespace" and plane.config.default_cluster and not has_fixed_parts(plane.config):
-        is_left_out = plane.object(kind, "default") is None
-        return "undefined Namespaces are left out; query with system=True" if is_left_out else ""
     return ""
 
 
