@@ -3,7 +3,6 @@
 import pytest
 
 from tests.stateful.test_complete_cluster import SERVICE, manifest, names, write
-from tests.stateful.test_unsimulated_use import assert_warns
 from wavetank import (
     ApiEvent,
     Create,
@@ -24,7 +23,7 @@ SHOP = manifest("Namespace", "shop")
 
 
 def create_secret(view, key):
-    name = key.replace("/", "-")
+    name = "-".join(list(key.split("/")))  # this ``list`` is not the method of a view
     if view.get(Secret, f"default/{name}") is None:
         yield Create(Secret(ObjectMeta(name)))
 
@@ -77,11 +76,38 @@ def test_a_kind_that_a_controller_only_owns_keeps_them(tank_simulation, manifest
     assert tank_simulation(manifests).state.get("ServiceAccount", "shop/default")
 
 
-def test_a_query_that_misses_a_namespace_says_why(request, tmp_path):
+def test_a_failure_says_what_is_left_out(request, tmp_path):
     add_controller(controller("mirror", "Namespace", create_secret, owns=(Secret,)))
     with SimulationFactory(request.node, is_trial=True) as factory:
-        assert factory(write(tmp_path, SERVICE)).state.get("Namespace", "default") is None
-        assert_warns(factory, "undefined Namespaces are left out")
+        cluster = factory(write(tmp_path, SERVICE, SHOP))
+        with pytest.raises(AssertionError) as raised:
+            assert cluster.state.get("Namespace", "default")
+        assert "undefined Namespaces" in factory.traces_of(raised.value)[0].evidence[-1]
+
+
+def test_a_machine_can_ask_for_them(manifests):
+    add_controller(controller("mirror", "Service", create_secret, owns=(Secret,)))
+    options = {"manifests": manifests, "start_converged": True}
+    options["services"] = lambda self: self.state.objects("Service", system=True)
+    setup = load_machine_setup(type("Asks", (KubeMachine,), options))
+    assert len(setup.start.state.objects(Secret)) == 2
+
+
+def test_controllers_from_one_line_all_count(tank_simulation, manifests):
+    for name, kind in ("user", "Service"), ("system", "Namespace"):
+        add_controller(controller(name, kind, create_secret, owns=(Secret,)))
+    assert names(tank_simulation(manifests).state.objects(Secret)) == ["default-web", "shop"]
+
+
+@pytest.mark.parametrize("is_initial", [False, True])
+def test_a_quota_still_counts_them(tank_simulation, tmp_path, is_initial):
+    add_controller(controller("mirror", "ConfigMap", create_secret, owns=(Secret,)))
+    quota = manifest("ResourceQuota", spec={"hard": {"count/configmaps": "1"}})
+    cluster = tank_simulation(write(tmp_path, SERVICE, *([quota] if is_initial else [])))
+    assert is_initial or cluster.kubectl.apply(quota)
+    cluster.run_for(5)
+    with cluster.kubectl.expect_rejection("exceeded quota"):
+        cluster.kubectl.apply(manifest("ConfigMap"))
 
 
 @pytest.mark.parametrize("is_filtered", [False, True])

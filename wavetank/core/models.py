@@ -366,6 +366,11 @@ def custom_controllers() -> dict[str, Controller]:
     return {e.place: e.what for e in _controllers.values() if e.what.configured is None}
 
 
+def all_custom_controllers() -> list[Controller]:
+    """Return the custom controllers, including those that a loop has registered from one line."""
+    return [each.what for each in _controllers.values() if each.what.configured is None]
+
+
 def controller_locations() -> dict[str, str]:
     """Return the source location of each custom controller and scheduler, by name."""
     return {name: each.place for name, each in _controllers.items()}

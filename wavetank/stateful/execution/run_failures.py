@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.invariant import InvariantViolation, Kind
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.stateful.execution.execution import Execution
@@ -14,6 +15,7 @@ from wavetank.stateful.execution.scripts import (
     MachineFailure,
 )
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
+from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.own_invariants import (
     SubjectsFailed,
     invariant_that_raised,
@@ -56,10 +58,17 @@ def failure_from(execution: Execution[Any], error: BaseException) -> MachineFail
         fair_time=execution.fair_time,
         checks_model=execution.checks_model,
         outages=execution.outages,
-        refusal=_refusal_behind_failure(execution) or "; ".join(unsimulated_causes(execution.gaps)),
+        refusal=_refusal_behind_failure(execution) or "; ".join(_missing_parts(execution)),
         factory=None if factory is type(execution.machine) else factory,
         procedures=tuple(execution.procedures),
     )
+
+
+def _missing_parts(execution: Execution[Any]) -> Iterator[str]:
+    """Yield what the cluster lacks. A machine's summary already names omitted system objects."""
+    yield from unsimulated_causes(execution.gaps)
+    if is_plain_test(execution.machine) and (cluster := cluster_config(execution.run.config)):
+        yield from describe_omitted_parts(type(execution.machine), cluster)
 
 
 def _refusal_behind_failure(execution: Execution[Any]) -> str:

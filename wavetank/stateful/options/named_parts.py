@@ -17,7 +17,11 @@ from wavetank.manifests.inventory.further_parts import ALL_PARTS, complete_field
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.stateful.options.watched_system_objects import SYSTEM_PARTS, omitted_parts
+from wavetank.stateful.options.watched_system_objects import (
+    SYSTEM_PARTS,
+    omitted_parts,
+    requested_parts,
+)
 from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE, is_plain_test
 from wavetank.stateful.support.side_effects import SharedState
 
@@ -27,12 +31,12 @@ _names: WeakKeyDictionary[type[Any], frozenset[str]] = WeakKeyDictionary()
 def names_in_code(machine: Any) -> frozenset[str]:
     """Return the identifiers and strings that a test's code reaches, and the parts of its paths.
 
-    A name as in kubectl, such as ``pvc/data``, also gives its kind.
+    A name as in kubectl, such as ``pvc/data``, also gives its kind. A keyword ends with ``=``.
     """
     if machine not in _names:
         roots = getattr(machine, PLAIN_TEST_ATTRIBUTE, ())
         code = SharedState(machine, (*user_invariants_for(model_named(machine.model)), *roots))
-        names = code.names | code.strings
+        names = code.names | code.strings | {f"{each}=" for each in code.keywords}
         for text in code.strings:
             if match := re.fullmatch(r"([\w.-]*)/([\w.-]*)", text):
                 names.update((built_in_kind_for(match[1]) or "", match[2]))
@@ -44,14 +48,17 @@ def names_in_code(machine: Any) -> frozenset[str]:
 
 def with_named_parts(machine: Any, cluster: KubeConfig, manifests: Manifests) -> KubeConfig:
     """Return the cluster with all parts for a plain test, and with those that a machine uses."""
-    named = ALL_PARTS if is_plain_test(machine) else names_in_code(machine)
+    names = names_in_code(machine)
+    named = ALL_PARTS if is_plain_test(machine) else names
+    if "system=" in names:
+        named |= requested_parts(names)
     if REPLICATION_CONTROLLER in named and not (cluster.running or cluster.controllers):
         objects = (
             as_replication_controller(obj) if kind_and_key_of(obj) in manifests.converted else obj
             for obj in cluster.objects
         )
         cluster = evolve(cluster, objects=tuple(objects))
-    omitted = omitted_parts(machine, cluster, names_in_code(machine))
+    omitted = omitted_parts(machine, cluster, names)
     return evolve(cluster, **complete_fields(cluster, named, omitted=omitted))
 
 
@@ -61,6 +68,6 @@ def describe_omitted_parts(machine: Any, cluster: KubeConfig) -> Iterator[str]:
     if omitted and not has_fixed_parts(cluster):
         objects = ", ".join(text for part, text in SYSTEM_PARTS.items() if part in omitted)
         yield (
-            "system objects left out, because your controller or invariant watches their kind: "
-            f"{objects} (a query with system=True adds them)"
+            "system objects left out, of kinds that your controller or invariant watches: "
+            f"{objects} (to add them, query their kind with system=True)"
         )

@@ -7,13 +7,15 @@ finds Services.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator
 from typing import Any
 
-from wavetank.core.models import custom_controllers, model_named
+from wavetank.core.models import all_custom_controllers, model_named
 from wavetank.invariants.invariant import Kind
 from wavetank.model.api.config import ROOT_CA_CONFIG_MAP
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES
+from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.assembled.served_cluster import API_SERVICE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.stateful.options.built_in_invariants import SelectedInvariants
@@ -38,8 +40,15 @@ _PARTS_BY_OBJECT_NAME = {
     ROOT_CA_CONFIG_MAP: ROOT_CA_CONFIG_MAP,
     API_SERVICE: API_SERVICE,
     **{name: "Namespace" for name in SYSTEM_NAMESPACES if name != "default"},
+    **dict.fromkeys(("namespace/default", "ns/default"), "Namespace"),
 }
 """The names by which a test asks for system objects. Almost any test has the word ``default``."""
+
+_PARTS_BY_QUOTA_RESOURCE = {
+    "serviceaccounts": "ServiceAccount",
+    "configmaps": ROOT_CA_CONFIG_MAP,
+    "services": API_SERVICE,
+}
 
 _WRITTEN_KINDS = frozenset({"ServiceAccount", "ConfigMap"})
 """The other system objects exist from the start, so no observation has them."""
@@ -47,19 +56,35 @@ _WRITTEN_KINDS = frozenset({"ServiceAccount", "ConfigMap"})
 _LISTING_METHODS = frozenset({"list", "objects", "cache", "caches"})
 
 
+def requested_parts(names: Collection[str]) -> set[str]:
+    """Return the parts that code with these ``names`` asks for, by name or with ``system=``."""
+    table = _PARTS_BY_OBJECT_NAME | (_PARTS_BY_KIND if "system=" in names else {})
+    return {part for name, part in table.items() if name in names}
+
+
 def omitted_parts(machine: Any, cluster: KubeConfig, names: Collection[str]) -> set[str]:
-    """Return the parts that the user's code watches, unless the test's ``names`` ask for them."""
-    if "system" in names:
-        return set()
+    """Return the parts that the user's code watches, unless the test or a quota needs them."""
     kinds = {*_kinds_of_controllers(cluster), *_kinds_of_observers(machine)}
-    requested = {part for name, part in _PARTS_BY_OBJECT_NAME.items() if name in names}
-    return {part for kind, part in _PARTS_BY_KIND.items() if kind in kinds} - requested
+    watched = {part for kind, part in _PARTS_BY_KIND.items() if kind in kinds}
+    return watched and watched - requested_parts(names) - _parts_under_quota(cluster, names)
+
+
+def _parts_under_quota(cluster: KubeConfig, names: Collection[str]) -> set[str]:
+    """Return the parts that a quota counts, in the manifests or in the test's own text."""
+    words = set(re.findall(r"\w+", " ".join(names)))
+    resources = words if ResourceQuota.kind in words else set()
+    for each in cluster.objects:
+        if isinstance(each, ResourceQuota):
+            limits = each.spec.rest.get("hard") or ()
+            resources.update(name.removeprefix("count/") for name in limits)
+    return {part for name, part in _PARTS_BY_QUOTA_RESOURCE.items() if name in resources}
 
 
 def _kinds_of_controllers(cluster: KubeConfig) -> Iterator[str]:
-    for each in custom_controllers().values():
+    for each in all_custom_controllers():
         if each.name not in cluster.disabled_controllers:
-            reads_all = not each.reconciles or _LISTING_METHODS & _names_in(each)
+            attributes = SharedState(object, (each,)).attributes
+            reads_all = not each.reconciles or _LISTING_METHODS & attributes
             yield from each.kinds if reads_all else (each.reconciles,)
 
 

@@ -96,7 +96,8 @@ class SharedState:
     functions of libraries, that the code uses; the machine's own attributes are not among them.
     ``defined_names`` are the attributes of the user's classes, objects and modules.
     ``picks_items`` says that it indexes, slices or unpacks something.
-    ``strings`` are those that the code can reach.
+    ``strings`` are those that the code can reach. ``attributes`` are the names that it reads after
+    a dot, and ``keywords`` those by which it passes arguments.
     """
 
     def __init__(self, machine: type[Any], roots: Iterable[object]) -> None:
@@ -106,6 +107,8 @@ class SharedState:
         self.obstacle = ""
         self.names: set[str] = set()
         self.strings: set[str] = set()
+        self.attributes: set[str] = set()
+        self.keywords: set[str] = set()
         self.defined_names: set[str] = set()
         self._classes = machine.__mro__
         self.picks_items = False
@@ -217,6 +220,12 @@ class SharedState:
         operations = (each for each in _instructions(code) if each.opname != "COPY")
         for previous, operation in pairwise(operations):
             name = operation.argval
+            if operation.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+                self.attributes.add(name)
+            elif operation.opname == "KW_NAMES":  # up to Python 3.12
+                self.keywords.update(code.co_consts[operation.arg or 0])
+            elif operation.opname == "CALL_KW" and type(previous.argval) is tuple:
+                self.keywords.update(previous.argval)
             if operation.opname == "LOAD_GLOBAL":
                 yield self._library_name(function.__globals__.get(name, vars(builtins).get(name)))
             elif operation.opname == "STORE_ATTR":
