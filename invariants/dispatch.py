@@ -198,10 +198,11 @@ class Dispatcher:
         readers: tuple[Invariant | Ghost[Any], ...] = (*invariants, *self.ghosts)
         self.parts = {each.component: parts[each.component] for each in readers}
         self.set_observed_state: Callable[[Any], object] | None = None
-        if any(map(_observes_as_client, readers)):
+        if client := next(filter(_observes_as_client, readers), None):
             from wavetank.invariants.shown_events import OBSERVED_STATE  # not for Raft
 
-            self.set_observed_state = OBSERVED_STATE.set
+            cluster_of = parts.get("kube", parts[client.component])  # also in a custom model
+            self.set_observed_state = lambda state: OBSERVED_STATE.set(cluster_of(state))
         for reader in readers:
             reads = None if isinstance(reader, Ghost) else reader.reads or reader.each
             reads, when = canonical_view(reads), canonical_view(reader.when)

@@ -90,7 +90,7 @@ def build_exact_filter(
     declaration can filter some of its types. ``sees_all``: without ``sees``, it gets all types.
     Raises ``TypeError`` for a filter that cannot apply.
     """
-    if function.__module__.startswith("wavetank."):
+    if not (by or of or only.where) or function.__module__.startswith("wavetank."):
         return only
     if only.where is not None:
         only = evolve(only, where=_on_shown_events(only.where))

@@ -5,6 +5,12 @@ import sys
 
 import pytest
 
+from wavetank import ApiEvent, evolve, history
+from wavetank.core.extensions import user_invariants_for
+from wavetank.core.models import model_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.interface import Component, Transition
+
 pytestmark = pytest.mark.slow
 
 INVARIANTS = """
@@ -160,3 +166,21 @@ def test_addresses_in_a_ghost_variable_keep_nodes_symmetric(tmp_path):
     output = output_of(tmp_path, NODE_GHOST, *command.split(), exit_code=3)
     assert "1 invariant holds" in output
     assert "disabled" not in output
+
+
+@pytest.mark.usefixtures("registries")
+def test_a_custom_model_around_a_cluster_shows_addresses():
+    @history("kube", start=0, sees=(ApiEvent,))
+    def reports_addresses(state, event):
+        yield event.obj.status.rest["addresses"][0]["address"]
+        return state
+
+    kube = model_named("kube")
+    plane = kube.start(kube.config())
+    model = evolve(kube, components=(Component("kube", lambda pair: pair[0]),))
+    checker = Checker.of(model, user_invariants_for(model))
+    node = plane.stored_object("Node", "n1")
+    event = ApiEvent("created", "Node", "n1", "", 1, "kubectl", node, None, None, 0)
+    readings, _ = checker.start((plane, 0))
+    _, findings = checker.read(readings, (plane, 0), None, Transition((plane, 1), (event,)))
+    assert [each.evidence for each in findings] == [("172.18.0.2",)]
