@@ -26,7 +26,7 @@ PYTEST = $(SERIAL_PYTEST) -n auto --dist worksteal
 SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
   tests/compat/test_example_databases.py::test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed \
   tests/packaging/test_dependencies.py tests/invariants/feasibility/test_deciders.py \
-  tests/model/test_values.py \
+  tests/model/test_values.py tests/compat/test_watched_system_objects.py \
   traces/kube-B1-* traces/raft-R3-* traces/full-E2-*
 
 .PHONY: hunt test test-slow gate test-gate test-long test-long-shards $(SHARDS) test-lowest \

@@ -160,7 +160,8 @@ def _has_assert(function: Callable[..., Any]) -> bool:
     One that neither yields nor asserts could never fail. ``python -O`` removes its asserts.
     """
     return any(
-        each.opname == "LOAD_ASSERTION_ERROR" or each.argrepr.endswith("AssertionError")
+        each.opname == "LOAD_ASSERTION_ERROR"
+        or each.argrepr.partition(" + NULL")[0].endswith("AssertionError")  # from Python 3.13
         for each in dis.get_instructions(unwrap(function))
     )
 
