@@ -17,10 +17,11 @@ from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 from wavetank.version import __version__
 
-TRACE_VERSION = 12
+TRACE_VERSION = 13
 """The format of new traces.
 
-Format 11 lacks the pytest test that ran a machine (``saved_by``, ``needs_test``),
+Format 12 lacks the fields and actions that were added after release 0.8.0.
+Format 11 also lacks the pytest test that ran a machine (``saved_by``, ``needs_test``),
 ``KubeConfig.extra_informers``, and the system objects among its ``assumed_objects``.
 It also lacks lost requests, early repairs, reboots of workers, and durations of one pod or host.
 It has the digests of all states, or of none.
