@@ -19,6 +19,9 @@ EIGHTH = Release("1f541766")
 NINTH = Release("a61295ca")
 RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH)
 
+NINTH_SUPPLEMENT = Release("e31bbfa68")
+"""A further example database and corpus of 0.8.0. It has no other fixtures."""
+
 EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 """Whether to run every case of the slow tests instead of a sample."""
 

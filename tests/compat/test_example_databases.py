@@ -7,13 +7,18 @@ from unittest import SkipTest
 
 import pytest
 from hypothesis import HealthCheck, Phase, settings
-from hypothesis.database import DirectoryBasedExampleDatabase, ReadOnlyDatabase
+from hypothesis.database import (
+    DirectoryBasedExampleDatabase,
+    InMemoryExampleDatabase,
+    ReadOnlyDatabase,
+)
 from hypothesis.errors import Unsatisfiable
 from hypothesis.internal.reflection import function_digest
 from hypothesis.stateful import get_state_machine_test, run_state_machine_as_test
 
 from tests.compat.fixtures import (
     FOURTH,
+    NINTH_SUPPLEMENT,
     RELEASES,
     distinct_releases,
     frozen,
@@ -80,6 +85,29 @@ def test_a_stored_failure_is_repeated_without_a_search(stored, release, name, mo
         else:
             run_machine_test(machine, wanted)
     assert failure.value.wavetank_trace.invariant in machine.own_names()
+
+
+@pytest.mark.parametrize(
+    "name, check",
+    [
+        ("BareRaft", "raft_syncs_before_acking_or_voting"),
+        ("BareEtcd", "raft_match_index_is_durable_on_follower"),
+        ("RaftRule", "other_term"),
+        ("EtcdRule", "read"),
+        ("ShippedEtcd", "few_writes"),
+        ("Generated", "few_pods"),
+        ("Drain", "both"),
+        ("Release", "release"),
+    ],
+)
+def test_each_kind_of_machine_fails_because_of_its_stored_case(stored, name, check, monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.phases.shrinking.MAX_SHRINK_STEPS", 0)
+    machine, database = stored(NINTH_SUPPLEMENT, name)
+    with pytest.raises(SkipTest):
+        run_machine_test(machine, only_reuse(InMemoryExampleDatabase()))
+    with pytest.raises((AssertionError, SkipTest)) as failure:
+        run_machine_test(machine, only_reuse(ReadOnlyDatabase(database)))
+    assert failure.value.wavetank_trace.invariant == check
 
 
 def test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed(stored):

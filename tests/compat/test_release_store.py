@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.compat.fixtures import RELEASES
+from tests.compat.fixtures import NINTH_SUPPLEMENT, RELEASES
 from tests.compat.release_store import (
     STORE,
     Release,
@@ -31,7 +31,7 @@ def test_no_two_frozen_files_are_copies():
 
 @pytest.mark.slow
 def test_the_indexes_list_exactly_the_stored_files():
-    listed = {file for release in RELEASES for file in release.index.values()}
+    listed = {file for release in (*RELEASES, NINTH_SUPPLEMENT) for file in release.index.values()}
     assert listed == set(every_stored_file())
 
 

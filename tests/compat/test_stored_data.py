@@ -9,6 +9,7 @@ import pytest
 from tests.compat.expected_drift import Row, assert_expected
 from tests.compat.fixtures import (
     EXHAUSTIVE,
+    NINTH_SUPPLEMENT,
     RELEASES,
     SECOND,
     distinct_files,
@@ -47,6 +48,14 @@ def test_a_corpus_opens_whole(release, model, tmp_path):
     for way in ways:
         assert encode_actions(order.layer, decode_actions(order.layer, way)) == way
     assert list(corpus_sequences(corpus, order.layer, order.config))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("defect", ["R20", "B4"])
+def test_a_hunt_begins_with_the_violation_in_a_stored_corpus(defect, tmp_path):
+    hunt = ["hunt", "--defect", defect, "--plain", "--steps", "1", "--seed", "1", "--no-save"]
+    assert main(hunt) != 1
+    assert main([*hunt, "--corpus", str(NINTH_SUPPLEMENT.unpack(tmp_path, "corpus"))]) == 1
 
 
 @pytest.fixture
