@@ -12,6 +12,7 @@ PROGRAMS := build/programs
 NODE_CLIENT := build/node/node_modules/@kubernetes/client-node
 OPERATORS := build/operators
 PINS := requirements-dev.txt
+TESTS := tests/fidelity
 NEWEST_PYTHON := 3.15
 SHARDS := test-long-1 test-long-2 test-long-3 test-long-4
 # `make test-all` gives each of these folders a process, the longest first, and one to the rest.
@@ -31,7 +32,7 @@ SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesi
 
 .PHONY: hunt test test-slow gate test-gate test-long test-long-shards $(SHARDS) test-lowest \
   test-newest test-all $(PARTS) durations pins site check-workflows programs real-programs check \
-  docs drift mutants clean
+  test-real docs drift mutants clean
 
 hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
@@ -99,6 +100,9 @@ real-programs: programs  ## Run all tests of real programs, including the slow o
 	@$(MAKE) --no-print-directory VENV=$(OPERATORS) $(OPERATORS)/.dask
 	WAVETANK_REAL_PROGRAMS=1 $(OPERATORS)/bin/python -m pytest -rs \
 	  $$(grep -rlE --include='test_*.py' 'import.*real_programs|real_programs import' tests)
+
+test-real: $(READY) $(PROGRAMS)/.installed  ## Run the plain tests in TESTS on real clusters, in real time
+	$(BIN)/python -m tools.real_cluster $(TESTS)
 
 docs: $(READY)  ## Generate docs/reference/ and traces/README.md
 	@for generator in tools/*_reference.py; do echo $$generator; $(BIN)/python $$generator || exit 1; done

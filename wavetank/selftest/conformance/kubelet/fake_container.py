@@ -86,7 +86,7 @@ class FakeContainer:
         duration = self.does.stops_in
         if self.runs and duration is not None and duration < seconds:
             self._over.wait(duration)
-            self.end(0)
+            self.end(self.does.sigterm_exit_code or 0)
         elif self.runs:
             self._over.wait(seconds)
             self.end(137)
@@ -107,13 +107,17 @@ class FakeContainer:
             raise TimeoutError
         return 0 if succeeds else 1
 
-    def live(self) -> None:
-        """Do what is due by now: exit, open the ports, or close them."""
+    def exit_if_due(self) -> None:
+        """Exit if the container has exceeded its memory limit or reached its end."""
         limit = int(self.config["linux"]["resources"].get("memory_limit_in_bytes", 0))
         if 0 < limit < self.memory:
             self.end(137, "OOMKilled")
         if self.does.ends_after is not None and self.age >= self.does.ends_after:
             self.end(self.does.exit_code)
+
+    def live(self) -> None:
+        """Do what is due by now: exit, open the ports, or close them."""
+        self.exit_if_due()
         while self._sockets and not self.answers:
             self._sockets.pop().shutdown(socket.SHUT_RDWR)
         if self.answers and not self._sockets:

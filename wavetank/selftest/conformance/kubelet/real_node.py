@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -53,15 +54,32 @@ esac
 """A FlexVolume driver for volumes that must be attached."""
 
 
+SANDBOX_REQUIREMENTS = "Linux with cgroups v1, and the unshare and ip commands"
+
+
+def is_sandbox_available() -> bool:
+    """Return whether this computer meets :data:`SANDBOX_REQUIREMENTS`."""
+    return all(map(shutil.which, ("unshare", "ip"))) and Path("/sys/fs/cgroup/memory").is_dir()
+
+
+def sandboxed(*command: str) -> list[str]:
+    """Return a command that runs ``command`` in a new sandbox, which ends with it."""
+    return [*UNSHARE_COMMAND, "sh", "-ec", SANDBOX_SCRIPT, "sh", "env", "TMPDIR=/run", *command]
+
+
 class RealNode:
     """The node ``name``, on which ``stories`` run. ``command`` starts a kubelet."""
+
+    memory_bytes = MEMORY
+    disk_bytes = DISK
+    # The kubelet refuses to report a loopback address, so the node has none. It runs anyway.
+    flags = ("--node-ip=127.0.0.1", "--housekeeping-interval=1s")
 
     def __init__(self, name: str, stories: list[Any], command: list[str]) -> None:
         self.name, self.folder = name, Path("/run", name)
         command = [*command, f"--hostname-override={name}", "--config=config.json"]
         command += [f"--root-dir={self.folder}/disk", f"--cert-dir={self.folder}"]
-        # The kubelet refuses to report a loopback address, so the node has none. It runs anyway.
-        command += ["--node-ip=127.0.0.1", "--housekeeping-interval=1s"]
+        command += self.flags
         confined = ["unshare", "--mount", "sh", "-ec", _NODE_MOUNTS_SCRIPT, "sh", *command]
         self.kubelet = Process(
             f"the kubelet of {name}",
@@ -79,10 +97,11 @@ class RealNode:
         self.runtime = FakeRuntime(images, self.folder / "disk")
         for each in ("disk", "static", "drivers/played~disk"):
             (self.folder / each).mkdir(parents=True)
-        run_program("mount", "-t", "tmpfs", "-o", f"size={DISK}", "none", f"{self.folder}/disk")
+        size = f"size={self.disk_bytes}"
+        run_program("mount", "-t", "tmpfs", "-o", size, "none", f"{self.folder}/disk")
         files = {
             "config.json": json.dumps(self._config(stories[0].get("pods", 1000))),
-            "meminfo": f"MemTotal: {MEMORY >> 10} kB\nSwapTotal: 0 kB\n",
+            "meminfo": f"MemTotal: {self.memory_bytes >> 10} kB\nSwapTotal: 0 kB\n",
             "used": "0",
             "drivers/played~disk/disk": _FLEXVOLUME_DRIVER_SCRIPT,
         }

@@ -8,7 +8,6 @@ the scenarios from standard input and prints each recording when it is complete.
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 import sys
 import time
@@ -25,9 +24,10 @@ from wavetank.core.support.errors import BadInput
 from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.kubelet.cri import read_service_descriptors, serve_cri
 from wavetank.selftest.conformance.kubelet.real_node import (
-    SANDBOX_SCRIPT,
-    UNSHARE_COMMAND,
+    SANDBOX_REQUIREMENTS,
     RealNode,
+    is_sandbox_available,
+    sandboxed,
 )
 from wavetank.selftest.conformance.kubelet.scenarios import (
     SETUP_STEPS,
@@ -61,8 +61,8 @@ def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, Non
     """Yield each scenario with its observations (``seen``) when it ends. Raises ``BadInput``."""
     require_programs(folder, "kube-apiserver", "kubelet")
     read_service_descriptors(folder / "kubelet")
-    if not all(map(shutil.which, ("unshare", "ip"))) or not Path("/sys/fs/cgroup/memory").is_dir():
-        raise BadInput("--record needs Linux with cgroups v1, and the unshare and ip commands")
+    if not is_sandbox_available():
+        raise BadInput(f"--record needs {SANDBOX_REQUIREMENTS}")
     for attempt in range(1, ATTEMPTS + 1):
         disturbed = set()
         for scenario in _record_in_subprocess(folder, stories) if stories else ():
@@ -77,17 +77,7 @@ def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, Non
 
 
 def _record_in_subprocess(folder: Path, scenarios: Sequence[Any]) -> Iterator[Any]:
-    child_command = [sys.executable, "-m", __name__, str(folder.resolve())]
-    command = [
-        *UNSHARE_COMMAND,
-        "sh",
-        "-ec",
-        SANDBOX_SCRIPT,
-        "sh",
-        "env",
-        "TMPDIR=/run",
-        *child_command,
-    ]
+    command = sandboxed(sys.executable, "-m", __name__, str(folder.resolve()))
     with TemporaryDirectory(prefix="wavetank-kubelet-") as scratch:
         (input_file := Path(scratch, "stories")).write_text(json.dumps(scenarios))
         log = Path(scratch, "log")

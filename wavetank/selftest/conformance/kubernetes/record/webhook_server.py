@@ -6,7 +6,7 @@ import json
 import ssl
 import time
 from base64 import b64encode
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from http.server import ThreadingHTTPServer
 from pathlib import Path
@@ -45,14 +45,16 @@ class _AdmissionReviewHandler(QuietRequestHandler):
 
 
 @contextmanager
-def serve_webhooks(server: RealApiServer) -> Iterator[dict[str, str]]:
+def serve_webhooks(
+    server: RealApiServer, handler: Callable[..., QuietRequestHandler] = _AdmissionReviewHandler
+) -> Iterator[dict[str, str]]:
     """Serve the webhooks with the API server's certificate. Yields the values of ``HOOKS``,
     ``BUNDLE`` and ``NO_SERVER``.
     """
     certificate = Path(server.certificate)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, certificate.with_suffix(".key"))
-    hooks = ThreadingHTTPServer(("127.0.0.1", 0), _AdmissionReviewHandler)
+    hooks = ThreadingHTTPServer(("127.0.0.1", 0), handler)
     hooks.socket = context.wrap_socket(hooks.socket, server_side=True)
     with serve_in_thread(hooks):
         bundle = b64encode(certificate.read_bytes()).decode()

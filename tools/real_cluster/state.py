@@ -1,0 +1,119 @@
+"""``cluster.state``: the model's own queries, over the objects of the real API server."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Iterable
+from typing import Any, NoReturn
+
+from tools.real_cluster.cluster import RealCluster
+from tools.real_cluster.unsupported import Substitute, unsupported
+from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name
+from wavetank.model.api.kind_table import KINDS
+from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.namespace import SYSTEM_NAMESPACES
+from wavetank.model.api.object_codec import decode_object
+from wavetank.model.api.pod import is_active
+from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.cluster.cluster import ControlPlane
+
+_SYSTEM_NAMES = {
+    "Namespace": SYSTEM_NAMESPACES,
+    "ServiceAccount": ("default",),
+    "ConfigMap": ("kube-root-ca.crt",),
+    "Service": ("kubernetes",),
+    "Endpoints": ("kubernetes",),
+    "EndpointSlice": ("kubernetes",),
+    "PriorityClass": ("system-cluster-critical", "system-node-critical"),
+}
+
+
+class RealState(ClusterQueries, Substitute):
+    """Lists each kind when it is first queried. ``clock`` is Unix time, as timestamps are."""
+
+    original = ControlPlane
+
+    def __init__(self, cluster: RealCluster) -> None:
+        self.clock = int(time.time())
+        self._cluster = cluster
+        self._step = cluster.step
+        self._listed: dict[str, tuple[Any, ...]] = {}
+
+    def objects(self, kind: Any, namespace: str | None = None, **options: Any) -> tuple[Any, ...]:
+        found: tuple[Any, ...] = super().objects(kind, namespace, **options)
+        if options.get("system") or options.get("labels"):
+            return found
+        return tuple(each for each in found if not _is_system_object(each))
+
+    def get(self, kind: Any, key: str, *, namespace: str | None = None) -> Any:
+        found = super().get(kind, key, namespace=namespace)
+        if found is None and kind_name(kind) in ("Pod", "ReplicaSet"):
+            self._check_not_generated(key.rpartition("/")[2])
+        return found
+
+    def is_converged(self) -> bool:
+        """Return whether all workloads are up to date and available, and all other pods ready."""
+        for kind in ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"):
+            for each in self._cluster.api.objects(kind):
+                status = each["status"]
+                desired = each["spec"].get("replicas", status.get("desiredNumberScheduled"))
+                available = status.get("availableReplicas", status.get("numberAvailable", 0))
+                is_observed = status.get("observedGeneration") == each["metadata"]["generation"]
+                if not is_observed or available != desired:
+                    return False
+        pods = self._list("Pod")
+        if any(each.metadata.deletion_timestamp is not None for each in pods):
+            return False
+        return all(each.status.ready for each in pods if is_active(each))
+
+    def _list(self, kind: AnyKind) -> tuple[Any, ...]:
+        name = kind_name(kind)
+        if name in self._listed:
+            return self._listed[name]
+        if name not in KINDS and "." not in name:
+            raise QueryError(f"unknown kind {name!r}")
+        if name == "VolumeAttachment":
+            unsupported("VolumeAttachments, which need a CSI driver")
+        if self._step != self._cluster.step:
+            unsupported("a query of an earlier state")
+        if not self._cluster.is_api_up:
+            unsupported("a query while the API server is down")
+        found = (decode_object(each, undefined=True) for each in self._cluster.api.objects(name))
+        self._listed[name] = tuple(sorted(found, key=key_of))
+        return self._listed[name]
+
+    def _lookup(self, kind: AnyKind, key: str) -> Any:
+        return next((each for each in self._list(kind) if key_of(each) == key), None)
+
+    def _is_serving(self, node: str, uid: str) -> bool:
+        host = self._cluster.nodes.get(node)
+        containers = host.running_containers(uid) if host else []
+        pod = next((each for each in self._list("Pod") if each.metadata.uid == uid), None)
+        if pod is None or pod.metadata.deletion_timestamp is not None:
+            return False
+        serving = {
+            e.config["metadata"]["name"] for e in containers if e.responds and not e.is_unready
+        }
+        return all(each.name in serving for each in pod.spec.containers)
+
+    def _failing_requests(self, *arguments: Any) -> NoReturn:
+        unsupported("traffic")
+
+    def _stale_containers(self, source: KubeObject, rereads_files: bool) -> Iterable[Any]:
+        unsupported("stale_containers")
+
+    def _check_not_generated(self, name: str) -> None:
+        """The absence of a pod ``web-0-1`` says nothing, because real names are random."""
+        for kind in ("Deployment", "ReplicaSet", "ReplicationController", "DaemonSet", "Job"):
+            for owner in self._list(kind):
+                if re.fullmatch(rf"{re.escape(owner.metadata.name)}(-\d{{1,3}})+", name):
+                    unsupported(f"the generated name {name}")
+
+
+def _is_system_object(obj: KubeObject) -> bool:
+    if "kubectl.kubernetes.io/last-applied-configuration" in obj.metadata.annotations:
+        return False
+    if obj.kind in ("ConfigMap", "Lease") and obj.metadata.namespace == "kube-system":
+        return True
+    return obj.metadata.name in _SYSTEM_NAMES.get(obj.kind, ())
