@@ -11,6 +11,7 @@ from wavetank import ControlPlaneConfig
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, procedure
+from wavetank.stateful.execution.rule_places import PlaceList
 from wavetank.stateful.phases.injections import _sample
 
 slow = pytest.mark.slow
@@ -101,6 +102,31 @@ def test_a_long_fault_hides_nothing_that_a_short_one_finds(base, seconds):
                 assert is_cordoned(self, "n1")
 
     assert "the fault ends while line" in injected_in_failure(Shop)
+
+
+@slow
+def test_the_first_early_repair_comes_after_the_call_that_has_timed_out(monkeypatch):
+    list_repairs = PlaceList.repairs
+    results = []
+    first_calls = set()
+
+    def record(places):
+        repairs = list_repairs(places)
+        if not results[-1]:
+            first_calls.update(each.place.call for each in repairs[:1])
+        return repairs
+
+    class Defragment(OneHost):
+        faults = {"crash": 1}
+
+        @procedure
+        def defragment(self):
+            results.append(self.etcdctl.defrag(1))
+            self.run_for(2)
+
+    monkeypatch.setattr(PlaceList, "repairs", record)
+    run_test(Defragment)
+    assert first_calls == {"run_for(2)"}
 
 
 @slow

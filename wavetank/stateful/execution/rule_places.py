@@ -74,6 +74,7 @@ class PlaceList:
         self._start = execution.run.state
         self._repair_places: list[Place] = []
         self._places_before_failure = 0
+        self._places_until_failed_call_ends = 0
         self._is_cluster = execution.definitions.kind is MachineKind.CLUSTER
         self._faults: tuple[Any, list[Action]] = None, []
         self._last_wait: tuple[Place, Any] | None = None
@@ -88,11 +89,13 @@ class PlaceList:
         """
         places = sorted(self._found, key=lambda place: place.when is not When.DURING)
         found = ([Injection(place, each) for each in self._events_at(place)] for place in places)
-        return [each for each in (*found, self.repairs()) if each]
+        return [each for each in (*found, self._repairs_from(self._places_before_failure)) if each]
 
     def repairs(self) -> list[Injection]:
         """Return the early repairs, beginning after the first call that has failed."""
-        first = self._places_before_failure
+        return self._repairs_from(self._places_until_failed_call_ends)
+
+    def _repairs_from(self, first: int) -> list[Injection]:
         ends = dict.fromkeys((*self._repair_places[first:], *self._repair_places[:first]))
         return [Injection(place, Interruption.REPAIR) for place in ends]
 
@@ -156,6 +159,9 @@ class PlaceList:
             place, state = self._last_wait
             self._add(evolve(place, second=seconds - 1), state)
         self._last_wait = None
+        # A repair in the last second of the failed call would let that call succeed.
+        if self._places_before_failure and not self._places_until_failed_call_ends:
+            self._places_until_failed_call_ends = len(self._repair_places)
 
     def _add(self, place: Place, state: Any) -> _Moment:
         takes_actions = place.when is not When.AFTER  # the place before the next call is the same
