@@ -6,11 +6,21 @@ Built-in invariants that yield are not wrapped, to avoid the overhead at every s
 from __future__ import annotations
 
 import dis
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import suppress
 from contextvars import ContextVar
 from functools import wraps
-from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction, signature, unwrap
+from inspect import (
+    isasyncgenfunction,
+    iscode,
+    iscoroutinefunction,
+    isfunction,
+    isgeneratorfunction,
+    signature,
+    unwrap,
+)
 from traceback import extract_tb, walk_tb
+from types import CodeType
 from typing import Any, ParamSpec, TypeVar
 
 P = ParamSpec("P")
@@ -98,7 +108,7 @@ def wrap_with_validation(
     A failed ``assert`` becomes one message. ``has_result`` is true if the invariant's return value
     is used too, and ``is_monitor`` if that value is the next state of a history monitor.
     """
-    has_assert = _has_assert(function)
+    may_assert = False
 
     def invalid(problem: str, line: int | None = None) -> InvalidInvariantError:
         code = unwrap(function).__code__
@@ -107,11 +117,15 @@ def wrap_with_validation(
 
     @wraps(function)
     def check(*arguments: Any) -> Generator[str, None, Any]:
+        nonlocal may_assert
         try:
             result = function(*arguments)
             if not isinstance(result, Generator):
-                if has_assert and (result is None or is_monitor):
-                    return result
+                if result is None or is_monitor:
+                    # Not at the declaration, because a helper may be defined below it.
+                    may_assert = may_assert or _may_assert(function, arguments)
+                    if may_assert:
+                        return result
                 if (
                     has_result
                     or not isinstance(result, Iterable)
@@ -154,23 +168,51 @@ def wrap_with_validation(
     return check
 
 
-def _has_assert(function: Callable[..., Any]) -> bool:
-    """Return whether the function's own body can raise ``AssertionError``.
+def _may_assert(invariant: Callable[..., Any], arguments: tuple[Any, ...]) -> bool:
+    """Return False only if neither the invariant nor anything that it can call has an assertion.
 
-    One that neither yields nor asserts could never fail. ``python -O`` removes its asserts.
+    One that neither yields nor asserts could never fail. Whatever is no plain function may assert,
+    such as a module or a list of checks, unless ``python -O`` has removed the asserts.
     """
-    return any(
-        each.opname == "LOAD_ASSERTION_ERROR"
-        or each.argrepr.partition(" + NULL")[0].endswith("AssertionError")  # from Python 3.13
-        for each in dis.get_instructions(unwrap(function))
-    )
+    reached: list[Any] = [invariant, unwrap(invariant)]
+    reached += (each for each in arguments if type(each).__module__ != "builtins")
+    for value in reached:
+        is_plain = isinstance(value, str | int | float | None) or isgeneratorfunction(value)
+        if is_plain or _is_internal(str(getattr(value, "__module__", "")), invariant):
+            continue
+        if not isfunction(value):
+            return __debug__
+        used = [*(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()]
+        with suppress(ValueError):  # a cell is still empty
+            used += (cell.cell_contents for cell in value.__closure__ or ())
+        for each in _instructions(value.__code__):
+            if _loads_assertion_error(each) or (each.opname == "IMPORT_NAME" and __debug__):
+                return True
+            if each.opname == "LOAD_GLOBAL":
+                used.append(value.__globals__.get(each.argval))
+        reached += (each for each in used if id(each) not in map(id, reached))
+    return False
+
+
+def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
+    yield from dis.get_instructions(code)
+    for nested in filter(iscode, code.co_consts):
+        yield from _instructions(nested)
+
+
+def _loads_assertion_error(instruction: dis.Instruction) -> bool:
+    name = instruction.argrepr.partition(" + NULL")[0]  # from Python 3.13
+    return instruction.opname == "LOAD_ASSERTION_ERROR" or name.endswith("AssertionError")
+
+
+def _is_internal(module: str, invariant: Callable[..., Any]) -> bool:
+    return module.startswith("wavetank.") and module != invariant.__module__
 
 
 def _is_raised_by_wavetank(error: AssertionError, invariant: Callable[..., Any]) -> bool:
     """Return whether an internal assertion failed, which says nothing about the user's property."""
     *_, (frame, _) = walk_tb(error.__traceback__)
-    module = str(frame.f_globals.get("__name__"))
-    return module.startswith("wavetank.") and module != invariant.__module__
+    return _is_internal(str(frame.f_globals.get("__name__")), invariant)
 
 
 def _assertion_message(error: AssertionError) -> str:
