@@ -128,13 +128,18 @@ class FairTimeTracker:
 
 
 def is_retry_only_step(before: Any, after: Any) -> bool:
-    """Return whether nothing was written, received or changed on a node."""
+    """Return whether nothing was written, received or changed on a node, and no back-off grew."""
     before, after = control_plane_of(before), control_plane_of(after)
     return (
         before.store.revision == after.store.revision
         and before.informers is after.informers
         and before.machines is after.machines
+        and (before.processes is after.processes or _retries_of(before) == _retries_of(after))
     )
+
+
+def _retries_of(plane: ControlPlane) -> list[object]:
+    return [each.retries for each in plane.processes.values()]
 
 
 def _is_retrying(start: ControlPlane, end: ControlPlane, name: Any) -> bool:

@@ -11,7 +11,9 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, build_controller_registry
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
+from wavetank.model.client.work_queues import Retry
 from wavetank.model.cluster import processes, request_handling
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -80,3 +82,16 @@ def first_write_of_sync(
     except ProgramError:
         pass  # reported with its source line when it occurs in a real run
     return None
+
+
+def is_useful_retry(plane: ControlPlane, process: Process, retry: Retry) -> bool:
+    """Return whether only its back-off keeps a built-in controller from changing the store."""
+    name = process.name
+    if retry.due <= plane.now(process) or process.running or plane.cache_for(name) is None:
+        return False
+    try:
+        controller = built_in_controller(name)
+        plane.view(controller)
+    except KeyError:  # this model runs another controller under that name
+        return False
+    return first_write_of_sync(controller, plane, retry.key) is not None

@@ -95,7 +95,7 @@ class Reconciled:
       immediately, None for never.
     - ``note``: a short clause that describes the decision, shown in counterexample steps.
     - ``is_rate_limited``: the requeue goes through the work queue's rate limiter, as with
-      ``AddRateLimited``. That back-off starts at milliseconds, and takes no simulated time.
+      ``AddRateLimited``. A built-in controller then backs off. Any other retries at once.
     - ``is_muted``: the timer enqueues nothing. It only marks an instant that a run can advance to.
     """
 

@@ -47,6 +47,7 @@ from wavetank.model.client.effects import (
 from wavetank.model.client.election_state import LEADER_ELECTION_KEY, ElectionState
 from wavetank.model.client.observed import Answered, Asked, OfElection, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
+from wavetank.model.client.work_queues import Retry, next_retry, work_queue_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
@@ -150,6 +151,7 @@ class Process:
     - ``written``: the writes that it waits to see in its caches, by key.
     - ``candidacy``: its leader election state, or None without leader election.
     - ``muted``: the keys whose timer in ``later`` enqueues nothing (``Reconciled.is_muted``).
+    - ``retries``: the back-off of each key whose last reconcile failed (``work_queues.py``).
     """
 
     name: ProcessName
@@ -162,6 +164,11 @@ class Process:
     written: TrackedWrites = NO_TRACKED_WRITES
     candidacy: ElectionState | None = None
     muted: frozenset[Hashable] = field(default=frozenset(), metadata={"digest": False})
+    retries: tuple[Retry, ...] = field(default=(), metadata={"digest": False})
+
+    def retry_of(self, key: Hashable) -> Retry | None:
+        """Return the back-off of this key, or None if it has none."""
+        return next((each for each in self.retries if each.key == key), None)
 
     def works_on(self, key: Hashable) -> bool:
         """Return whether one of its workers is reconciling this key."""
@@ -420,7 +427,9 @@ def _run_program(
                 "None or a Reconciled whose requeue_after is an int (seconds) and whose note is "
                 "a str"
             )
-        process, finished = _finish_program(process, key, result, view.now)
+        if process.retries and not (result and result.is_rate_limited):
+            process = _forget_failures(process, key)
+        process, finished = _finish_program(process, key, result, view.now, response)
         events.append(finished)
     outcome = ProcessStepResult(
         process, machine, tuple(map(OfElection, events) if key == LEADER_ELECTION_KEY else events)
@@ -464,22 +473,62 @@ def _add_waiting_program(process: Process, number: int | None, running: RunningP
 
 
 def _finish_program(
-    process: Process, key: Hashable, result: Reconciled | None, now: int
+    process: Process,
+    key: Hashable,
+    result: Reconciled | None,
+    now: int,
+    response: Response | None = None,
 ) -> tuple[Process, ReconcileRan]:
-    """Finish a program and requeue its key as its result specifies."""
+    """Finish a program and requeue its key as its result specifies.
+
+    A conflict, as its last ``response``, has no back-off. The retry can succeed only once the cache
+    has the newer object, and that event enqueues the key at once in a real controller too.
+    """
     result = result or _EMPTY_RESULT
     delay = result.requeue_after
     requeue = None if result.is_muted else delay
     finished = ReconcileRan(process.name, key, result.note, requeue, result.is_rate_limited)
+    if key in process.muted:
+        process = evolve(process, later=_timers_except(process, key))
     if result.is_muted != (key in process.muted):
         process = evolve(process, muted=process.muted ^ {key})
+    if result.is_rate_limited and (response is None or response.reason != "Conflict"):
+        process = _count_failure(process, key, now)
+        if retry := process.retry_of(key):
+            delay = retry.due - now
     if delay is None:
         return process, finished
     if delay <= 0:
         return evolve(process, queue=enqueue(process.queue, (key,))), finished
-    timers = [each for each in process.later if each[1] != key]
+    timers = list(_timers_except(process, key))
     insort(timers, (now + delay, key), key=_timer_sort_key)
     return evolve(process, later=tuple(timers)), finished
+
+
+def _count_failure(process: Process, key: Hashable, now: int) -> Process:
+    """Extend the key's back-off (``AddRateLimited``). The delaying queue keeps an earlier timer."""
+    queue = work_queue_of(process.name)
+    if queue is None:
+        return process
+    last = process.retry_of(key)
+    retry = next_retry(queue, key, last.failures if last else 0, now)
+    due = min((retry.due, *(when for when, each in process.later if each == key)))
+    others = (each for each in process.retries if each is not last)
+    return evolve(process, retries=(*others, evolve(retry, due=due)))
+
+
+def _forget_failures(process: Process, key: Hashable) -> Process:
+    """End the key's back-off (``Forget``), and cancel its retry."""
+    last = process.retry_of(key)
+    if last is None:
+        return process
+    retries = tuple(each for each in process.retries if each is not last)
+    later = tuple(each for each in process.later if each != (last.due, key))
+    return evolve(process, retries=retries, later=later)
+
+
+def _timers_except(process: Process, key: Hashable) -> tuple[tuple[Moment, Hashable], ...]:
+    return tuple(each for each in process.later if each[1] != key)
 
 
 def _timer_sort_key(timer: tuple[int, Hashable]) -> tuple[int, str]:

@@ -132,7 +132,7 @@ def _without_spent_timers(plane: ControlPlane) -> Any:
     """Return the processes without the progress deadlines of rollouts that have completed.
 
     Such a timer stays queued for ten minutes, and its reconcile changes nothing. The retry of a
-    failed write is due within one round, so leaving that out makes no false cycle.
+    failed write is also in ``Process.retries``, so leaving that out makes no false cycle.
     """
     processes = plane.processes
     for name, process in plane.processes.items():

@@ -29,7 +29,6 @@ from wavetank.model.controllers.deletion_ranking import (
     pods_in_deletion_order,
 )
 from wavetank.model.controllers.expectations import (
-    EXPECTATIONS_TTL,
     ExpectationsByOwner,
     create_pods,
     delete_pods,
@@ -135,8 +134,6 @@ def _sync_replica_set(
     memory = yield Recall()
     wait = seconds_until_available(active, rs.spec.min_ready_seconds, view.now)
     expiry = seconds_until_expiry(memory, uid)
-    if expiry is None:  # an idle resync, which upstream lacks; stored traces have its timer
-        wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
     note = f"its cache showed {len(active)} of {rs.spec.replicas} desired pods"
     return with_expectations_expiry(Reconciled(wait, note), expiry)
 

@@ -46,7 +46,7 @@ BackOffs = FrozenMap[str, BackOff]
 class KubeletMemory:
     """A kubelet's in-memory state, lost on restart.
 
-    - ``back_offs``: the backoff state of restarted containers.
+    - ``back_offs``: the backoff state of restarted containers, and of failed mounts and pulls.
     - ``has_begun``: whether it has run admission for the pods that existed at startup.
     - ``refused``: the rejection reasons from that admission, by pod UID.
     - ``untold``: rejected pods whose status write failed, with that status, by key.

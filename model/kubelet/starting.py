@@ -3,6 +3,10 @@
 Models ``SyncPod`` (pkg/kubelet/kuberuntime/kuberuntime_manager.go). An admitted pod reserves its
 resources whether or not its containers can start. A missing volume, image or ConfigMap is retried
 later, and is reported in the container's status until then.
+
+A failed mount of a ConfigMap or Secret backs off (pkg/util/goroutinemap/exponentialbackoff), and so
+does a failed pull (pkg/kubelet/images/image_manager.go). The wait for an attachment does not
+(``GenerateVerifyControllerAttachedVolumeFunc``).
 """
 
 from __future__ import annotations
@@ -27,6 +31,9 @@ from wavetank.model.kubelet.container_validation import (
     violates_run_as_non_root,
 )
 from wavetank.model.kubelet.containers import (
+    INITIAL_BACKOFF_SECONDS,
+    MAX_BACKOFF_SECONDS,
+    BackOff,
     KubeletMemory,
     back_off_start,
     next_back_off,
@@ -85,6 +92,10 @@ IMAGE_PULL_FAILURE_REASONS = ("ErrImagePull", "ImagePullBackOff")
 BACK_OFF_PERIOD = 10
 """Seconds before a failed container start is retried (``backOffPeriod``)."""
 
+INITIAL_MOUNT_BACKOFF_SECONDS = 1
+MAX_MOUNT_BACKOFF_SECONDS = 122
+"""The real back-off has one more attempt, after half a second."""
+
 
 @frozen
 class StartPrerequisites:
@@ -94,12 +105,14 @@ class StartPrerequisites:
     - ``given``: by container, versions of the objects in its environment.
     - ``held_up``: by container, the reason that it cannot start.
     - ``config_maps``: by container, the data of the ConfigMaps that its hooks depend on.
+    - ``retry_in``: by container, the seconds of back-off for its mounts or its image.
     """
 
     mounted: ResourceVersions = FrozenMap()
     given: FrozenMap[str, ResourceVersions] = FrozenMap()
     held_up: FrozenMap[str, str] = FrozenMap()
     config_maps: FrozenMap[str, ConfigMapData] = FrozenMap()
+    retry_in: FrozenMap[str, int] = FrozenMap()
 
 
 def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | None]:
@@ -128,7 +141,7 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
                 is_first = all(each.started_at is None for each in (*runs, *current.containers))
                 starts_at = view.now + creation_seconds(machine, pod, view.now, is_first=is_first)
             if blocked_by or wait:
-                waits.append(wait or BACK_OFF_PERIOD)
+                waits.append(wait or prepared.retry_in.get(run.name, BACK_OFF_PERIOD))
                 run = _after_failed_start(pod, run, blocked_by)
             elif view.now < starts_at:
                 waits.append(starts_at - view.now)
@@ -190,17 +203,26 @@ def resolve_start_prerequisites(
     mounted = sandbox.mounted
     not_running = [run for run in sandbox.containers if run.state != "running"]
     if not has_started_container(sandbox):
+        mount_key = mount_back_off_key(sandbox)
+        message = next((run.held_up_by for run in not_running if run.held_up_by), "")
+        if message and (wait := (yield from _remaining_back_off(mount_key))):
+            return _without_volumes(not_running, message, wait)
         resolved: ResolvedReferences = yield from resolve_references(
             volume_references(pod), machine.granted
         )
         error = resolved.missing
-        if machine.attaches and not error:
+        wait = BACK_OFF_PERIOD
+        if error:
+            wait = yield from _back_off(
+                mount_key, INITIAL_MOUNT_BACKOFF_SECONDS, MAX_MOUNT_BACKOFF_SECONDS
+            )
+        elif machine.attaches:
             error = yield from mount_pod_volumes(pod)
         if error:
-            message = f"{waiting_reason(pod.spec)}: {error}"
-            return StartPrerequisites(held_up=FrozenMap({run.name: message for run in not_running}))
+            return _without_volumes(not_running, f"{waiting_reason(pod.spec)}: {error}", wait)
         mounted = resolved.versions
     env_versions, blocked_by, config_maps = {}, {}, {}
+    retry_in = {}
     for run in not_running:
         container = container_named(pod, run.name)
         if not is_valid_image_name(container.image):
@@ -209,7 +231,12 @@ def resolve_start_prerequisites(
             )
             continue
         if container.image in machine.missing_images:
-            reason = IMAGE_PULL_FAILURE_REASONS[bool(run.held_up_by)]
+            pull_key = f"{sandbox.uid} pull {container.image}"
+            wait = yield from _remaining_back_off(pull_key)
+            reason = IMAGE_PULL_FAILURE_REASONS[bool(wait)]
+            if not wait:
+                wait = yield from _back_off(pull_key, INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
+            retry_in[run.name] = wait
             blocked_by[run.name] = f"{reason}: {container.image}: not found"
             continue
         resolved = yield from resolve_references(env_references(pod, container), machine.granted)
@@ -228,8 +255,42 @@ def resolve_start_prerequisites(
         elif has_invalid_sub_path(container, resolved.config_maps, resolved.secret_keys):
             blocked_by[run.name] = f"{CONFIG_ERROR}: subPathExpr must not be absolute or contain .."
     return StartPrerequisites(
-        mounted, FrozenMap(env_versions), FrozenMap(blocked_by), FrozenMap(config_maps)
+        mounted,
+        FrozenMap(env_versions),
+        FrozenMap(blocked_by),
+        FrozenMap(config_maps),
+        FrozenMap(retry_in),
     )
+
+
+def mount_back_off_key(sandbox: Sandbox) -> str:
+    """Return the key of a pod's mounts in ``KubeletMemory.back_offs``."""
+    return f"{sandbox.uid} mount"
+
+
+def _without_volumes(runs: list[ContainerRun], message: str, wait: int) -> StartPrerequisites:
+    return StartPrerequisites(
+        held_up=FrozenMap({run.name: message for run in runs}),
+        retry_in=FrozenMap({run.name: wait for run in runs}),
+    )
+
+
+def _remaining_back_off(key: str) -> Program[Effect, Any, int]:
+    """Return the seconds until a mount or a pull may be attempted again."""
+    view: View = yield Look()
+    memory: KubeletMemory = yield Recall()
+    last = memory.back_offs.get(key)
+    return remaining_backoff_seconds(last, last.since, view.now) if last else 0
+
+
+def _back_off(key: str, initial: int, limit: int) -> Program[Effect, Any, int]:
+    """Record a failed mount or pull, and return the seconds until the next attempt."""
+    view: View = yield Look()
+    memory: KubeletMemory = yield Recall()
+    last = memory.back_offs.get(key)
+    seconds = min(2 * last.seconds, limit) if last else initial
+    yield Remember(evolve(memory, back_offs=memory.back_offs.set(key, BackOff(seconds, view.now))))
+    return seconds
 
 
 def has_started_container(sandbox: Sandbox) -> bool:

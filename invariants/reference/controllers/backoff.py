@@ -1,7 +1,7 @@
 """Back-off: a component does not repeat a rejected request without waiting.
 
 Sources: client-go's workqueue (``AddRateLimited``) and Kubernetes community documentation (Writing
-Controllers). The model gives a rate-limited requeue no delay, so the check reads how a key was
+Controllers). The first retries take no simulated time, so the check reads how a key was
 requeued, not when. It covers every built-in controller, the scheduler and the kubelet.
 """
 

@@ -350,6 +350,8 @@ def _find_unqueued_work(
             continue
         if timer is not None and (timer <= MAX_RETRY_DELAY or base_name in POLLING_CONTROLLERS):
             continue
+        if timer is not None and process.retry_of(key):
+            continue
         if _waits_without_event(base_name, process, view, key):
             continue
         write = first_write_of_sync(controller, plane, key)

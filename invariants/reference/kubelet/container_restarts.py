@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.containers import (
     started_containers,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
-from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.pods import container_of, is_active
 from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
@@ -248,13 +248,17 @@ def kubelet_starts_all_due_containers(
                     )
             # A container that is blocked from starting is retried within 10 s, or after its
             # backoff.
+            container = container_of(sync.pod, run.name)
             retry = max(
-                sync.now + 10, earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
+                sync.now + 10,
+                sync.back_off_end("mount"),
+                sync.back_off_end(f"pull {container.image}") if container else 0,
+                earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run),
             )
             if run.held_up_by and should_start(sync.pod, run) and not sync.looks_again_by(retry):
                 yield (
                     f"{name} is waiting ({run.held_up_by}), but the kubelet does not retry within "
-                    "10 s"
+                    "10 s or after its backoff"
                 )
             if run.stage == "init" and (run.state != "ended" or run.exit_code):
                 break  # later containers wait for it

@@ -137,7 +137,7 @@ def kubelet_sync_starts_container_with_dependencies(
             if not has_started(run) and (run.state != "ended" or should_start(sync.pod, run))
         )
         run = next(unfinished, None)
-        if run is None or not run.held_up_by:
+        if run is None or not run.held_up_by or sync.now < sync.back_off_end("mount"):
             continue
         container = container_of(sync.pod, run.name)
         if (

@@ -41,6 +41,7 @@ def is_idle(plane: ControlPlane, controller: Controller) -> bool:
         not process.up
         or process.queue
         or process.running
+        or process.retries
         or _has_pending_requeue(plane, process)
         # A process that takes part in leader election never counts as idle.
         or process.candidacy

@@ -141,6 +141,11 @@ class CompletedPodSync:
             ):
                 yield run, simulate_probes(container, run)
 
+    def back_off_end(self, operation: str) -> int:
+        """Return when the pod's failed ``mount`` or ``pull IMAGE`` is due again, or 0."""
+        last = self.sandbox and self.process.memory.back_offs.get(f"{self.sandbox.uid} {operation}")
+        return last.since + last.seconds if last else 0
+
     def looks_again_by(self, when: int) -> bool:
         """Return whether the kubelet will sync the pod again no later than ``when``."""
         key = f"{self.pod.metadata.namespace}/{self.pod.metadata.name}"

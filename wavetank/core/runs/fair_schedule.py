@@ -62,7 +62,7 @@ T = TypeVar("T")
 MAX_NO_OP_PASSES = 3
 """Number of successive passes without an effect, after which the processes count as idle.
 
-The model retries a failed reconcile at once, where a real controller would back off.
+A conflict, and any failure of a user's controller, is retried without a back-off.
 """
 
 MAX_PASSES = 200

@@ -9,7 +9,7 @@ results:
 - *livelock*: the shape repeats while the invariant does not hold, so it never will. This is only
   probable if the model cannot confirm the cycle.
 - *not_reached*: the invariant's bound on rounds came first. That violates the stated bound, and
-  leaves later behaviour undecided.
+  leaves later behaviour undecided. The wait for a retry does not count (``pending_retries.py``).
 
 While a ghost variable that an invariant reads keeps changing, a repeated shape decides nothing
 before the bound.
@@ -27,6 +27,7 @@ from typing import Generic
 from attrs import define
 
 from wavetank.core.runs.guards import GuardCache
+from wavetank.core.runs.pending_retries import RetryAllowance, useful_retries
 from wavetank.core.runs.step_failures import (
     STEP_ERRORS,
     InvariantRaised,
@@ -86,6 +87,7 @@ def run_recovery_phase(
     round_ends: list[int] = []
     cycle_detector: _CycleDetector[W] = _CycleDetector(model.shape)
     rounds = 0
+    allowance = RetryAllowance()
     is_final_check = False
     while streaks:
         settled = bounds.keys() - streaks.keys()
@@ -98,7 +100,8 @@ def run_recovery_phase(
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(state).items()}
                 cycle_detector = _CycleDetector(model.shape)
-        overdue = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
+        allowance.note_round(useful_retries(state) if missing else [])
+        overdue = tuple(f for f in missing if bounds[f.invariant.name] + allowance.rounds <= rounds)
         if earlier := cycle_detector.visit(rounds, state, readings):
             earlier_round, earlier_state, earlier_readings = earlier
             cycle = rounds - earlier_round

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.core.runs.pending_retries import RetryAllowance, useful_retries
 from wavetank.core.runs.recovery import run_recovery_phase
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
@@ -105,7 +106,8 @@ def _recover_application(execution: Execution[Any], finished: Run[Any]) -> Run[A
 def converge(execution: Execution[Any], max_rounds: int = DEFAULT_ROUNDS) -> bool:
     """Take rounds of recovery until two in a row leave no work. Return whether the last did.
 
-    Fewer rounds than the default are a deadline. Any other limit grows if there are durations.
+    Fewer rounds than the default are a deadline. Any other limit grows if there are durations, and
+    during a controller's back-off, unless the controller has given up.
     """
     cluster = cluster_config(execution.run.config)
     is_extended = max_rounds >= DEFAULT_ROUNDS and cluster is not None and bool(cluster.durations)
@@ -122,12 +124,16 @@ def _converge(execution: Execution[Any], limit: int, is_extended: bool) -> bool:
     was_converged, rounds, extra = False, 0, 0
     if limit >= DEFAULT_ROUNDS and cluster_config(execution.run.config) is not None:
         limit += rounds_for_back_offs(control_plane_of(execution.run.state))
-    while rounds < limit + extra:
+    allowance = RetryAllowance()
+    while rounds < limit + extra + allowance.rounds:
         if is_extended:  # the limit does not shrink when a slow pod has gone
             extra = max(extra, rounds_for_slow_containers(control_plane_of(execution.run.state)))
         rounds += 1
         execution.take_enabled(execution.run.model.recovery(execution.run.state))
-        is_converged = not pending_work(execution.run.state)
+        retries = useful_retries(execution.run.state)
+        if limit >= DEFAULT_ROUNDS:
+            allowance.note_round([each for each in retries if not each.is_dropped])
+        is_converged = not retries and not pending_work(execution.run.state)
         if was_converged and is_converged:
             break
         was_converged = is_converged

@@ -47,8 +47,8 @@ DEFECT = Defect(
         SourceEdit(
             "wavetank.model.controllers.replica_set",
             "_sync_replica_set",
-            "if uid in memory",
-            "if uid in memory or key in memory",
+            "seconds_until_expiry(memory, uid)",
+            "seconds_until_expiry(memory, uid if uid in memory else key)",
         ),
     ),
     is_benchmark=True,

@@ -1,0 +1,45 @@
+"""Waiting for a controller whose obstacle has gone, but whose back-off has not ended.
+
+A back-off can outlast any fixed number of rounds, and a rollout under a quota has one for each pod.
+So the rounds spent in it do not count against a limit. A retry that would fail again earns no time.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import define
+
+from wavetank.model.client.work_queues import INFORMER_RESYNC_SECONDS, Retry
+
+MAX_WAIT_SECONDS = 3 * 3600
+"""The total wait for back-offs, which covers ten of the longest."""
+
+
+def useful_retries(state: Any) -> list[Retry]:
+    """Return the pending retries that would make progress now. Only a cluster has any."""
+    plane = getattr(state, "plane", state)
+    waiting = [each for each in getattr(plane, "processes", {}).values() if each.retries]
+    if not waiting:
+        return []
+    from wavetank.invariants.own.trial_sync import is_useful_retry  # Raft alone does not need it
+
+    return [each for p in waiting for each in p.retries if is_useful_retry(plane, p, each)]
+
+
+@define
+class RetryAllowance:
+    """The ``rounds``, of ten seconds each, spent in the back-off of a useful retry."""
+
+    rounds: int = 0
+    _pending: frozenset[Retry] = frozenset()
+
+    def note_round(self, retries: list[Retry]) -> None:
+        """Record the useful retries after a round. It counts if one has waited throughout it."""
+        waited = self._pending.intersection(retries)
+        self._pending = frozenset(retries)
+        limit = MAX_WAIT_SECONDS
+        if any(each.is_dropped for each in waited):
+            limit += INFORMER_RESYNC_SECONDS
+        if waited and self.rounds * 10 < limit:
+            self.rounds += 1
