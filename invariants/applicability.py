@@ -7,10 +7,13 @@ program in its place, does or omits. Such invariants are left out, and reported 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from typing import Any
 
+from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, Level, guarantee_module_name
 
 _KUBE_MODULE_PREFIX = "wavetank.invariants.kube."
+_SYNC_OBSERVATIONS = ("ReconcileBegan", "Asked", "Answered", "ReconcileRan")
 _DEPLOYMENT_CONTROLLERS = ("deployment-controller", "replicaset-controller")
 _STATEFULSET_AND_DAEMONSET_CONTROLLERS = ("statefulset-controller", "daemonset-controller")
 _PROTECTION_CONTROLLERS = (
@@ -111,6 +114,20 @@ def outlasts_restore(invariant: Invariant) -> bool:
         return False
     is_liveness = invariant.kind is Kind.EVENTUALLY or invariant.within_seconds is not None
     return invariant.level is Level.CUSTOM or (is_liveness and invariant.level is Level.GUARANTEE)
+
+
+def assumes_one_worker(invariant: Invariant) -> bool:
+    """Return whether a reference check follows the syncs of a controller, one at a time.
+
+    It would mix up the requests of two syncs that overlap, so it ends at a run's first overlap.
+    """
+    readers: tuple[Invariant | Ghost[Any], ...] = (invariant, *invariant.all_ghosts)
+    return invariant.level is Level.REFERENCE and any(
+        kind.__name__ in _SYNC_OBSERVATIONS
+        for each in readers
+        if not each.by or not all(name.startswith(("kubelet", "scheduler")) for name in each.by)
+        for kind in each.sees or ()
+    )
 
 
 def is_applicable_without(invariant: Invariant, disabled: Collection[str]) -> bool:

@@ -12,7 +12,11 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from attrs import field
 
-from wavetank.invariants.applicability import outlasts_restore, restarts_with_etcd
+from wavetank.invariants.applicability import (
+    assumes_one_worker,
+    outlasts_restore,
+    restarts_with_etcd,
+)
 from wavetank.invariants.dispatch import Dispatcher, Subscribers, dispatcher_for
 from wavetank.invariants.evaluation import (
     EvidenceList,
@@ -83,6 +87,9 @@ _ALL_CHANGED_MASK = -1
 RESTORED_KEY = "etcd was restored"
 """The key among the monitors that marks a run after a restore. No function has such a name."""
 
+OVERLAP_KEY = "syncs have overlapped"
+"""The key among the monitors that marks a run in which a controller has used a second worker."""
+
 
 @frozen
 class Checker(Generic[W]):
@@ -98,6 +105,7 @@ class Checker(Generic[W]):
     - ``_held``: for each ``eventually`` invariant, its status when it holds, built once for reuse.
     - ``_restores``: the types of action that replace etcd's history. It is empty in the checker
       that takes over after such an action.
+    - ``_assumes_one_worker``: whether some of the invariants end when two syncs overlap.
     """
 
     model: Model[W]
@@ -106,6 +114,11 @@ class Checker(Generic[W]):
     _stopwatch: DeadlineTracker | None = field(init=False, repr=False, eq=False)
     _held: tuple[LivenessStatus, ...] = field(init=False, repr=False, eq=False)
     _restores: tuple[type[Action], ...] = field(repr=False, eq=False, kw_only=True)
+    _assumes_one_worker: bool = field(init=False, repr=False, eq=False)
+
+    @_assumes_one_worker.default
+    def _has_check_of_single_syncs(self) -> bool:
+        return any(map(assumes_one_worker, self.invariants))
 
     @_restores.default
     def _actions_that_replace_history(self) -> tuple[type[Action], ...]:
@@ -202,6 +215,11 @@ class Checker(Generic[W]):
             if RESTORED_KEY in readings.monitors:
                 return _after_restore(self).read(readings, before, action, transition)
         dispatcher, observed = self._turns, transition.observed
+        if self._assumes_one_worker:
+            if observed and getattr(observed[0], "overlaps", False):
+                readings = evolve(readings, monitors=readings.monitors.set(OVERLAP_KEY, True))
+            if OVERLAP_KEY in readings.monitors:
+                return _after_overlap(self).read(readings, before, action, transition)
         diff = dispatcher.sides(before, transition.state)
         # `was` and `now` list the views before and after the step. `changed` has a bit for each
         # view.
@@ -364,12 +382,14 @@ class Checker(Generic[W]):
         """
         statuses, parts = [], self._component_states(state)
         is_restored = readings is not None and RESTORED_KEY in readings.monitors
+        has_overlapped = readings is not None and OVERLAP_KEY in readings.monitors
         for held_status in self._held:
             inv = held_status.invariant
             if only is not None and inv.name not in only:
                 continue
             part = parts[inv.component]
             is_suspended = is_restored and not _is_checked_after_restore(inv)
+            is_suspended |= has_overlapped and assumes_one_worker(inv)
             if is_suspended or (inv.needs is not None and not inv.needs(part)):
                 statuses.append(held_status)
                 continue
@@ -393,4 +413,10 @@ def _is_checked_after_restore(invariant: Invariant) -> bool:
 @memoize_recent_calls(8)
 def _after_restore(checker: Checker[W]) -> Checker[W]:
     invariants = tuple(filter(_is_checked_after_restore, checker.invariants))
+    return Checker(checker.model, invariants, restores=())
+
+
+@memoize_recent_calls(8)
+def _after_overlap(checker: Checker[W]) -> Checker[W]:
+    invariants = tuple(each for each in checker.invariants if not assumes_one_worker(each))
     return Checker(checker.model, invariants, restores=())

@@ -50,10 +50,14 @@ class Notified(ProcessObservation):
 
 @frozen
 class ReconcileBegan(ReconcileObservation):
-    """The start of a reconcile of ``key`` by ``process``, with its ``view`` and ``memory`` then."""
+    """The start of a reconcile of ``key`` by ``process``, with its ``view`` and ``memory`` then.
+
+    ``overlaps``: whether another worker of this built-in controller is in a reconcile.
+    """
 
     view: View = field(eq=False, repr=False)
     memory: Any = field(eq=False, repr=False)
+    overlaps: bool = field(default=False, eq=False, repr=False, metadata={"digest": False})
 
     def sentence(self) -> str:
         return f"{self.process} reconciles {self._subject()}"

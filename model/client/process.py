@@ -257,7 +257,10 @@ def reconcile_queued_key(
             process, finished = _finish_program(process, key, skipped, around.view.now)
             return ProcessStepResult(process, around.machine, (finished,))
         process = evolve(process, written=process.written.discard(key))
-    began = ReconcileBegan(process.name, key, around.view, process.memory)
+    overlaps = bool(process.running and work_queue_of(process.name)) and any(
+        not each.beside for each in process.running.values()
+    )
+    began = ReconcileBegan(process.name, key, around.view, process.memory, overlaps)
     return spawn_program(process, around, key, controller.reconcile, (around.view, key), (began,))
 
 

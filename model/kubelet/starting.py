@@ -203,7 +203,7 @@ def resolve_start_prerequisites(
     mounted = sandbox.mounted
     not_running = [run for run in sandbox.containers if run.state != "running"]
     if not has_started_container(sandbox):
-        mount_key = mount_back_off_key(sandbox)
+        mount_key = mount_back_off_key(sandbox.uid)
         message = next((run.held_up_by for run in not_running if run.held_up_by), "")
         if message and (wait := (yield from _remaining_back_off(mount_key))):
             return _without_volumes(not_running, message, wait)
@@ -263,9 +263,9 @@ def resolve_start_prerequisites(
     )
 
 
-def mount_back_off_key(sandbox: Sandbox) -> str:
+def mount_back_off_key(uid: str) -> str:
     """Return the key of a pod's mounts in ``KubeletMemory.back_offs``."""
-    return f"{sandbox.uid} mount"
+    return f"{uid} mount"
 
 
 def _without_volumes(runs: list[ContainerRun], message: str, wait: int) -> StartPrerequisites:

@@ -15,6 +15,7 @@ from wavetank.checks.whatif.initial_state import InitialStateBuilder, daemon_set
 from wavetank.checks.whatif.minimal_spec import pin_to_node
 from wavetank.checks.whatif.planner import POD_ORDERS, PlannedCluster
 from wavetank.checks.whatif.result import ScheduleStep
+from wavetank.core.runs.pending_retries import useful_retries
 from wavetank.invariants.statements import (
     attach_rejection_facts,
     copy_facts,
@@ -143,7 +144,8 @@ class SimulatedCluster(PlannedCluster):
                 continue
             if not waits or not (self.replaced or driver.plane.processes[KUBECTL].later):
                 break
-            driver.take(PassTime(waits.pop(0)))
+            back_offs = (each.due - driver.plane.clock for each in useful_retries(driver.plane))
+            driver.take(PassTime(max((waits.pop(0), *back_offs))))
         driver.try_step(Compact())
 
     def _round(self) -> None:

@@ -49,6 +49,7 @@ class CauseKind(Enum):
     JOB_FAILED = "Job failed"
     ORDERED_READY = "OrderedReady"
     REJECTED = "request rejected"
+    BACK_OFF = "back-off"
     EVICTION_REFUSED = "eviction refused"
     UNREADY_EVICTION_REFUSED = "eviction of an unready pod refused"
     EVICTED = "evicted"

@@ -29,6 +29,7 @@ MIN_PHASE_SECONDS = 5
 
 _OBSTACLES = (
     CauseKind.REJECTED,
+    CauseKind.BACK_OFF,
     CauseKind.UNSCHEDULABLE,
     CauseKind.WAITING,
     CauseKind.EVICTION_REFUSED,

@@ -30,14 +30,14 @@ _WEBHOOK_KINDS = ("ValidatingWebhookConfiguration", "MutatingWebhookConfiguratio
 
 
 def explain_rejected_creation(
-    history: History, is_relevant: Callable[[Any], bool], workload: str
+    history: History, is_relevant: Callable[[Any], bool], workload: str, *, is_past: bool = False
 ) -> Iterator[Cause]:
     """Yield the rejection of a controller's latest creation of a relevant object, if any."""
     for _, seen in history.observations(Answered):
         request = seen.request
         if seen.process != KUBECTL and isinstance(request, Create) and is_relevant(request.obj):
             if seen.response.code in _REJECTION_CODES:
-                what = f"a new {request.obj.kind}"
+                what = f"{'rejected' if is_past else 'rejects'} a new {request.obj.kind}"
                 yield _explain(history.plane, what, request.obj, seen.response, workload, None)
             return
 
@@ -49,7 +49,8 @@ def explain_rejected_change(history: History, name: str) -> Iterator[Cause]:
             if seen.response.code in _REJECTION_CODES:
                 step, obj = history.steps[index], _object_of(history.plane, seen.request)
                 trigger = step.action if step.is_disturbance else None
-                yield _explain(history.plane, display_name(name), obj, seen.response, name, trigger)
+                what = f"rejects {display_name(name)}"
+                yield _explain(history.plane, what, obj, seen.response, name, trigger)
             return
 
 
@@ -58,7 +59,7 @@ def explain_rejected_call(history: History, action: Action, response: Response) 
     requests = (e.request for _, e in history.observations(Answered) if e.response == response)
     request = next(requests, None)
     obj, name = _object_of(history.plane, request), _written_name(request)
-    what = display_name(name) or "the request"
+    what = f"rejects {display_name(name) or 'the request'}"
     return _explain(history.plane, what, obj, response, name, action)
 
 
@@ -88,8 +89,8 @@ def _service_of(plane: ControlPlane, webhook: Any) -> Any:
 def _explain(
     plane: ControlPlane, what: str, rejected: Any, response: Response, workload: str, trigger: Any
 ) -> Cause:
-    """``rejected`` is the object in the request, or None if it has none."""
-    message, start = str(response.message), f"the API server rejects {what}"
+    """``what`` the server does has a verb. ``rejected`` is the request's object, or None."""
+    message, start = str(response.message), f"the API server {what}"
     obj, field, why = (
         find_webhook(plane, message, rejected)
         or _find_quota(plane, message, rejected)

@@ -30,6 +30,7 @@ from wavetank.report.explanation.causes import CauseKind, display_name, object_n
 from wavetank.report.explanation.containers import explain_containers, sandbox_of
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.pods import is_pod_serving
+from wavetank.report.explanation.retries import explain_back_offs
 from wavetank.report.explanation.scheduling import explain_pending
 from wavetank.report.explanation.services import workloads_behind
 from wavetank.report.explanation.workloads import (
@@ -190,6 +191,9 @@ def _missing_pod_wait(plane: ControlPlane, name: str) -> Wait:
     if workload.kind == "Deployment":
         controllers += ("replicaset",)
     text = f"a pod of {display_name(name)} has not been created"
+    if any(explain_back_offs(plane, name)):
+        text += ", because its controller is still in back-off"
+        return Wait(text, name, controllers=controllers, is_timer=True)
     return Wait(text, name, controllers=controllers, reasons=_REASONS_FOR_MISSING_PODS)
 
 

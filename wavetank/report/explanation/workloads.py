@@ -45,6 +45,7 @@ from wavetank.report.explanation.rejections import (
     explain_rejected_change,
     explain_rejected_creation,
 )
+from wavetank.report.explanation.retries import explain_back_offs, explain_mount_back_off
 from wavetank.report.explanation.revisions import with_new_revision
 from wavetank.report.explanation.scheduling import describe_overlap
 from wavetank.report.explanation.surges import explain_blocked_surge
@@ -126,8 +127,11 @@ def explain_workload(
     if not lost and not others and not any(is_up(plane, each) for each in pods):
         others = [each for each in pods if is_deleting(each)]  # they went before they came up
     obstacles = [c for pod in others[:MAX_PODS_EXPLAINED] for c in explain_pod(history, pod)]
+    obstacles += (c for pod in others for c in explain_mount_back_off(plane, pod))
+    back_offs = list(explain_back_offs(plane, name))
+    obstacles += back_offs
     obstacles += explain_rejected_creation(
-        history, lambda obj: _is_still_wanted(plane, workload, obj), name
+        history, lambda obj: _is_still_wanted(plane, workload, obj), name, is_past=bool(back_offs)
     )
     obstacles += list(explain_blocked_surge(plane, workload, obstacles))
     obstacles += _explain_missing_pods(history, workload, pods)

@@ -1,0 +1,131 @@
+"""Waits and reports allow for a controller's back-off. ``tests/fidelity`` has its delays."""
+
+import pytest
+
+from tests.fidelity.test_retries import (
+    manifest,
+    pods,
+    quota,
+    reject_for,
+    start,
+    webhook,
+    with_settings,
+    workload,
+)
+from wavetank import ControlPlaneConfig, KubeConfig
+from wavetank.invariants.own.trial_sync import built_in_controller
+from wavetank.model.client.work_queues import WORK_QUEUES
+from wavetank.report.explanation.history import History
+from wavetank.report.explanation.workloads import explain_workload
+from wavetank.stateful import KubeMachine
+
+__all__ = ["start"]
+
+pytestmark = pytest.mark.slow
+
+
+class Recovers(KubeMachine):
+    start_converged = True
+
+    def teardown(self):
+        assert len(self.state.ready_pods("web")) == 2
+
+
+def exceed_quota(start, seconds, **options):
+    cluster = start(quota({"pods": "1"}), workload(), **options)
+    assert cluster.kubectl.scale("web", 2)
+    cluster.run_for(seconds)
+    return cluster
+
+
+def raise_quota(cluster):
+    assert cluster.kubectl.patch("resourcequota/quota", {"spec": {"hard": {"pods": "9"}}})
+
+
+def causes(cluster):
+    history = History.of_state(cluster.state)
+    return "\n".join(each.text for each in explain_workload(history, "Deployment default/web"))
+
+
+def test_each_work_queue_belongs_to_a_built_in_controller():
+    assert [built_in_controller(name).name for name in WORK_QUEUES] == list(WORK_QUEUES)
+
+
+def test_converge_waits_for_a_retry_unless_it_has_a_deadline(start):
+    cluster = exceed_quota(start, 700)
+    raise_quota(cluster)
+    assert not cluster.converge(max_rounds=5)
+    assert "replicaset-controller is in back-off" in causes(cluster)
+    assert cluster.converge()
+
+
+def test_a_retry_that_would_fail_again_is_neither_awaited_nor_blamed(start):
+    cluster = exceed_quota(start, 700)
+    began = cluster.state.clock
+    assert not cluster.converge()
+    assert cluster.state.clock - began == 300
+    assert "back-off" not in causes(cluster)
+
+
+def test_the_recovery_phase_waits_for_the_longest_back_off(start):
+    raise_quota(exceed_quota(start, 1320, machine=Recovers))
+
+
+def test_converge_waits_for_each_back_off_of_a_rollout(start):
+    surging = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1}}
+    web = workload(replicas=3, strategy=surging)
+    cluster = start(quota({"pods": "3"}), web, durations={"web": {"shutdown": 25}})
+    began = cluster.state.clock
+    assert cluster.kubectl.set_image("web", "app:v2")
+    assert cluster.converge()
+    assert cluster.state.clock - began > 600
+
+
+def test_converge_does_not_wait_for_a_controller_that_has_given_up(start):
+    cluster = start(webhook("deny: closed", "replicasets"))
+    reject_for(cluster, 180, workload())
+    assert not cluster.converge()
+    assert "deployment-controller has given up on Deployment web" in causes(cluster)
+
+
+def test_a_cause_names_the_back_off_of_a_mount(start):
+    cluster = start()
+    assert cluster.kubectl.apply(workload(pod=with_settings()))
+    cluster.run_for(40)
+    assert "back-off" not in causes(cluster)
+    assert cluster.kubectl.apply(manifest("ConfigMap", "late"))
+    assert "the kubelet's back-off delays the next mount" in causes(cluster)
+
+
+def test_a_missing_image_is_pulled_at_doubling_intervals(start):
+    cluster = start(config=KubeConfig(missing_images=("app:v1",)))
+    assert cluster.kubectl.apply(workload())
+    cluster.run_for(5)
+    pulls = []
+    for second in range(10, 170, 10):
+        before = pod_revisions(cluster)
+        cluster.run_for(10)
+        if pod_revisions(cluster) != before:  # each attempt reports ErrImagePull
+            pulls.append(second)
+    assert pulls == [10, 30, 70, 150]
+
+
+def pod_revisions(cluster):
+    return [e.mod_revision for e in cluster.state.store.keys.values() if e.value.kind == "Pod"]
+
+
+def test_an_idle_replica_set_has_no_timer(start):
+    cluster = start(workload())
+    assert cluster.kubectl.set_image("web", "app:v2")
+    cluster.run_for(30)
+    assert not cluster.state.processes["replicaset-controller"].later
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "Job"])
+def test_overlapping_syncs_violate_no_built_in_invariant(start, kind):
+    cluster = start(webhook("slow 3"), control_plane=ControlPlaneConfig())
+    names = ("a", "b", "other")
+    for name in names:
+        assert cluster.kubectl.apply(workload(kind, name))
+    cluster.run_for(30)
+    assert all(pods(cluster, name) for name in names)
