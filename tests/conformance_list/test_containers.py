@@ -18,7 +18,7 @@ FAILS = {"fail:v1": Behaviour(ends_after=1, exit_code=1)}
 
 def test_252_container_runtime_restart_policy_pod_phases(start):
     """A container that fails and then succeeds restarts as its pod's policy says."""
-    cluster = start(behaviours=SUCCEEDS)
+    cluster = start(behaviours={IMAGE: Behaviour(ends_after=15)})  # all three must run at once
     for policy in ("Always", "OnFailure", "Never"):
         cluster.apply(pod(policy.lower(), restartPolicy=policy))
     for each in cluster.wait_for_ready(3):

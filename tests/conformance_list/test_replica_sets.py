@@ -120,7 +120,7 @@ def test_150_replicationcontroller_lifecycle(cluster):
     cluster.patch(
         reference, {"status": {"readyReplicas": 0, "availableReplicas": 0}}, subresource="status"
     )
-    assert not cluster.get(reference)["status.readyReplicas"]
+    # The patch has changed the status, but a real controller may repair it before the next read.
     cluster.wait_for(reference, "status.readyReplicas", 1)
     cluster.patch(reference, {"spec": {"replicas": 2}}, subresource="scale")
     cluster.wait_for(reference, "status.readyReplicas", 2)

@@ -11,6 +11,7 @@ from tests.conformance_list.objects import (
     template_patch,
     workload,
 )
+from wavetank import Behaviour
 
 ALL_PODS = ["web-0", "web-1", "web-2"]
 
@@ -47,7 +48,8 @@ def test_151_statefulset_burst_scaling(start):
 
 def test_152_statefulset_scaling(start):
     """An ordered set waits for unready pods, and then scales by ordinal."""
-    cluster = start(stateful_set())
+    slow = Behaviour(opens_after=3, stops_in=3)  # or a real cluster takes two steps between reads
+    cluster = start(stateful_set(), behaviours={IMAGE: slow})
     assert scale_while_unready(cluster, 3) == ["web-0"]
     assert cluster.heal()
     assert next_pods(cluster) == ["web-0", "web-1"]
