@@ -86,6 +86,7 @@ nav:
       - docs/search.md
       - docs/conformance.md
       - docs/measurements.md
+      - tools/real_cluster/README.md
       - tools/real_nodes/README.md
       - tools/real_control_plane/README.md
       - wavetank/selftest/conformance/README.md

@@ -9,7 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from tools.real_cluster.cluster import START_SECONDS
 from tools.real_cluster.plugin import RealClusterPlugin
+from wavetank.programs.etcd import server as etcd
 
 PYTEST_OPTIONS = (
     "-pno:xdist",  # its workers would lack the plugin, and so use the model
@@ -25,6 +27,7 @@ def main(programs: str, *arguments: str) -> int:
     if os.getpid() != 1 or has_host_settings:
         sys.exit("a kubelet must run only in the sandbox; use `python -m tools.real_cluster`")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # process 1 has no default action
+    etcd.START_TIMEOUT = START_SECONDS
     return pytest.main([*PYTEST_OPTIONS, *arguments], [RealClusterPlugin(Path(programs))])
 
 

@@ -229,7 +229,7 @@ class RealKubectl(Substitute):
             for each in self._applied
             if each.kind in kinds and each.name == name and namespace in (None, each.namespace)
         ]
-        if not matches:
+        if not matches and self._cluster.is_api_up:
             state = RealState(self._cluster)
             found = (state.get(each, name, namespace=namespace) for each in kinds)
             matches = [self._resolve(each, None) for each in found if each is not None]

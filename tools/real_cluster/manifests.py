@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from tools.real_cluster.api import Json
+from tools.real_cluster.node import VOLUME_FOLDER
 from tools.real_cluster.unsupported import unsupported
 from tools.real_cluster.webhooks import client_config
 from wavetank import BadInput, encode_object
@@ -22,6 +23,8 @@ from wavetank.plugin.simulations import SimulationFactory
 _PROBE_FIELDS = ("readinessProbe", "livenessProbe", "startupProbe")
 _HANDLER_FIELDS = (*_PROBE_FIELDS, "preStop", "postStart")
 _NETWORK_HANDLERS = ("httpGet", "tcpSocket", "grpc")
+_HOST_VOLUMES = ("hostPath", "local")
+_ATTACHED_VOLUMES = ("csi", "iscsi", "fc")
 _BUILD_FILES = ("Chart.yaml", "kustomization.yaml", "kustomization.yml")
 
 
@@ -77,7 +80,7 @@ def check_supported(value: Any) -> None:
                 unsupported(f"the annotation {key}")
         if "op" in value:
             for field in value.get("path", "").split("/"):
-                if field in (*_HANDLER_FIELDS, "clientConfig"):
+                if field in (*_HANDLER_FIELDS, *_HOST_VOLUMES, "clientConfig"):
                     unsupported(f"a JSON patch of {field}")
         check_supported(list(value.values()))
 
@@ -96,6 +99,9 @@ def redirected(value: Any, webhook_server: Mapping[str, str], field: str = "") -
             result["exec"] = {"command": [field, handler, str(target.get("port", ""))]}
     if "clientConfig" in result and "name" in result:
         result["clientConfig"] = client_config(result, webhook_server)
-    if result.get("kind") == "PersistentVolume" and result.get("spec", {}).pop("csi", None):
-        result["spec"]["flexVolume"] = {"driver": "played/disk"}
+    if field in _HOST_VOLUMES and "path" in result:  # a kubelet creates and changes files there
+        return {"path": VOLUME_FOLDER}
+    for source in _ATTACHED_VOLUMES if result.get("kind") == "PersistentVolume" else ():
+        if result.get("spec", {}).pop(source, None):
+            result["spec"]["flexVolume"] = {"driver": "played/disk"}
     return result

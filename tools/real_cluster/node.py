@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 from math import ceil
+from pathlib import Path
 from typing import Any
 
 from tools.real_cluster.api import Json
@@ -12,6 +13,9 @@ from tools.real_cluster.unsupported import unsupported
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.programs.processes.launcher import run_program
 from wavetank.selftest.conformance.kubelet.real_node import RealNode
+
+VOLUME_FOLDER = "/run/host_volume"
+"""The folder of every hostPath and local volume. It exists only in the sandbox."""
 
 _DEFAULT_SIZE = {"cpu": "4", "memory": "16Gi", "ephemeral-storage": "100Gi", "pods": "110"}
 
@@ -43,6 +47,7 @@ class SizedNode(RealNode):
         self.disk_bytes = ceil(disk / (1 - _EVICTION_DISK_SHARE))
         self.flags = (f"--node-ip={address}", "--housekeeping-interval=10s")
         run_program("ip", "address", "replace", f"{address}/32", "dev", "lo")
+        Path(VOLUME_FOLDER).mkdir(exist_ok=True)
         story = {"images": {}, "static": [], "pods": int(size["pods"])}
         command = ["sh", "-ec", _CPUS_SCRIPT, str(cores), *command]
         super().__init__(manifest["metadata"]["name"], [story], command)

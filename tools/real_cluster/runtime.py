@@ -80,7 +80,10 @@ class Runtime(FakeRuntime):
         answer = super().run_pod_sandbox(asked)
         id = answer["pod_sandbox_id"]
         self._pods[id] = decode_object(pod)
-        self._sandboxes[id] = self._sandboxes[id] | {"network": {"ip": str(_POD_NETWORK + int(id))}}
+        namespaces = asked["config"]["linux"]["security_context"]["namespace_options"]
+        address = "" if namespaces.get("network") == "NODE" else str(_POD_NETWORK + int(id))
+        networking = {"network": {"ip": address}, "linux": {"namespaces": {"options": namespaces}}}
+        self._sandboxes[id] = self._sandboxes[id] | networking
         return answer
 
     def image_status(self, asked: Any) -> Any:

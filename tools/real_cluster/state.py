@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Iterable
 from typing import Any, NoReturn
 
 from tools.real_cluster.cluster import RealCluster
@@ -14,8 +13,8 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.api.object_codec import decode_object
-from wavetank.model.api.pod import is_active
-from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.api.pod import Pod, is_active
+from wavetank.model.api.queries import Queries
 from wavetank.model.cluster.cluster import ControlPlane
 
 _SYSTEM_NAMES = {
@@ -29,8 +28,11 @@ _SYSTEM_NAMES = {
 }
 
 
-class RealState(ClusterQueries, Substitute):
-    """Lists each kind when it is first queried. ``clock`` is Unix time, as timestamps are."""
+class RealState(Queries, Substitute):
+    """Lists each kind when it is first queried. ``clock`` is Unix time, as timestamps are.
+
+    It is no ``ClusterQueries``, because wavetank adds simulated fields to the results of those.
+    """
 
     original = ControlPlane
 
@@ -51,6 +53,12 @@ class RealState(ClusterQueries, Substitute):
         if found is None and kind_name(kind) in ("Pod", "ReplicaSet"):
             self._check_not_generated(key.rpartition("/")[2])
         return found
+
+    def serving_pods(self, *arguments: Any, **options: Any) -> tuple[Pod, ...]:
+        return tuple(filter(self._is_serving, self.pods_of(*arguments, **options)))
+
+    def failing_requests(self, *arguments: Any, **options: Any) -> NoReturn:
+        unsupported("traffic")
 
     def is_converged(self) -> bool:
         """Return whether all workloads are up to date and available, and all other pods ready."""
@@ -86,22 +94,16 @@ class RealState(ClusterQueries, Substitute):
     def _lookup(self, kind: AnyKind, key: str) -> Any:
         return next((each for each in self._list(kind) if key_of(each) == key), None)
 
-    def _is_serving(self, node: str, uid: str) -> bool:
-        host = self._cluster.nodes.get(node)
-        containers = host.running_containers(uid) if host else []
-        pod = next((each for each in self._list("Pod") if each.metadata.uid == uid), None)
-        if pod is None or pod.metadata.deletion_timestamp is not None:
+    def _is_serving(self, pod: Pod) -> bool:
+        node = self._cluster.nodes.get(pod.spec.node_name)
+        if node is None or not is_active(pod):
             return False
         serving = {
-            e.config["metadata"]["name"] for e in containers if e.responds and not e.is_unready
+            each.config["metadata"]["name"]
+            for each in node.running_containers(pod.metadata.uid)
+            if each.responds and not each.is_unready
         }
         return all(each.name in serving for each in pod.spec.containers)
-
-    def _failing_requests(self, *arguments: Any) -> NoReturn:
-        unsupported("traffic")
-
-    def _stale_containers(self, source: KubeObject, rereads_files: bool) -> Iterable[Any]:
-        unsupported("stale_containers")
 
     def _check_not_generated(self, name: str) -> None:
         """The absence of a pod ``web-0-1`` says nothing, because real names are random."""
