@@ -20,6 +20,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_resource_quantity
+from wavetank.model.api.volume_attachment import volumes_in_use_on
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.hosts import all_hosts
@@ -241,7 +242,18 @@ def _due_stage(plane: ControlPlane, operation: NodeOperation) -> str | None:
         return stage
     if is_draining(plane, operation.node):
         return "time out" if is_due else None
-    return stage if node.spec.unschedulable else "abandon"
+    if not node.spec.unschedulable:
+        return "abandon"
+    return None if _has_unreported_unmount(plane, node) and not is_due else stage
+
+
+def _has_unreported_unmount(plane: ControlPlane, node: Node) -> bool:
+    """Return whether a Ready node is about to report that it has unmounted a volume.
+
+    A Node that is deleted before that report would hold the volume for six minutes.
+    """
+    mounted = (each.volumes for each in plane.machines[node.metadata.name].pods.values())
+    return node.status.ready == "True" and bool(set(volumes_in_use_on(node)).difference(*mounted))
 
 
 def due_node_operation_steps(plane: ControlPlane) -> tuple[Action, ...]:

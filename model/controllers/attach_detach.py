@@ -7,12 +7,17 @@ single-node volume must be detached before it is attached elsewhere. If a node i
 not unmount within six minutes, the volume is force-detached, even if something still writes to it
 (``maxWaitForUnmount``). A node with the out-of-service taint is not waited for.
 
+A deleted Node keeps the volumes that it last reported as mounted (``nodeDelete``). Their six
+minutes begin when its pods are gone. A restart of the controller frees them.
+
 The real controller keeps its own record of attachments (``ActualStateOfWorld``), which is not
 subject to cache lag. This model instead reads the nodes from the API server before it attaches.
 It also lists volumes that need no attachment, such as NFS, but never makes them wait for a detach.
 """
 
 from __future__ import annotations
+
+from collections.abc import Iterator
 
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
@@ -43,8 +48,11 @@ MAX_WAIT_FOR_UNMOUNT = 360
 MULTI_ATTACH_ACCESS_MODES = frozenset({"ReadOnlyMany", "ReadWriteMany"})
 """Access modes that allow a volume to be attached to multiple nodes."""
 
-DetachRequestTimes = FrozenMap[str, FirstObserved]
-"""Time at which each attached volume stopped being needed, keyed by ``node/volume``."""
+DetachRequestTimes = FrozenMap[str, FirstObserved | None]
+"""Time at which each attached volume stopped being needed, keyed by ``node/volume``.
+
+None stands for a volume of a deleted Node that a pod there may still need.
+"""
 
 
 @program
@@ -54,19 +62,21 @@ def reconcile(view: View, key: str) -> Reconciling:
     nodes = {node.metadata.name: node for node in view.list(Node)}
     desired = _desired_volumes_by_node(view)
     attached = {name: set(volumes_attached_to(node)) for name, node in nodes.items()}
-    still_mounted: dict[str, FirstObserved] = {}
+    still_mounted = dict(_mounts_of_deleted_nodes(view, request_times, desired))
     detaching: dict[str, FirstObserved] = {}
     for name, node in nodes.items():
         for volume in volumes_attached_to(node):
             if volume in desired.get(name, ()):
                 continue
-            requested_at = request_times.get(f"{name}/{volume}", FirstObserved(view.now)).at
+            requested_at = (request_times.get(f"{name}/{volume}") or FirstObserved(view.now)).at
             if may_detach(node, volume, view.now - requested_at):
                 attached[name].discard(volume)
                 detaching[f"{name}/{volume}"] = FirstObserved(requested_at)
             else:
                 still_mounted[f"{name}/{volume}"] = FirstObserved(requested_at)
     attached_anywhere = {volume for node in nodes.values() for volume in volumes_attached_to(node)}
+    attached_anywhere.update(each.partition("/")[2] for each in still_mounted)
+    attached_before = frozenset(attached_anywhere)
     for name, volumes in desired.items():
         for volume in volumes if name in nodes else ():
             if volume not in attached_anywhere or is_multi_attach_allowed(
@@ -76,27 +86,51 @@ def reconcile(view: View, key: str) -> Reconciling:
                 attached_anywhere.add(volume)
     yield Remember(FrozenMap(still_mounted))
     # The cache may be stale, so confirm with the API server that no node has these volumes.
-    if first_attachments := attached_anywhere.difference(*map(volumes_attached_to, nodes.values())):
+    if first_attachments := attached_anywhere - attached_before:
         listed: Response = yield List(Node.kind)
         if not listed.ok or any(
             first_attachments.intersection(volumes_attached_to(e.value)) for e in listed.obj
         ):
-            return (yield from _requeue_after_failure(still_mounted | detaching))
+            return (yield from _requeue_after_failure(detaching))
     for name, node in nodes.items():
         if attached[name] != set(volumes_attached_to(node)):
             response: Response = yield view.update_status(
                 with_volumes_attached(node, attached[name])
             )
             if not response.ok:
-                return (yield from _requeue_after_failure(still_mounted | detaching))
-    delays = [each.at + MAX_WAIT_FOR_UNMOUNT - view.now for each in still_mounted.values()]
+                return (yield from _requeue_after_failure(detaching))
+    delays = [each.at + MAX_WAIT_FOR_UNMOUNT - view.now for each in still_mounted.values() if each]
     return Reconciled(max(1, min(delays))) if delays else None
 
 
 def _requeue_after_failure(request_times: dict[str, FirstObserved]) -> Reconciling:
     """Requeue after a failure. A detach that did not happen keeps the time of its request."""
-    yield Remember(FrozenMap(request_times))
+    memory: DetachRequestTimes = yield Recall()
+    yield Remember(memory.update(request_times))
     return Reconciled(1)
+
+
+def _remember_deleted_node(memory: DetachRequestTimes, event: WatchEvent) -> DetachRequestTimes:
+    if event.kind == Node.kind and event.type == "DELETED":
+        for volume in volumes_attached_to(event.obj):
+            key = f"{event.key}/{volume}"
+            is_mounted = volume in volumes_in_use_on(event.obj)
+            memory = memory.set(key, memory.get(key)) if is_mounted else memory.discard(key)
+    return memory
+
+
+def _mounts_of_deleted_nodes(
+    view: View, request_times: DetachRequestTimes, desired: dict[str, set[str]]
+) -> Iterator[tuple[str, FirstObserved | None]]:
+    """Yield the entries of the volumes that deleted Nodes still hold."""
+    for key, requested in request_times.items():
+        node, _, volume = key.partition("/")
+        if view.get(Node, node) is not None:
+            continue
+        if volume in desired.get(node, ()):
+            yield key, None
+        elif requested is None or view.now - requested.at < MAX_WAIT_FOR_UNMOUNT:
+            yield key, requested or FirstObserved(view.now)
 
 
 def may_detach(node: Node, volume: str, seconds: int) -> bool:
@@ -141,5 +175,6 @@ ATTACH_DETACH_CONTROLLER = Controller(
     reconcile=reconcile,
     keys=_keys_for_event,
     start=FrozenMap(),
+    observe=_remember_deleted_node,
     for_kinds=("StorageClass", PersistentVolume.kind),
 )

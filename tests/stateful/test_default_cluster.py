@@ -163,7 +163,7 @@ VERDICTS = {
     missing_claim: 2,
     applied_claim: ([], None),
     out_of_service_node: 1,
-    deleted_node: 1,
+    deleted_node: 8,
 }
 
 

@@ -216,6 +216,7 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
     attachments = {node_name: attached_volumes(node) for node_name, node in nodes.items()}
     by_node = needed_volumes(pods, _StoreView(plane))
+    holders = by_node | attachments  # a deleted Node keeps its volumes while its pods exist
     for node_name, attached in attachments.items():
         needed = by_node.get(node_name, set())
         in_use = nodes[node_name].status.rest.get("volumesInUse") or ()
@@ -232,7 +233,7 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
         for volume in sorted(needed - attached):
             other_nodes = [
                 other
-                for other, volumes in attachments.items()
+                for other, volumes in holders.items()
                 if other != node_name and volume in volumes
             ]
             stored_volume = plane.object(VOLUME, volume)

@@ -74,6 +74,8 @@ def _is_missed_upstream(
 
     ``unhandled`` holds the keys with an event that has no handler, or is None if they are unknown.
     """
+    if name == "attachdetach-controller":  # a restart forgets the mounts of deleted Nodes
+        return None in plane.processes[name].memory.values()
     if name == "disruption-controller":
         return not isinstance(first_write.obj.spec.min_available, int)
     if name == "daemonset-controller":
