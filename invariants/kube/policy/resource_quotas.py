@@ -8,8 +8,7 @@ Source: Kubernetes documentation (Resource Quotas).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from attrs import evolve
@@ -216,7 +215,10 @@ def quota_status_converges_to_actual_usage(plane: ControlPlane) -> Iterator[str]
     (``endpoints/handlers/create.go``). A controller that keeps retrying such a create therefore
     inflates the usage again after each recalculation. That quota is exempt.
     """
-    list_charged = partial(_objects_as_charged, plane)
+
+    def list_charged(kind: str) -> Iterator[Any]:
+        return objects_as_charged(plane.objects(kind), plane.clock)
+
     for quota in plane.objects(ResourceQuota.kind):
         yield from (
             with_subject(key_of(quota), why)
@@ -224,18 +226,13 @@ def quota_status_converges_to_actual_usage(plane: ControlPlane) -> Iterator[str]
         )
 
 
-def _objects_as_charged(plane: ControlPlane, kind: str) -> Iterator[Any]:
-    """Yield the objects of a kind as the quota controller counts them.
+def objects_as_charged(objects: Iterable[Any], now: int) -> Iterator[Any]:
+    """Yield the objects as the quota controller counts them.
 
-    The real controller treats a pod that is overdue for deletion as terminal (``QuotaV1Pod``).
+    It treats a pod that is overdue for deletion as terminal (``QuotaV1Pod``).
     """
-    pods_expire = kind == Pod.kind and QUOTA_CONTROLLER in plane.config.real_components
-    for obj in plane.objects(kind):
-        deletion_time = obj.metadata.deletion_timestamp
-        grace = obj.metadata.deletion_grace_period_seconds
-        is_overdue = (
-            pods_expire
-            and deletion_time is not None
-            and plane.clock >= deletion_time + (grace or 0)
-        )
+    for obj in objects:
+        due = obj.metadata.deletion_timestamp
+        grace = obj.metadata.deletion_grace_period_seconds or 0
+        is_overdue = obj.kind == Pod.kind and due is not None and now > due + grace
         yield evolve(obj, status=evolve(obj.status, phase="Failed")) if is_overdue else obj

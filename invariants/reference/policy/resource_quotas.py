@@ -14,7 +14,10 @@ from wavetank.invariants.kube.oracle.quotas import (
     is_in_scope,
     usage_increase,
 )
-from wavetank.invariants.kube.policy.resource_quotas import find_quota_status_errors
+from wavetank.invariants.kube.policy.resource_quotas import (
+    find_quota_status_errors,
+    objects_as_charged,
+)
 from wavetank.invariants.reference.oracle.monitors import applied_to, object_sent
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -43,7 +46,9 @@ def quota_status_matches_cache(quota: ResourceQuota, seen: Asked) -> Iterator[st
     if getattr(seen.request, "resource_version", None) != seen.view.resource_version(quota):
         yield f"{seen.sentence()} without the resourceVersion that its counts are based on"
     namespace = quota.metadata.namespace
-    errors = find_quota_status_errors(quota, lambda kind: seen.view.list(kind, namespace))
+    errors = find_quota_status_errors(
+        quota, lambda kind: objects_as_charged(seen.view.list(kind, namespace), seen.view.now)
+    )
     yield from (f"{seen.sentence()}: {why}" for why in errors)
 
 
