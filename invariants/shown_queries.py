@@ -16,7 +16,6 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.queries import to_label_selector
 from wavetank.model.api.selectors import matches
-from wavetank.model.apiserver.kubelet_fields import node_address
 from wavetank.model.apiserver.shown_objects import as_shown
 from wavetank.model.assembled.served_cluster import bootstrap_objects
 from wavetank.model.cluster.cluster import ControlPlane
@@ -139,10 +138,7 @@ def node_address_of(plane: ControlPlane, obj: Any) -> str:
     name = obj.spec.node_name if obj.kind == "Pod" else obj.metadata.name
     if (machine := plane.machines.get(name)) is None:
         return ""
-    for each in machine.node.status.rest.get("addresses") or ():
-        if each.get("type") == "InternalIP":
-            return str(each.get("address"))
-    return node_address(plane.nodes.index(name))
+    return machine.address
 
 
 def with_unstored(

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import TERMINAL_PHASES
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.evolve import evolve
@@ -34,6 +35,14 @@ _NODE_INFO = {
 def node_address(index: int) -> str:
     """Return the InternalIP of a node that states none. The first gets 172.18.0.2."""
     return f"172.18.{(index + 2) // 256}.{(index + 2) % 256}"
+
+
+def internal_address(node: Node, index: int) -> str:
+    """Return the InternalIP that a node states, or else that of its position in the cluster."""
+    for each in node.status.rest.get("addresses") or ():
+        if each.get("type") == "InternalIP":
+            return str(each.get("address"))
+    return node_address(index)
 
 
 def add_derived_fields(data: dict[str, Any], address: str = "") -> None:

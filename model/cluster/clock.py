@@ -102,7 +102,7 @@ def _container_exit_delays(plane: ControlPlane) -> Iterator[int]:
     for node, machine in plane.machines.items():
         when = next_container_exit_time(machine)
         if when is not None:
-            yield when - plane.node_time(node)
+            yield max(when - plane.node_time(node), 1)  # a pod may have just outgrown its limit
 
 
 def advance_clock(

@@ -26,6 +26,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
+from wavetank.model.apiserver.kubelet_fields import internal_address
 from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.index import InformerCache
@@ -203,8 +204,10 @@ def _build_machines(
     Pods that share their containers and status share one sandbox template.
     """
     machines, templates = {}, dict[tuple[int, int], Sandbox]()
-    for node in config.nodes:
-        machine, sandboxes = Machine(node, config.bad_images, gone=is_node_unreachable(node)), {}
+    for index, node in enumerate(config.nodes):
+        address = internal_address(node, index)
+        machine = Machine(node, config.bad_images, gone=is_node_unreachable(node), address=address)
+        sandboxes = {}
         for key in () if machine.gone else pods.nodes.get(machine.name, ()):
             pod = pods.objects[key].obj
             template_key, uid = (id(pod.spec.containers), id(pod.status)), pod.metadata.uid

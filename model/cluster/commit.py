@@ -64,7 +64,8 @@ def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
     """Give a machine the resources that its Node has gained, so that its kubelet admits pods.
 
     The write stands for new hardware or a device plugin. Without those, a real kubelet would set
-    the amounts back (``nodestatus.MachineInfo``).
+    the amounts back (``nodestatus.MachineInfo``). The machine's ``capacity`` records the extended
+    resources that the kubelet has reported, so that it notices their next change.
     """
     machine = plane.machines[node.metadata.name]
     allocatable = machine.node.status.allocatable
@@ -73,11 +74,17 @@ def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
         for name, size in node.status.allocatable.items()
         if size > allocatable.get(name, 0)
     }
-    if not increased:
+    capacity = machine.node.status.capacity
+    for name in (each for each in (*capacity, *node.status.capacity) if "/" in each):
+        amount = node.status.capacity.get(name)
+        if amount == node.status.allocatable.get(name) != capacity.get(name):
+            capacity = capacity.discard(name) if amount is None else capacity.set(name, amount)
+    if not increased and capacity is machine.node.status.capacity:
         return plane
-    grown = evolve(
-        machine.node, status=evolve(machine.node.status, allocatable=allocatable.update(increased))
+    status = evolve(
+        machine.node.status, capacity=capacity, allocatable=allocatable.update(increased)
     )
+    grown = evolve(machine.node, status=status)
     return evolve(plane, machines=plane.machines.set(machine.name, evolve(machine, node=grown)))
 
 

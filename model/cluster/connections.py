@@ -25,7 +25,7 @@ from wavetank.model.cluster.traffic import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Rule, Transition
-from wavetank.model.kubelet.status import pod_ip
+from wavetank.model.kubelet.status import sandbox_ip
 from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import NodeName
@@ -140,7 +140,7 @@ def connection_outcome(plane: ControlPlane, connection: Connection) -> RequestOu
             return RequestOutcome(
                 LOST, f"the container that accepted the connection in pod {sandbox.key} has exited"
             )
-        return RequestOutcome(ANSWERED, "", sandbox.key, sandbox.uid, node, pod_ip(sandbox.uid))
+        return RequestOutcome(ANSWERED, "", sandbox.key, sandbox.uid, node, sandbox_ip(sandbox))
     return RequestOutcome(LOST, f"pod IP {connection.backend.address} no longer exists")
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from wavetank.model.api.network_policy import NetworkPolicy
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.service import Service, ServicePort
+from wavetank.model.api.service import EndpointSlice, Service, ServicePort
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -72,7 +72,9 @@ def network_policy_peer(plane: ControlPlane, pod: Pod) -> Peer:
 
 def backend_outcome(plane: ControlPlane, backend: Backend) -> RequestOutcome:
     """Return the outcome of a connection to a backend address."""
-    found = _sandboxes_by_address(plane.machines).get(backend.address)
+    found = _sandboxes_by_address(plane.machines).get(backend.address) or _on_host_network(
+        plane, backend
+    )
     if found is None:
         reason = f"pod IP {backend.address} no longer exists"
         return RequestOutcome(LOST, reason, address=backend.address)
@@ -83,6 +85,29 @@ def backend_outcome(plane: ControlPlane, backend: Backend) -> RequestOutcome:
         return RequestOutcome(ANSWERED, "", *pod_fields)
     reason = "has stopped" if sandbox.state == "stopped" else "does not listen on the target port"
     return RequestOutcome(REFUSED, f"pod {sandbox.key} {reason}", *pod_fields)
+
+
+def _on_host_network(plane: ControlPlane, backend: Backend) -> tuple[NodeName, Sandbox] | None:
+    """Return the pod behind a port of a node's address, and a running one if there are several."""
+    found = (
+        (node, sandbox)
+        for node, machine in plane.machines.items()
+        if machine.address == backend.address
+        for sandbox in machine.pods.values()
+        if sandbox.host_address and _is_endpoint_for(plane, sandbox, backend.port)
+    )
+    return min(found, key=lambda each: each[1].state == "stopped", default=None)
+
+
+def _is_endpoint_for(plane: ControlPlane, sandbox: Sandbox, port: int) -> bool:
+    """Return whether a pod declares a port, or a Service sends it that port's traffic."""
+    pod = plane.object(Pod.kind, sandbox.key)
+    return bool(pod and containers_serving(pod, port)) or any(
+        endpoint.target_ref and endpoint.target_ref.uid == sandbox.uid
+        for listed in plane.objects(EndpointSlice.kind)
+        if port in (0, *(each.port for each in listed.ports))
+        for endpoint in listed.endpoints
+    )
 
 
 def port_owners(plane: ControlPlane, sandbox: Sandbox, port: int) -> list[str]:

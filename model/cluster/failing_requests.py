@@ -53,6 +53,7 @@ from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import Address, NodeName, ObjectKey
 from wavetank.model.services.network_policy import find_dns_denial
 from wavetank.model.services.outcome import ANSWERED, FailingRequest, RequestOutcome
+from wavetank.model.services.proxy import slice_service_key
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -158,13 +159,16 @@ class _Search:
         self, path: RequestPath, backend: Backend
     ) -> tuple[FailingRequest | None, Failures]:
         """Return the failure of a request to this backend, or else those of the calls it makes."""
-        plane, endpoint = self._plane, self._endpoint_at(backend.address)
+        plane = self._plane
+        endpoint = self._endpoint_at(path.service, backend.address)
         pod = endpoint.target_ref if endpoint else None
         if endpoint and (pod is None or pod.kind != Pod.kind):
             return None, []
         node = endpoint.node_name if endpoint else ""
         if pod and node in plane.machines and pod.uid in plane.machines[node].pods:
-            backend = Backend(pod_ip(pod.uid), backend.port)  # an imported pod has another address
+            backend = Backend(
+                pod_ip(pod.uid), backend.port
+            )  # its address may be imported or shared
         outcome = deliver_under_policies(plane, path.source, backend, path.protocol)
         key = outcome.pod or (f"{pod.namespace}/{pod.name}" if pod else "")
         if outcome.fate != ANSWERED:
@@ -185,9 +189,10 @@ class _Search:
             path, reason, f"routed to pod {key or backend.address}, which {why}", key
         ), []
 
-    def _endpoint_at(self, address: Address) -> Endpoint | None:
+    def _endpoint_at(self, service: ObjectKey, address: Address) -> Endpoint | None:
         caches = (view.cache(EndpointSlice.kind) for view in self._router.views())
-        return next(filter(None, (_endpoints_by_address(e).get(address) for e in caches)), None)
+        found = (_endpoints_by_address(each).get((service, address)) for each in caches)
+        return next(filter(None, found), None)
 
     def _diagnose(self, outcome: RequestOutcome, node: NodeName) -> tuple[str, str]:
         """Return the reason of a failed delivery, and a clause about its pod."""
@@ -328,9 +333,14 @@ def _failure(path: RequestPath, reason: str, message: str, pod: ObjectKey = "") 
 
 
 @memoize_recent_calls(16)
-def _endpoints_by_address(slices: InformerCache) -> dict[Address, Endpoint]:
-    endpoints = (each for cached in slices.objects.values() for each in cached.obj.endpoints)
-    return {each.addresses[0]: each for each in endpoints if each.addresses}
+def _endpoints_by_address(slices: InformerCache) -> dict[tuple[str, Address], Endpoint]:
+    """Index the endpoints by Service too, because pods with ``hostNetwork`` share an address."""
+    return {
+        (slice_service_key(cached.obj), each.addresses[0]): each
+        for cached in slices.objects.values()
+        for each in cached.obj.endpoints
+        if each.addresses
+    }
 
 
 def _merge_nodes(failures: Iterable[FailingRequest]) -> tuple[FailingRequest, ...]:

@@ -30,6 +30,7 @@ from wavetank.model.apiserver.atomic_runner import (
     run_to_completion,
 )
 from wavetank.model.apiserver.bootstrap import handle_before_webhook_registration
+from wavetank.model.apiserver.kubelet_fields import internal_address
 from wavetank.model.apiserver.range_allocator import IP_RANGE_NAMES, RangeAllocation
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.server import handle_basic_request, start_handler
@@ -253,6 +254,7 @@ def add_node(plane: ControlPlane, cast: ControllerRegistry, node: Node) -> Contr
         quorum_members=frozenset(key.split()[-1] for key in quorums),  # without a workload's kind
         missing_images=config.missing_images,
         granted=config.granted,
+        address=internal_address(node, len(plane.nodes)),
         attaches=is_pvc_binding_enabled(config),
         static=tuple(static_pods(config.static_pods, name)) if config.static_pods else (),
     )

@@ -9,18 +9,21 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
+from typing import Any
 
-from wavetank.model.api.pod import Container, PodSpec
+from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.environment import (
+    REFERENCE_RE,
     ConfigMapData,
     SecretKeys,
     container_environment,
     expand_references,
     source_variables,
 )
+from wavetank.model.machines.shell_words import UNKNOWN
 
 INVALID_IMAGE, CONFIG_ERROR = "InvalidImageName", "CreateContainerConfigError"
 
@@ -43,6 +46,9 @@ It does not match what a failed Go template leaves behind: ``<nil>``, ``<no valu
 
 _MAX_IMAGE_PATH_LENGTH = 255
 
+_SERVICE_VARIABLE_RE = re.compile(r".+_(SERVICE_HOST|SERVICE_PORT|PORT_\d+_)")
+"""Matches the variables that the kubelet may add for a Service."""
+
 
 @lru_cache(maxsize=1024)
 def is_valid_image_name(image: str) -> bool:
@@ -64,22 +70,38 @@ def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:
     return context.get("runAsNonRoot") is True and context.get("runAsUser") == 0
 
 
-def has_invalid_sub_path(
-    container: Container, config_maps: ConfigMapData, secret_keys: SecretKeys
-) -> bool:
-    """Return whether a ``subPathExpr`` leaves its volume (``makeMounts``, kubelet_pods.go)."""
-    paths = (
-        expand_references(
-            mount["subPathExpr"], _certain_environment(container, config_maps, secret_keys)
-        )
-        for mount in container.rest.get("volumeMounts") or ()
-        if mount.get("subPathExpr")
-    )
-    return any(path.startswith("/") or ".." in path.split("/") for path in paths)
+def sub_path_error(
+    pod: Pod, container: Container, config_maps: ConfigMapData, secret_keys: SecretKeys
+) -> str:
+    """Return why a ``subPathExpr`` cannot be mounted, or "".
+
+    Models ``ExpandContainerVolumeMounts`` (pkg/kubelet/container/helpers.go) and ``makeMounts``.
+    """
+    mounts = container.rest.get("volumeMounts") or ()
+    for expression in filter(None, (each.get("subPathExpr") for each in mounts)):
+        variables = _certain_environment(pod, container, config_maps, secret_keys)
+        for name in filter(None, REFERENCE_RE.findall(expression)):
+            may_be_set = UNKNOWN in variables or _SERVICE_VARIABLE_RE.match(name)
+            if not variables.get(name, may_be_set):
+                return f"missing value for {name}"
+        path = expand_references(expression, variables)
+        if path.startswith("/") or ".." in path.split("/"):
+            return "subPathExpr must not be absolute or contain .."
+    return ""
+
+
+def _with_metadata_value(pod: Pod, variable: Any) -> Any:
+    """Return an entry of ``env``, with its value if that is a label or annotation of the pod."""
+    path = nested_object(nested_object(variable, "valueFrom"), "fieldRef").get("fieldPath", "")
+    match = re.fullmatch(r"metadata\.(labels|annotations)\['(.*)']", path)
+    if match is None:
+        return variable
+    value = getattr(pod.metadata, match[1]).get(match[2], "")
+    return FrozenMap({"name": variable["name"], "value": value})
 
 
 def _certain_environment(
-    container: Container, config_maps: ConfigMapData, secret_keys: SecretKeys
+    pod: Pod, container: Container, config_maps: ConfigMapData, secret_keys: SecretKeys
 ) -> FrozenMap[str, str]:
     """Return the variables, without those that an unknown ConfigMap or Secret may override.
 
@@ -90,6 +112,7 @@ def _certain_environment(
         if source_variables(source, config_maps, secret_keys) is not None:
             sources.append(source)
         else:
-            sources.clear()
-    certain = evolve(container, rest=container.rest.set("envFrom", tuple(sources)))
+            sources = [source]
+    env = tuple(_with_metadata_value(pod, each) for each in container.rest.get("env") or ())
+    certain = evolve(container, rest=container.rest.update({"envFrom": tuple(sources), "env": env}))
     return container_environment(certain, config_maps, secret_keys)

@@ -206,18 +206,19 @@ def heartbeat(view: View, *, must_register: bool = False) -> Program[Effect, Any
 
 
 def _with_extended_resources(node: Node, registered: Node) -> Node:
-    """Make the extended resources that a client has written to ``capacity`` allocatable.
+    """Make ``allocatable`` follow a client's changes to the extended resources in ``capacity``.
 
     Models ``MachineInfo`` (pkg/kubelet/nodestatus/setters.go).
     """
-    advertised = {
-        name: amount
-        for name, amount in node.status.capacity.items()
-        if "/" in name and amount != registered.status.capacity.get(name)
-    }
-    if not advertised:
+    capacity = node.status.capacity
+    allocatable = node.status.allocatable
+    for name in (each for each in (*capacity, *registered.status.capacity) if "/" in each):
+        if name not in capacity:
+            allocatable = allocatable.discard(name)
+        elif capacity[name] != registered.status.capacity.get(name):
+            allocatable = allocatable.set(name, capacity[name])
+    if allocatable is node.status.allocatable:
         return node
-    allocatable = node.status.allocatable.update(advertised)
     return evolve(node, status=evolve(node.status, allocatable=allocatable))
 
 

@@ -55,10 +55,14 @@ def _memory_request(spec: PodSpec, container: Container) -> int:
     return int(container.requests.get(MEMORY, 0) + share)
 
 
+def pod_memory_limit(spec: PodSpec) -> int | None:
+    """Return the limit on the sum of a pod's containers, or None."""
+    return spec.resources.limits.get(MEMORY) if spec.resources else None
+
+
 def memory_limit(spec: PodSpec, container: Container) -> int | None:
     """Return a container's limit, or else its pod's; None if neither has one."""
-    of_pod = spec.resources.limits.get(MEMORY) if spec.resources else None
-    return container.limits.get(MEMORY) or of_pod or None
+    return container.limits.get(MEMORY) or pod_memory_limit(spec) or None
 
 
 def highest_memory_use(spec: PodSpec) -> int:
@@ -77,7 +81,7 @@ def can_exhaust(growing: MemoryUse, uses: Iterable[MemoryUse], node: Node) -> bo
     limit = memory_limit(spec, growing.container)
     if limit is None or allocatable is None:
         return limit is None
-    if of_pod := spec.resources and spec.resources.limits.get(MEMORY):
+    if of_pod := pod_memory_limit(spec):
         limit = min(limit, of_pod - sum(each.used for each in others if each.pod is growing.pod))
     return limit > growing.used and limit + sum(each.used for each in others) > allocatable
 

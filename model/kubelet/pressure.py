@@ -73,7 +73,7 @@ def thresholds_met(machine: Machine, now: int) -> tuple[str, ...]:
     status = machine.node.status
     pressures = []
     for condition_type, resource in RESOURCE_BY_CONDITION.items():
-        capacity = (status.capacity or status.allocatable).get(resource, 0)
+        capacity = status.capacity.get(resource) or status.allocatable.get(resource, 0)
         threshold = (
             MIN_AVAILABLE_MEMORY
             if condition_type == MEMORY

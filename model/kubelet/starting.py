@@ -26,8 +26,8 @@ from wavetank.model.kubelet.container_scripts import ignores_sigterm
 from wavetank.model.kubelet.container_validation import (
     CONFIG_ERROR,
     INVALID_IMAGE,
-    has_invalid_sub_path,
     is_valid_image_name,
+    sub_path_error,
     violates_run_as_non_root,
 )
 from wavetank.model.kubelet.containers import (
@@ -49,6 +49,7 @@ from wavetank.model.kubelet.durations import (
     workload_keys,
 )
 from wavetank.model.kubelet.hooks import config_for_hooks, pre_stop_seconds
+from wavetank.model.kubelet.oom_killer import pod_memory_limit
 from wavetank.model.kubelet.probe_timers import probe_timers
 from wavetank.model.kubelet.probes import post_start_end
 from wavetank.model.kubelet.references import (
@@ -252,8 +253,8 @@ def resolve_start_prerequisites(
             blocked_by[run.name] = f"CreateContainerConfigError: {resolved.missing}"
         elif violates_run_as_non_root(pod.spec, container):
             blocked_by[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
-        elif has_invalid_sub_path(container, resolved.config_maps, resolved.secret_keys):
-            blocked_by[run.name] = f"{CONFIG_ERROR}: subPathExpr must not be absolute or contain .."
+        elif error := sub_path_error(pod, container, resolved.config_maps, resolved.secret_keys):
+            blocked_by[run.name] = f"{CONFIG_ERROR}: {error}"
     return StartPrerequisites(
         mounted,
         FrozenMap(env_versions),
@@ -328,6 +329,8 @@ def new_sandbox(machine: Machine, pod: Pod, now: int) -> Sandbox:
         healthy=all(c.image not in machine.bad_images for c, _ in stages),
         start_time=now if start_time is None else start_time,
         containers=tuple(restore_container_from_status(pod, run, now) for run in runs),
+        memory_limit=pod_memory_limit(spec),
+        host_address=machine.address if spec.rest.get("hostNetwork") else "",
     )
 
 

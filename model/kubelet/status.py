@@ -116,7 +116,7 @@ def generate_api_pod_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
     status = evolve(
         status,
         phase=phase,
-        pod_ip=status.pod_ip or (pod_ip(sandbox.uid) if is_set_up else ""),
+        pod_ip=status.pod_ip or (sandbox_ip(sandbox) if is_set_up else ""),
         start_time=sandbox.start_time,
         container_statuses=_container_statuses(pod.spec.containers, runs, default_reason),
         init_container_statuses=_container_statuses(pod.spec.init_containers, runs, default_reason),
@@ -231,6 +231,11 @@ def _waiting_state(run: ContainerRun, default_reason: str) -> Waiting:
         reason, _, message = run.held_up_by.partition(": ")
         return Waiting(reason, rest=UntypedFields({"message": message}))
     return Waiting(default_reason if run.exit_code is None else "CrashLoopBackOff")
+
+
+def sandbox_ip(sandbox: Sandbox) -> str:
+    """Return a pod's IP, which with ``hostNetwork`` is its node's (``generateAPIPodStatus``)."""
+    return sandbox.host_address or pod_ip(sandbox.uid)
 
 
 def pod_ip(uid: str) -> str:

@@ -177,14 +177,42 @@ def _next_exit_time(pods: Mapping[Any, Sandbox]) -> int | None:
         for run in sandbox.containers
         if run.ends_at is not None and run.state == "running"
     ]
+    exit_times += filter(None, map(_pod_oom_time, pods.values()))
     return min(exit_times, default=None)
+
+
+def _pod_oom_time(sandbox: Sandbox) -> int | None:
+    """Return when the running containers together exceed their pod's memory limit, or None.
+
+    The kubelet sets that limit on the pod's cgroup (``ResourceConfigForPod``, pkg/kubelet/cm).
+    """
+    if not sandbox.memory_limit:
+        return None
+    running = [run for run in sandbox.containers if run.state == "running"]
+    since = max((run.started_at or 0 for run in running), default=0)
+    total = Behaviour(
+        memory=sum(container_memory_usage(run, since) for run in running),
+        leaks=sum(run.behaviour.leaks for run in running if run.behaviour),
+    )
+    seconds = _seconds_until_oom(total, sandbox.memory_limit)
+    return None if seconds is None else since + max(seconds, 1)
+
+
+def _containers_after_exits(sandbox: Sandbox, now: int) -> tuple[ContainerRun, ...]:
+    """End the containers that are due, and then the largest while the pod exceeds its limit."""
+    runs = tuple(_exit_if_due(run, now) for run in sandbox.containers)
+    while (due := _pod_oom_time(evolve(sandbox, containers=runs))) and due <= now:
+        victim = max(runs, key=lambda run: container_memory_usage(run, now))
+        killed = mark_exited(victim, SIGKILL_EXIT_CODE, now, OOM_KILLED)
+        runs = tuple(killed if run is victim else run for run in runs)
+    return runs
 
 
 def exit_due_containers(machine: Machine, now: int) -> tuple[Machine, tuple[Sandbox, ...]]:
     """End the containers that are due by ``now``. Return the new machine and the affected pods."""
     affected = []
     for sandbox in machine.pods.values():
-        containers = tuple(_exit_if_due(run, now) for run in sandbox.containers)
+        containers = _containers_after_exits(sandbox, now)
         if containers == sandbox.containers:
             continue
         sandbox = with_containers(sandbox, containers, now)

@@ -22,6 +22,9 @@ SecretKeys = FrozenMap[str, frozenset[str]]
 
 _NO_SECRETS: SecretKeys = FrozenMap()
 
+REFERENCE_RE = re.compile(r"\$\$|\$\(([^)]*)\)")
+"""Matches ``$(NAME)``, or an escaped dollar sign."""
+
 
 def source_variables(
     source: Mapping[str, Any], config_maps: ConfigMapData, secret_keys: SecretKeys
@@ -54,6 +57,4 @@ def container_environment(
 
 def expand_references(text: str, variables: Mapping[str, str]) -> str:
     """Replace each ``$(NAME)`` that is defined, as in ``env``, ``command`` and ``args``."""
-    return re.sub(
-        r"\$\$|\$\(([^)]*)\)", lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), text
-    )
+    return REFERENCE_RE.sub(lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), text)

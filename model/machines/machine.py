@@ -18,7 +18,16 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour, Durations
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.forwarding import NO_RULES, ForwardingState
-from wavetank.model.semantic_types import Count, Mark, Moment, ObjectKey, Revision, Since, Uid
+from wavetank.model.semantic_types import (
+    Address,
+    Count,
+    Mark,
+    Moment,
+    ObjectKey,
+    Revision,
+    Since,
+    Uid,
+)
 from wavetank.model.values import frozen
 
 PODS_RESOURCE = "pods"
@@ -69,6 +78,8 @@ class Sandbox:
       pod's requests count only until then.
     - ``cpu_shortage``: its overload during the last second, or None.
     - ``is_shut_down``: whether it is being stopped because its node shuts down.
+    - ``memory_limit``: the bytes that its containers may use together, or None.
+    - ``host_address``: its node's address if it has ``hostNetwork``, or "".
     """
 
     key: ObjectKey
@@ -91,6 +102,8 @@ class Sandbox:
     removed_at: Moment | None = None
     cpu_shortage: CpuShortage | None = None
     is_shut_down: bool = False
+    memory_limit: int | None = field(default=None, metadata={"digest": False})
+    host_address: Address = ""
 
     @property
     def is_known(self) -> bool:
@@ -136,6 +149,7 @@ class Machine:
     - ``shutdown_since``: when its graceful shutdown began, on the node's clock, or None.
     - ``quorum_members``: the images and workload keys whose scripted containers wait for a quorum.
     - ``boots``: how often a user has rebooted it or powered it on, if it is a worker.
+    - ``address``: its InternalIP.
     """
 
     node: Node
@@ -159,6 +173,7 @@ class Machine:
     quorum_members: frozenset[str] = field(default=frozenset(), metadata={"digest": False})
     precise_outages: bool = field(default=False, metadata={"digest": False})
     boots: int = 0
+    address: Address = field(default="", metadata={"digest": False})
 
     @property
     def name(self) -> str:

@@ -17,6 +17,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 ROOT_CA_CONFIG_MAP = "kube-root-ca.crt"
 """The ConfigMap that every namespace of a real cluster has."""
 
+_UNKNOWN = "?"
+"""Stands for the value of a variable that cannot be read, and for the names of such variables."""
 
 _KINDS_BY_ENV_FIELD = {
     "configMapRef": "ConfigMap",
@@ -86,7 +88,7 @@ def has_env_sources(plane: ControlPlane, namespace: str, *containers: Container)
 
     Its values must also be valid in each ``subPathExpr``.
     """
-    if any(_has_escaping_mount(plane, namespace, each) for each in containers):
+    if any(_may_have_invalid_mount(plane, namespace, each) for each in containers):
         return False
     return all(
         _reference_resolves(plane, namespace, each, binary=False)
@@ -94,18 +96,22 @@ def has_env_sources(plane: ControlPlane, namespace: str, *containers: Container)
     )
 
 
-def _has_escaping_mount(plane: ControlPlane, namespace: str, container: Container) -> bool:
-    """Return whether a ``subPathExpr`` becomes absolute, or goes up a folder."""
+def _may_have_invalid_mount(plane: ControlPlane, namespace: str, container: Container) -> bool:
+    """Return whether a ``subPathExpr`` may lack a value, or leaves its volume."""
     mounts = container.rest.get("volumeMounts") or ()
     for expression in filter(None, (each.get("subPathExpr") for each in mounts)):
-        path = _expanded(expression, _known_variables(plane, namespace, container))
+        variables = _known_variables(plane, namespace, container)
+        names = re.findall(r"\$\((.*?)\)", expression.replace("$$", ""))
+        if not all(variables.get(name, _UNKNOWN in variables) for name in names):
+            return True
+        path = _expanded(expression, variables)
         if path.startswith("/") or "/../" in f"/{path}/":
             return True
     return False
 
 
 def _known_variables(plane: ControlPlane, namespace: str, container: Container) -> dict[str, str]:
-    """Return the variables that are literal or come from a ConfigMap. A later one overrides."""
+    """Return the variables of a container. A later one overrides."""
 
     def read(kind: str, reference: Any) -> Any:
         key = f"{namespace}/{(reference or {}).get('name', '')}"
@@ -118,17 +124,19 @@ def _known_variables(plane: ControlPlane, namespace: str, container: Container) 
             variables |= {prefix + key: value for key, value in config_map.data.items()}
         elif secret := read("Secret", source.get("secretRef")):
             for key in (*secret.data, *(secret.rest.get("stringData") or ())):
-                variables.pop(prefix + key, None)
+                variables[prefix + key] = _UNKNOWN
         else:  # it may override any of them
-            variables.clear()
+            variables = {_UNKNOWN: ""}
     for each in container.rest.get("env") or ():
         source = each.get("valueFrom") or {}
         reference = source.get("configMapKeyRef") or {}
         config_map = read("ConfigMap", reference)
         if not source:
             variables[each["name"]] = _expanded(str(each.get("value") or ""), variables)
+        elif "[" in (source.get("fieldRef") or {}).get("fieldPath", ""):
+            variables[each["name"]] = ""  # the pod may lack that label or annotation
         elif config_map is None:
-            variables.pop(each["name"], None)
+            variables[each["name"]] = _UNKNOWN
         elif reference["key"] in config_map.data:
             variables[each["name"]] = config_map.data[reference["key"]]
     return variables

@@ -59,6 +59,7 @@ from wavetank.model.controllers.cron_job.controller import CRON_JOB_CONTROLLER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.container_scripts import arguments_of
+from wavetank.model.kubelet.oom_killer import memory_limit
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container_timeline import next_container_exit_time
 from wavetank.model.machines.environment import container_environment, expand_references
@@ -339,7 +340,8 @@ def _check_memory_limits(
     workload: Workload, declared: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     for path, each in containers_of(workload):
-        behaviour, limit = declared.get(each.name), each.limits.get("memory")
+        behaviour = declared.get(each.name)
+        limit = memory_limit(workload.spec, each)
         if behaviour is None or limit is None:
             continue
         seconds = behaviour.ends_after or 0

@@ -10,15 +10,19 @@ from wavetank.manifests.inventory.placeholders import is_placeholder
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.pod import Pod, Probe
 from wavetank.model.api.quantity import format_bytes
-from wavetank.model.api.volume_attachment import volumes_attached_to
+from wavetank.model.api.volume_attachment import volumes_attached_to, volumes_in_use_on
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.cluster_import import UNREADY_GATE
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness, Overload
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.probe_needs import unmet_needs
 from wavetank.model.cluster.quorums import lacks_quorum, quorum_size
-from wavetank.model.controllers.attach_detach import is_multi_attach_allowed
+from wavetank.model.controllers.attach_detach import (
+    is_multi_attach_allowed,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.container_scripts import ignores_failure
+from wavetank.model.kubelet.oom_killer import pod_memory_limit
 from wavetank.model.kubelet.probes import (
     READINESS,
     STARTUP,
@@ -150,6 +154,20 @@ class _ContainerExplainer:
                     )
                     assumed = _ASSUMED_ATTACHMENT if any(map(is_placeholder, (volume, of))) else ""
                     return name, f"; node {name}{state} still holds it{assumed}"
+        return self._deleted_volume_holder(words)
+
+    def _deleted_volume_holder(self, volumes: list[str]) -> tuple[str, str]:
+        """Return the node that last had the volume, if it was deleted then, and a clause."""
+        for _, seen in self._history.observations(ApiEvent):
+            if seen.kind != "Node" or seen.key == self._pod.spec.node_name:
+                continue
+            if held := set(volumes_attached_to(seen.obj)).intersection(volumes):
+                if seen.verb != "deleted" or held.isdisjoint(volumes_in_use_on(seen.obj)):
+                    break
+                return (
+                    seen.key,
+                    f"; node {seen.key} was deleted with it mounted, and holds it for six minutes",
+                )
         return "", ""
 
     def _bad_image(self) -> Cause:
@@ -258,7 +276,14 @@ class _ContainerExplainer:
             now = step.before.node_time(self._pod.spec.node_name)
             if probe := killed.stopped_for or evaluate_probes(self._container, killed, now).failed:
                 return self._kill_cause(probe, killed)
-        if run.ended_for == OOM_KILLED and (limit := self._container.limits.get("memory")):
+        limit = self._container.limits.get("memory")
+        of_pod = pod_memory_limit(self._pod.spec)
+        before = step and self._run_in(step.before)
+        has_hit_own_limit = before and before.ends_for and before.ends_at == run.finished_at
+        if run.ended_for == OOM_KILLED and of_pod and not has_hit_own_limit:
+            text = f"was OOMKilled at its pod's limit of {format_bytes(of_pod)}{self._restarts()}"
+            return self._cause(CauseKind.OOM_KILLED, text)
+        if run.ended_for == OOM_KILLED and limit:
             behaviour = ended.behaviour or self._behaviour
             use = f"it needs {format_bytes(behaviour.memory)}"
             if behaviour.memory <= limit:

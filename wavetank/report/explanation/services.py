@@ -20,7 +20,7 @@ from wavetank.model.cluster.load import shortage_for_requests
 from wavetank.model.cluster.node_copies import zone_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.request_paths import LATE_HEALTH_CHECKS, LOAD_BALANCER, NODE_DOWN
-from wavetank.model.controllers.endpoint_slices import resolve_target_port
+from wavetank.model.controllers.endpoint_slices import resolve_target_port, service_selects_pod
 from wavetank.model.fault_impact import stopped_by
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_command, pre_stop_seconds, read_hook
 from wavetank.model.kubelet.status import pod_ip
@@ -158,7 +158,7 @@ def explain_failed_request(
         is_denied = request.outcome.is_denied
         entry, address = getattr(request, "entry", ""), request.outcome.address
         target = request.outcome.port
-        pod = _find_pod(history, lambda each: bool(address) and _address_of(each) == address)
+        pod = _find_pod(history, lambda each: _is_backend(each, address, service))
     if is_denied:
         return ()  # the failure itself names the NetworkPolicy
     if pod is None:
@@ -215,6 +215,13 @@ def _find_pod(history: History, is_wanted: Callable[[Pod], bool]) -> Pod | None:
     """Return a pod that exists, or else the latest one that did."""
     former = (e.obj for _, e in history.observations(ApiEvent) if e.kind == Pod.kind)
     return next(filter(is_wanted, chain(history.plane.stored_objects(Pod.kind), former)), None)
+
+
+def _is_backend(pod: Pod, address: str, service: Service | None) -> bool:
+    if pod.spec.rest.get("hostNetwork"):  # it shares its address
+        is_selected = service is not None and service_selects_pod(service, pod)
+        return is_selected and bool(address) and pod.status.pod_ip == address
+    return bool(address) and _address_of(pod) == address
 
 
 def _address_of(pod: Pod) -> str:
