@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.selectors import LabelSelector, Requirement
 from wavetank.model.evolve import evolve
 
@@ -102,3 +102,22 @@ def affinity_with_label_keys(affinity: Affinity, labels: Mapping[str, str]) -> A
         pod_affinity=all_merged(affinity.pod_affinity),
         pod_anti_affinity=all_merged(affinity.pod_anti_affinity),
     )
+
+
+def selectors_with_label_key(
+    spec: PodSpec, key: str, is_nearby: bool
+) -> Iterator[LabelSelector | None]:
+    """Yield the selectors of the pods whose label ``key`` a pod compares with its own.
+
+    ``is_nearby`` says whether those pods are in its namespace.
+    """
+    for spread in spec.topology_spread_constraints:
+        if is_nearby and key in spread.match_label_keys:
+            yield spread.label_selector
+    affinity = spec.affinity or Affinity()
+    for terms in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
+        for term in (*terms.required, *(each.pod_affinity_term for each in terms.preferred)):
+            lists = filter(None, map(term.rest.get, ("matchLabelKeys", "mismatchLabelKeys")))
+            may_reach = is_nearby or term.namespaces or "namespaceSelector" in term.rest
+            if may_reach and any(key in keys for keys in lists):
+                yield term.label_selector

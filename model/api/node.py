@@ -22,6 +22,8 @@ READY = "Ready"
 IS_READY = Condition(READY)
 
 REGION_LABEL = "topology.kubernetes.io/region"
+HOSTNAME_LABEL = "kubernetes.io/hostname"
+
 ZONE_LABEL = "topology.kubernetes.io/zone"
 
 

@@ -445,6 +445,12 @@ def _unique_match(name: str, candidates: Sequence[KubeObject]) -> KubeObject | N
         candidates = [
             obj for obj in candidates if obj.metadata.namespace == "default"
         ] or candidates
+        # The ReplicaSet of a Deployment ``api`` may have the name of another workload, ``api-1``.
+        candidates = [
+            obj
+            for obj in candidates
+            if obj.kind != "ReplicaSet" or not obj.metadata.owner_references
+        ] or candidates
         names = sorted({(obj.kind, key_of(obj)) for obj in candidates})
         if len(names) > 1:
             listed = " and ".join(f"{kind} {key}" for kind, key in names[:MAX_SUGGESTED_NAMES])

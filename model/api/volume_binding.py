@@ -6,6 +6,7 @@ Models the helpers that the volume controllers and the scheduler share
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
@@ -34,6 +35,14 @@ SELECTED_NODE_ANNOTATION = "volume.kubernetes.io/selected-node"
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
 """The provisioner of classes whose volumes an administrator creates manually."""
 
+PLACEHOLDER_PROVISIONER = "disks.example.com"
+"""The provisioner of generated StorageClasses."""
+
+LOCAL_STORAGE = re.compile(
+    r"^(?!.*(iscsi|nvmeof|longhorn|rbd|ceph|nfs|smb|cifs))"
+    r".*((?<!cluster\.)local(?!ity|ly)|host-?path|lvm|(?<!open)zfs|directpv)"
+)
+"""Matches the names of provisioners and classes whose volumes are on the disks of one node."""
 
 READ_WRITE_ONCE_POD = "ReadWriteOncePod"
 """The access mode that restricts a claim to a single pod in the cluster."""
@@ -66,6 +75,12 @@ def is_default_class(of: StorageClass) -> bool:
 def waits_for_first_consumer(of: StorageClass | None) -> bool:
     """Return whether the class ``of`` delays binding until a pod using the claim has a node."""
     return of is not None and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
+
+
+def provisions_local_volumes(of: StorageClass) -> bool:
+    """Return whether the class's provisioner, or an assumed class's name, suggests local disks."""
+    is_assumed = of.provisioner == PLACEHOLDER_PROVISIONER
+    return bool(LOCAL_STORAGE.search(of.metadata.name if is_assumed else of.provisioner))
 
 
 def volume_capacity_bytes(volume: PersistentVolume) -> int:

@@ -32,6 +32,7 @@ from wavetank.model.apiserver.range_allocator import offset_to_ip
 from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules
+from wavetank.model.cluster.sizes import LONG_HASH_DIGITS, WATCH_CACHE_CAPACITY
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.controllers.endpoint_mirroring import SKIP_MIRROR_LABEL
@@ -53,9 +54,6 @@ COMPLETE_CLUSTER_CONTROLLERS = (
     *HTTP_CLIENT_CONTROLLERS,
 )
 """The optional controllers that a complete cluster runs."""
-
-WATCH_CACHE_CAPACITY = 500
-"""Changes per kind that the API server keeps. A rollout may write hundreds between deliveries."""
 
 API_SERVICE = "kubernetes"
 """The name of the API server's Service."""
@@ -103,6 +101,7 @@ def complete_cluster_config(
         extra_controllers=tuple(dict.fromkeys((*config.extra_controllers, *added_controllers))),
         schedulers=config.schedulers or (SchedulerConfig(),),
         watch_window=max(config.watch_window, WATCH_CACHE_CAPACITY),
+        long_hash_digits=LONG_HASH_DIGITS,
         counts_devices=True,
     )
 

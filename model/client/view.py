@@ -34,6 +34,19 @@ def _warn_deprecated(usage: str) -> None:
 
 
 @frozen
+class SharedPod:
+    """A pod that the autoscaler of another workload selects.
+
+    - ``workload``: the pod's own workload, whose load ``sharing`` pods share.
+    - ``autoscalers``: the number of autoscalers that select the pod.
+    """
+
+    workload: KubeObject
+    sharing: int
+    autoscalers: int
+
+
+@frozen
 class View(Queries):
     """A snapshot of one process's informer caches. Only the watched kinds can be queried.
 
@@ -41,7 +54,8 @@ class View(Queries):
     - ``now``: the time of the snapshot, in seconds on the process's own clock.
     - ``flags``: the command-line flags that differ from their defaults.
     - ``cpu_capacities``: for an autoscaler, the millicores that each overloaded pod can use.
-    - ``template_hashes``, ``feature_gates``: those of the configuration.
+    - ``shared_pods``: for an autoscaler, the pods that the autoscaler of another workload selects.
+    - ``template_hashes``, ``feature_gates``, ``long_hash_digits``: those of the configuration.
     """
 
     kinds: tuple[str, ...] = ()
@@ -55,6 +69,8 @@ class View(Queries):
     feature_gates: FrozenMap[str, bool] = field(
         default=FrozenMap(), repr=False, metadata={"digest": False}
     )
+    long_hash_digits: int = field(default=0, repr=False, metadata={"digest": False})
+    shared_pods: FrozenMap[Uid, SharedPod] = field(default=FrozenMap(), repr=False)
 
     def flag(self, name: str) -> int:
         """Return the value of a command-line flag, or its default if it is not set."""

@@ -205,10 +205,14 @@ class InFlightTxn:
 
 @frozen
 class Propagation:
-    """The events up to ``revision``, which reach the lagging processes at the time ``arrives``."""
+    """The events up to ``revision``, which reach the lagging processes at the time ``arrives``.
+
+    ``cache`` is the watch cache after these events, which such a process lists from then on.
+    """
 
     revision: Revision
     arrives: Moment
+    cache: WatchCache = field(default=WatchCache(), eq=False, metadata={"digest": False})
 
 
 @frozen
@@ -591,6 +595,7 @@ class ControlPlane(ClusterQueries):
             NO_CPU_CAPACITIES,
             config.template_hashes,
             config.feature_gates,
+            config.long_hash_digits,
         )
 
 

@@ -132,7 +132,7 @@ def _validate_lag(config: Any, attribute: Any, seconds: object) -> None:
         )
 
 
-@records_stated("api_servers", "controller_replicas", "apply_with", *LEGACY_FIELDS)
+@records_stated("api_servers", "controller_replicas", "apply_with", "watch_window", *LEGACY_FIELDS)
 @frozen
 class KubeConfig(LegacySwitches):
     """Configuration of the ``kube`` model.
@@ -149,7 +149,7 @@ class KubeConfig(LegacySwitches):
     - ``controllers``: the names of the controllers to run; empty means all that the model has.
     - ``api_servers``: number of API servers, 1 to 7.
     - ``watch_window``: number of changes per stream that an API server keeps for its watchers. A
-      watcher that falls further behind must relist.
+      watcher that falls further behind must relist. Tests and manifests get 500 by default.
     - ``controller_replicas``: number of processes for each controller and the scheduler, 1 to 7.
       With more than one, only the elected leader works.
     - ``stale_controller_consistency``: controllers that create pods wait until their caches show
@@ -241,6 +241,8 @@ class KubeConfig(LegacySwitches):
       Machines set this field from their ``durations`` option.
     - ``template_hashes``: in a saved trace, the original hash of each pod template in which a
       placeholder replaces a Secret's value, so that pods and revisions keep their names.
+    - ``long_hash_digits``: the length of a ``pod-template-hash`` where a selector compares it with
+      that of another template. With 0, all hashes are 0 or 1. Tests and manifests get 10.
     """
 
     nodes: tuple[Node, ...] = (
@@ -322,6 +324,9 @@ class KubeConfig(LegacySwitches):
     )
     template_hashes: FrozenMap[str, str] = field(
         default=FrozenMap(), kw_only=True, metadata={"digest": False}
+    )
+    long_hash_digits: int = field(
+        default=0, validator=ge(0), kw_only=True, metadata={"digest": False}
     )
 
     def boot_seconds_of(self, host: str) -> int:

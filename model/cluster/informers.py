@@ -13,6 +13,7 @@ from wavetank.model.client.index import InformerCache
 from wavetank.model.client.lifecycle import run_event_handlers
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane, Informer
+from wavetank.model.cluster.endpoint_lag import cache_to_list
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
@@ -88,7 +89,7 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
     deleted in between are never seen, and an object deleted and recreated with the same name
     appears as a single update.
     """
-    cache = plane.cache_for(controller.name)
+    cache = cache_to_list(plane, controller.name, stream)
     if cache is None:
         return Transition(plane)
     before = plane.informers[stream][controller.name].objects

@@ -24,7 +24,7 @@ from wavetank.model.cluster.choices import informer_choices, process_choices
 from wavetank.model.cluster.clock import clock_rules
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane, split_informer_name
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, ControllerRegistry
-from wavetank.model.cluster.endpoint_lag import has_deliverable_event, is_lagging
+from wavetank.model.cluster.endpoint_lag import cache_to_list, has_deliverable_event, is_lagging
 from wavetank.model.cluster.heartbeats import awaits_heartbeat
 from wavetank.model.cluster.hosts import (
     planned_stop_of,
@@ -187,6 +187,8 @@ def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
     reason = _why_not_list(plane, name, stream)
     if reason is not None:
         return reason
+    if cache_to_list(plane, name, stream) is None:
+        return "the changes are still propagating (endpoint_lag)"
     return why_process_is_cut_off(plane, name)
 
 

@@ -25,6 +25,7 @@ from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.informers import disconnect_informer, relist
 from wavetank.model.cluster.load import cpu_capacities
 from wavetank.model.cluster.probe_needs import with_needs_of_new_containers
+from wavetank.model.cluster.shared_pods import shared_pods
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Observation, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -46,6 +47,8 @@ def process_environment(plane: ControlPlane, controller: Controller) -> ProcessE
     view = plane.view(controller)
     if plane.config.simulates_cascades and "HorizontalPodAutoscaler" in controller.kinds:
         view = evolve(view, cpu_capacities=cpu_capacities(plane))
+    if "HorizontalPodAutoscaler" in controller.kinds and "Pod" in controller.kinds:
+        view = evolve(view, shared_pods=shared_pods(plane, view))
     return ProcessEnvironment(view, machine, synced, tracks)
 
 

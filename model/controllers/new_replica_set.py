@@ -3,21 +3,25 @@
 Models ``getNewReplicaSet`` (pkg/controller/deployment/sync.go) and ``deployment_util.go``. A
 ReplicaSet is the new one if its template equals the Deployment's, ignoring the hash label. Its name
 contains the template hash, which has only :data:`TEMPLATE_HASH_BUCKETS` values here so that
-collisions are frequent enough to matter (kubernetes/kubernetes#29735).
+collisions are frequent enough to matter (kubernetes/kubernetes#29735), and names stay short.
+Where a selector would confuse two templates because of that, the hash is a long one.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import permutations
 from typing import Any
 
 from wavetank.model.api.codec import encode
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.label_keys import selectors_with_label_key
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of, with_annotation
 from wavetank.model.api.pod import PodTemplate
+from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
-from wavetank.model.apiserver.requests import Create, Get, Response
+from wavetank.model.apiserver.requests import Create, Get, List, Response
 from wavetank.model.client.effects import Effect, Reconciled, requeue_after_error, try_again
 from wavetank.model.client.view import View
 from wavetank.model.controllers.deployment_conditions import with_rs_creation_condition
@@ -118,6 +122,17 @@ def create_new_replica_set(
     Models ``getNewReplicaSet``: a collision is detected from the API server's response.
     """
     wanted = new_replica_set(deployment, owned, strategy, view.template_hashes)
+    if rivals := _rival_hashes(view, deployment):
+        # An earlier sync may have seen other rivals, and the cache may still lack its ReplicaSet.
+        listed: Response = yield List(ReplicaSet.kind, f"{deployment.metadata.namespace}/")
+        if not listed.ok:
+            return requeue_after_error(listed)
+        own = {key_of(kv.value) for kv in listed.obj if not is_hash_collision(kv.value, deployment)}
+        hashes = _long_hashes(view, deployment.spec.template)
+        longer = new_replica_set(deployment, owned, strategy, hashes)
+        is_taken = wanted.metadata.labels[POD_TEMPLATE_HASH_LABEL] in rivals
+        if key_of(longer) in own or (is_taken and not own):
+            wanted = longer
     name = wanted.metadata.name
     created: Response = yield Create(wanted)
     if created.reason != "AlreadyExists":
@@ -142,6 +157,39 @@ def create_new_replica_set(
     status = evolve(deployment.status, collision_count=count)
     yield view.update_status(evolve(deployment, status=status))
     return try_again(f"hash collision with ReplicaSet {name} (collisionCount={count})")
+
+
+def _rival_hashes(view: View, deployment: Deployment) -> set[str | None]:
+    """Return the hashes of other workloads that the scheduler compares with this Deployment's."""
+    if not view.long_hash_digits:
+        return set()
+    own = deployment.spec.template
+    hashes: set[str | None] = {
+        template_hash(each.spec.template, each.status.collision_count, view.template_hashes)
+        for each in view.list(Deployment)
+        if _is_rival(deployment, each) and each.spec.template != own
+    }
+    for rs in view.list(ReplicaSet):
+        if _is_rival(deployment, rs) and controller_of(rs) != owner_of(deployment):
+            hashes.add(rs.spec.template.labels.get(POD_TEMPLATE_HASH_LABEL))
+    return hashes
+
+
+def _is_rival(deployment: Deployment, other: Deployment | ReplicaSet) -> bool:
+    """Return whether the pods of either workload compare their hash with that of the other's."""
+    is_nearby = deployment.metadata.namespace == other.metadata.namespace
+    return any(
+        matches(selector, selected.labels)
+        for selecting, selected in permutations((deployment.spec.template, other.spec.template))
+        for selector in selectors_with_label_key(selecting.spec, POD_TEMPLATE_HASH_LABEL, is_nearby)
+    )
+
+
+def _long_hashes(view: View, template: PodTemplate) -> dict[str, str]:
+    """Return the template's long hash in the form of ``KubeConfig.template_hashes``."""
+    key = template_digest(template)
+    own = key[: view.long_hash_digits]
+    return {key: view.template_hashes.get(own, own)}
 
 
 def new_replica_set(

@@ -6,7 +6,7 @@ provisioned volume has the size that the claim requests.
 
 With ``WaitForFirstConsumer``, a claim stays unbound until the scheduler selects a node for a pod
 that uses it (or, if the scheduler ignores claims, until such a pod has a node). The volume is then
-provisioned in that node's zone, unless it is a shared file system.
+provisioned in that node's zone, unless it is a shared file system. A local one stays on the node.
 
 The controller runs in served clusters, and when the initial state has a StorageClass or a
 PersistentVolume. Otherwise claims are not managed here.
@@ -14,9 +14,11 @@ PersistentVolume. Otherwise claims are not managed here.
 
 from __future__ import annotations
 
+from typing import Any
+
 from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import ObjectMeta, key_of, split_namespace_key, with_annotation
-from wavetank.model.api.node import ZONE_LABEL, Node
+from wavetank.model.api.node import HOSTNAME_LABEL, ZONE_LABEL, Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.storage import (
@@ -33,6 +35,7 @@ from wavetank.model.api.volume_binding import (
     access_modes_of,
     claim_ref_of,
     find_matching_volumes,
+    provisions_local_volumes,
     requested_storage_bytes,
     storage_class_name_of,
     storage_class_of,
@@ -193,8 +196,9 @@ def build_provisioned_volume(
 ) -> PersistentVolume:
     """Return the volume that the provisioner of the StorageClass ``of`` creates for a claim.
 
-    If ``node`` is given, node affinity pins the volume to that node's zone. A ReadWriteMany file
-    system is served over the network, so only ``allowedTopologies`` gives it a zone.
+    If ``node`` is given, node affinity pins the volume to that node's zone, or a local one to the
+    node. A ReadWriteMany file system is served over the network, so only ``allowedTopologies``
+    gives it a zone.
     """
     name = f"pvc-{claim.metadata.uid}"
     rest = {
@@ -203,13 +207,9 @@ def build_provisioned_volume(
         "persistentVolumeReclaimPolicy": of.rest.get("reclaimPolicy", "Delete") or "Retain",
     }
     rest["volumeMode"] = claim.spec.rest.get("volumeMode", "Filesystem")
-    zone = "" if node is None else node.metadata.labels.get(ZONE_LABEL, "")
     is_shared = "ReadWriteMany" in access_modes_of(claim) and rest["volumeMode"] == "Filesystem"
-    if zone and (not is_shared or of.rest.get("allowedTopologies")):
-        in_zone = {"key": ZONE_LABEL, "operator": "In", "values": [zone]}
-        rest["nodeAffinity"] = freeze(
-            {"required": {"nodeSelectorTerms": [{"matchExpressions": [in_zone]}]}}
-        )
+    if (not is_shared or of.rest.get("allowedTopologies")) and (term := _topology_term(of, node)):
+        rest["nodeAffinity"] = freeze({"required": {"nodeSelectorTerms": [term]}})
     spec = PersistentVolumeSpec(
         FrozenMap({"storage": requested_storage_bytes(claim)}),
         of.metadata.name,
@@ -220,6 +220,20 @@ def build_provisioned_volume(
     return with_claim_ref(
         PersistentVolume(ObjectMeta(name, "", annotations=annotations), spec), claim
     )
+
+
+def _topology_term(of: StorageClass, node: Node | None) -> dict[str, Any]:
+    """Return the node selector term of a volume that is provisioned for ``node``, or {}.
+
+    For a local volume, see ``Provision`` in provisioner.go of rancher/local-path-provisioner.
+    """
+    if node is None:
+        return {}
+    key = HOSTNAME_LABEL if provisions_local_volumes(of) else ZONE_LABEL
+    if value := node.metadata.labels.get(key):
+        return {"matchExpressions": [{"key": key, "operator": "In", "values": [value]}]}
+    by_name = {"key": "metadata.name", "operator": "In", "values": [node.metadata.name]}
+    return {"matchFields": [by_name]} if key == HOSTNAME_LABEL else {}
 
 
 def bound_claim_status_fields(volume: PersistentVolume) -> UntypedFields:

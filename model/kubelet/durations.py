@@ -27,6 +27,7 @@ from wavetank.model.machines.container import (
 from wavetank.model.machines.machine import Machine
 from wavetank.model.machines.shell import UNKNOWN_DURATION
 
+_SHORT_HASH_SUFFIX = re.compile(r"-[01]")
 _SCHEDULED_TIME_SUFFIX = re.compile(r"-\d{1,10}$")
 """What a CronJob adds to its own name to name a Job."""
 
@@ -116,12 +117,15 @@ def _has_equal_pre_stop_hooks(pod: Pod) -> bool:
 def workload_keys(pod: Pod) -> tuple[str, ...]:
     """Return the keys that a pod's workload may have: its owner's, and that of the owner's owner.
 
-    A kubelet sees only the pod, so it derives the second from the name of the first.
+    A kubelet sees only the pod, so it derives the second from the name of the first. A ReplicaSet
+    with a short hash has no key of its own, because ``api-1`` may name another workload.
     """
     owner, meta = controller_of(pod), pod.metadata
     names = [meta.name if owner is None else owner.name]
     if owner is not None and owner.kind == "ReplicaSet":
-        names.append(owner.name.removesuffix(f"-{meta.labels.get('pod-template-hash')}"))
+        suffix = f"-{meta.labels.get('pod-template-hash')}"
+        stem = owner.name.removesuffix(suffix)
+        names = [stem] if _SHORT_HASH_SUFFIX.fullmatch(suffix) else [*names, stem]
     elif owner is not None and owner.kind == "Job":
         names.append(_SCHEDULED_TIME_SUFFIX.sub("", owner.name))
     return tuple(f"{meta.namespace}/{name}" for name in names)

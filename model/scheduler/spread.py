@@ -13,6 +13,7 @@ from typing import TypeAlias
 
 from wavetank.model.api.label_keys import merge_label_keys
 from wavetank.model.api.meta import controller_of
+from wavetank.model.api.node import HOSTNAME_LABEL as HOSTNAME_LABEL
 from wavetank.model.api.node import ZONE_LABEL
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
 from wavetank.model.api.selectors import (
@@ -36,7 +37,6 @@ Constraints: TypeAlias = tuple[TopologySpreadConstraint, ...]
 DomainLimit: TypeAlias = tuple[str, Mapping[str, int], float]
 """A topology key, pod counts by domain, and the highest count that still admits another pod."""
 
-HOSTNAME_LABEL = "kubernetes.io/hostname"
 HARD, SOFT = "DoNotSchedule", "ScheduleAnyway"
 SYSTEM_DEFAULT_CONSTRAINTS = (
     TopologySpreadConstraint(HOSTNAME_LABEL, 3, SOFT),

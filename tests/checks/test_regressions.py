@@ -238,24 +238,8 @@ def test_fewer_replicas_that_now_fit_on_one_generated_node_are_no_regression():
         return AnswerTable.of(answers, (), manifests)
 
     base = table(5)
-    assert "only the size of the generated nodes separates the pods of web" in base.describe_scope()
     (cell,) = table(4).compared_with(base, {}).rows[0].cells
-    assert (cell.text, cell.is_regression) == ("survives → down 7 min if on one node", False)
-
-
-@pytest.mark.parametrize(("has_class", "is_regression"), [(False, False), (True, True)])
-def test_a_stateful_set_may_also_survive_only_by_the_size_of_the_nodes(has_class, is_regression):
-    objects = app(replicas=10)
-    objects[0]["kind"] = "StatefulSet"
-    claim = {"metadata": {"name": "data"}, "spec": CLAIM}
-    objects[0]["spec"]["volumeClaimTemplates"] = [claim]
-    if has_class:
-        header = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass"}
-        objects.append(header | {"metadata": {"name": "disk"}, "provisioner": "example.com/disk"})
-    manifests = read_manifests_text([("app.yaml", as_text(objects))])
-    base = table_of(compared({}, {})._replace(manifests=manifests))
-    (cell,) = table_of(compared({}, down((PACKED, 40)))).compared_with(base, {}).rows[0].cells
-    assert cell.is_regression is is_regression
+    assert (cell.text, cell.is_regression) == ("down 7 min if on one node", False)
 
 
 def drain_with_shared_claim(replicas, mode):

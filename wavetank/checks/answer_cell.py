@@ -50,15 +50,13 @@ class Health(StrEnum):
 class Cell(NamedTuple):
     """The ``answer`` for a Service of some ``manifests``.
 
-    ``finding`` says that its operation never ends. ``before`` is the answer in the base revision,
-    and ``owed_to_node_size`` says that it survived there only because of the generated nodes' size.
+    ``finding`` says that its operation never ends. ``before`` is the answer in the base revision.
     """
 
     answer: Answer
     manifests: Manifests
     finding: ManifestFinding | None = None
     before: Answer | None = None
-    owed_to_node_size: bool = False
 
     @property
     def is_unblocked(self) -> bool:
@@ -124,8 +122,6 @@ class Cell(NamedTuple):
             return _flaw(old) < _Flaw.STAYS_DOWN
         if new.is_likelier_than(old):
             return True
-        if new.likelihood is Likelihood.UNLUCKY and self.owed_to_node_size:
-            return False
         if old.likelihood is not None and new.likelihood is not None:
             if new.likelihood < old.likelihood:
                 return False

@@ -16,7 +16,7 @@ from wavetank.checks.answer_cell import Cell as Cell
 from wavetank.checks.answer_cell import Health as Health
 from wavetank.checks.answer_cell import UnblockedCell, badness, encode_cell
 from wavetank.checks.assumed_startups import AssumedStartup, assumed_startups, describe_startups
-from wavetank.checks.cell_limits import depends_on_node_size, describe_limits
+from wavetank.checks.cell_limits import describe_limits
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
@@ -206,10 +206,7 @@ class AnswerTable(NamedTuple):
             question = cell.answer.question
             operation = Question.ROLLOUT if question is Question.BAD_RELEASE else question
             kind = UnblockedCell if (cell.answer.service, operation) in unblocked else Cell
-            return kind(*cell)._replace(
-                before=old.answer,
-                owed_to_node_size=depends_on_node_size(old.answer, old.manifests),
-            )
+            return kind(*cell)._replace(before=old.answer)
 
         rows = (row._replace(cells=tuple(map(compared, row.cells))) for row in self.rows)
         return self._replace(rows=tuple(rows))

@@ -1,8 +1,7 @@
 """Says why a real cluster may fare worse than a cell of the table.
 
-The search for placements may have reached a limit, or only the size of the generated nodes may keep
-the pods apart. No cell cordons several nodes, which a spread with ``nodeTaintsPolicy: Honor`` and
-no ``minDomains`` ignores.
+The search for placements may have reached a limit. No cell cordons several nodes, which a spread
+with ``nodeTaintsPolicy: Honor`` and no ``minDomains`` ignores.
 """
 
 from __future__ import annotations
@@ -10,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from wavetank.engine.answers import Answer, Question
-from wavetank.engine.question_runs import NODE_QUESTIONS
 from wavetank.invariants.feasibility.problem import (
     anti_affinity_of,
     hard_spread_constraints,
@@ -19,7 +17,7 @@ from wavetank.invariants.feasibility.problem import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.selections import selections_of
-from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
 
 
 def describe_limits(answer: Answer, manifests: Manifests) -> Iterator[str]:
@@ -31,33 +29,8 @@ def describe_limits(answer: Answer, manifests: Manifests) -> Iterator[str]:
     if not answer.survives:
         return
     yield from (f"not all placements were tried ({each}) for" for each in answer.untried)
-    if depends_on_node_size(answer, manifests):
-        yield "only the size of the generated nodes separates the pods of"
     if answer.question is Question.NODE_LOSS and any(map(_gathers_if_cordoned, backends)):
         yield "not tried: several cordoned nodes at once, which can gather the pods of"
-
-
-def depends_on_node_size(answer: Answer, manifests: Manifests) -> bool:
-    """Return whether a Service survives only because its pods do not fit on one generated node."""
-    if answer.question not in NODE_QUESTIONS or not answer.survives or manifests.of_kind("Node"):
-        return False
-    selections = selections_of(manifests)
-    backends = selections.get(answer.service, ())
-    if len(backends) != 1 or _may_be_kept_apart(backends[0], manifests):
-        return False
-    budgets = map(kind_and_key_of, manifests.of_kind("PodDisruptionBudget"))
-    has_budget = any(backends[0] in selections[each] for each in budgets)
-    return not (answer.question is Question.DRAIN and has_budget)
-
-
-def _may_be_kept_apart(workload: Workload, manifests: Manifests) -> bool:
-    """Return whether a hard constraint, or the input's storage, may separate its pods."""
-    spec = workload.spec
-    if anti_affinity_of(spec) or hard_spread_constraints(spec) or host_ports_of(spec):
-        return True
-    if workload.kind == "StatefulSet" and workload.template_of.spec.volume_claim_templates:
-        return bool(manifests.of_kind("PersistentVolume") or manifests.of_kind("StorageClass"))
-    return workload.kind == "DaemonSet"
 
 
 def _gathers_if_cordoned(workload: Workload) -> bool:

@@ -73,6 +73,9 @@ class _Keywords(ClusterDefaults):
     def with_late_standbys(self, config: Any) -> Any:
         return config if self.trace_format <= 10 else super().with_late_standbys(config)
 
+    def has_real_sizes(self) -> bool:
+        return False
+
     def varies_every_leader(self) -> bool:
         return self.trace_format <= 9
 

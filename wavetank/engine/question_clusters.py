@@ -156,6 +156,8 @@ class QuestionClusters:
                 model_named(OPERATIONS_MODEL), config, _DISTURBANCES, startups=self._startups
             )
             setup = evolve(setup, has_generated_nodes=not self._manifests.of_kind("Node"))
+            assert setup.assumptions is not None
+            setup.assumptions.enlarges_nodes = setup.has_generated_nodes
             return Setups(lambda: setup)
         return None
 

@@ -2,22 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.manifests.inventory.placeholders import namespaces_and_accounts_of
+from wavetank.manifests.inventory.assumed_storage import describe_unpinned_classes, ephemeral_claims
+from wavetank.manifests.inventory.placeholders import (
+    is_placeholder,
+    namespaces_and_accounts_of,
+    template_class_names,
+)
+from wavetank.manifests.inventory.workloads import pod_selector_of
 from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.selectors import matches
 from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.api.volume_binding import storage_class_name_of
 from wavetank.model.apiserver.admission.config import POLICY_KIND, default_cluster_admission
 from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE
 from wavetank.model.apiserver.service_allocation import allocated_node_ports
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
 
 
 def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> None:
-    """Warn of each undefined Namespace or ServiceAccount that only these objects name.
+    """Warn of each undefined Namespace, account or StorageClass that only these objects name.
 
     Also warn of each admission policy that could not judge them, and of unusual node ports.
     """
@@ -27,6 +37,9 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
         assumed -= namespaces_and_accounts_of(
             (*plane.config.objects, *(plane.config.running or ()))
         )
+    assumed.update(_assumed_classes(plane, written))
+    for cause in (*describe_unpinned_classes(written), *_describe_shared_hashes(plane, written)):
+        warn_of_assumption(execution, cause)
     for kind, key in sorted(assumed):
         warn_of_assumption(
             execution,
@@ -49,6 +62,43 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
                 warn_of_assumption(execution, f"{title} is not enforced; install wavetank[cel]")
             elif not rules.understands(expression := validation.get("expression", "")):
                 warn_of_assumption(execution, f"{title}: {expression!r:.80} is not evaluated")
+
+
+def _assumed_classes(plane: ControlPlane, written: Sequence[Any]) -> Iterator[tuple[str, str]]:
+    """Yield the kind and name of each assumed StorageClass that no initial object names."""
+    for name in _class_names(written):
+        is_assumed = is_placeholder(plane.stored_object("StorageClass", name))
+        if is_assumed and name not in _class_names(plane.config.objects):
+            yield "StorageClass", name
+
+
+def _class_names(objects: Sequence[Any]) -> set[str]:
+    names: set[str | None] = set()
+    for each in (*objects, *ephemeral_claims(objects)):
+        if each.kind in ("PersistentVolumeClaim", "PersistentVolume"):
+            names.add(storage_class_name_of(each))
+        elif each.kind == "StatefulSet":
+            names.update(template_class_names(each))
+    return set(filter(None, names))
+
+
+def _describe_shared_hashes(plane: ControlPlane, written: Sequence[Any]) -> Iterator[str]:
+    """Yield a warning for each selector that pins a short hash which several ReplicaSets have."""
+    for obj in (each for each in written if each.kind in ("Service", "PodDisruptionBudget")):
+        selector = pod_selector_of(obj)
+        if selector is None or POD_TEMPLATE_HASH_LABEL not in selector.match_labels:
+            continue
+        names = [
+            each.metadata.name
+            for each in plane.stored_objects("ReplicaSet")
+            if each.metadata.namespace == obj.metadata.namespace
+            and matches(selector, each.spec.template.labels)
+        ]
+        if len(names) > 1:
+            yield (
+                f"{obj.kind} {key_of(obj)} selects the ReplicaSets {' and '.join(names)}, which "
+                f"share a {POD_TEMPLATE_HASH_LABEL} only in the model; select another label"
+            )
 
 
 def _unusual_node_ports(objects: Sequence[Any]) -> set[int]:

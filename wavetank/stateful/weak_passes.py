@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import product
 from typing import Any
 
 from wavetank.core.runs.fair_schedule import FairSchedule
@@ -30,9 +31,10 @@ from wavetank.invariants.invariant import is_user_declared
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import can_be_overloaded
 from wavetank.manifests.inventory.nodes import describe_spare_node
-from wavetank.manifests.inventory.workloads import top_level_workloads
+from wavetank.manifests.inventory.workloads import representative_pods, top_level_workloads
 from wavetank.model.api.kind_names import QueryError
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.memory_exhaustion import EXHAUST_MEMORY, ExhaustMemory
 from wavetank.model.cluster.rollout_restart import RolloutRestart
@@ -284,11 +286,11 @@ def _load_gaps(plane: ControlPlane) -> Iterator[tuple[str, str]]:
         if (workload := plane.stored_object(patch.kind, patch.name)) is None:
             continue
         title = f"{patch.kind} {key_of(workload)}"
-        scaler = autoscaler_of(plane, title)
+        scalers = [autoscaler_of(plane, title), *_autoscalers_selecting(plane, workload)]
         inactive = next((each.text for each in explain_inactive_autoscaler(plane, workload)), "")
         for name in workload.metadata.annotations:
             if (metric := name.removeprefix(LOAD_ANNOTATION_PREFIX)) != name:
-                is_read = scaler is not None and repr(metric) in str(scaler.spec.metrics)
+                is_read = any(repr(metric) in str(e.spec.metrics) for e in filter(None, scalers))
                 why = inactive if is_read else f"no autoscaler of {title} reads {metric!r}"
                 if metric == "cpu" and not is_read:
                     is_felt = can_be_overloaded(plane.config, workload)
@@ -296,6 +298,16 @@ def _load_gaps(plane: ControlPlane) -> Iterator[tuple[str, str]]:
                         "" if is_felt else f"{why}, and no CPU limit or given Node bounds its pods"
                     )
                 yield f"load {title} {metric}", why and f"set_load has no effect: {why}"
+
+
+def _autoscalers_selecting(plane: ControlPlane, workload: Any) -> Iterator[Any]:
+    """Yield the autoscaler, or None, of each workload whose selector matches this one's pods."""
+    pods = representative_pods([workload])
+    for pod, kind in product(pods, ("Deployment", "StatefulSet")):
+        for each in plane.stored_objects(kind):
+            is_nearby = each.metadata.namespace == pod.metadata.namespace
+            if is_nearby and matches(each.spec.selector, pod.metadata.labels):
+                yield autoscaler_of(plane, f"{kind} {key_of(each)}")
 
 
 def _operation_gaps(execution: Execution[Any], gaps: Gaps) -> Iterator[tuple[str, str]]:

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.stale_decisions import (
     overtaken_processes,
 )
 from wavetank.invariants.kube.oracle.state import ApiEvents
+from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import key_of
@@ -64,6 +65,7 @@ def check_scaling(
             *plane.objects(HPA_KIND),
             *plane.objects(Pod.kind),
             *delivered_objects(plane, event.by),
+            *_selected_workloads(plane, event.obj),
         )
         scalers = [
             e
@@ -77,6 +79,15 @@ def check_scaling(
                 f"scaled {event.kind} {event.key} from "
                 f"{old} to {new} replicas, although {reasons[0]}"
             )
+
+
+def _selected_workloads(plane: ControlPlane, target: Any) -> Iterator[Any]:
+    """Yield the workloads whose pods the selector of an autoscaler's target matches."""
+    for kind in (*SCALABLE_KINDS, "DaemonSet"):
+        for each in plane.objects(kind, target.metadata.namespace):
+            is_selected = selector_matches(target.spec.selector, each.spec.template.labels)
+            if is_selected and not (kind == "ReplicaSet" and each.metadata.owner_references):
+                yield each
 
 
 def is_scale_down_by_metrics(seen: ApiEvent, scaler: Any) -> bool:
@@ -122,9 +133,12 @@ def _unavailable_metric_reason(event: ApiEvent, scaler: Any, objects: Sequence[A
         # A metric's fields are under its type in lower camel case, such as containerResource.
         source = metric.get(kind[:1].lower() + kind[1:]) or {}
         name = source.get("name") or (source.get("metric") or {}).get("name")
-        measured = scaler if kind == "External" else event.before
+        measured = [scaler if kind == "External" else event.before]
+        if kind not in ("External", "Object"):
+            measured += (each for each in objects if each.kind not in (HPA_KIND, Pod.kind))
         # In the model, a metric is available if an annotation declares its load or usage.
-        if f"{LOAD_PREFIX}{name}" not in measured.metadata.annotations and not any(
+        has_load = any(f"{LOAD_PREFIX}{name}" in each.metadata.annotations for each in measured)
+        if not has_load and not any(
             f"{USAGE_PREFIX}{name}" in each.metadata.annotations for each in objects
         ):
             return f"its metric {name} is unavailable"

@@ -126,6 +126,14 @@ def pods_of_scale_target(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
     return [pod for pod in pods if owner_selects(target, pod)]
 
 
+def _count_autoscalers(plane: ControlPlane, pods: list[Pod]) -> int:
+    """Return the number of autoscalers whose targets select one of these pods."""
+    kinds = ("Deployment", "ReplicaSet", "StatefulSet")
+    scalers = plane.objects(HorizontalPodAutoscaler.kind)
+    targets = (plane.object(*e) for e in map(scale_target_of, scalers) if e[0] in kinds)
+    return sum(any(owner_selects(each, pod) for pod in pods) for each in filter(None, targets))
+
+
 def _scalers_with_short_window(scalers: Iterable[Any]) -> list[str]:
     """Return the keys of the autoscalers that may scale down before a new pod is sampled."""
     return [
@@ -183,7 +191,7 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
         )
         if utilization is None or not all_ready or any(map(is_deleting, selected)):
             continue
-        if shares_scale_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
+        if _count_autoscalers(plane, selected) > 1:
             continue
         replicas, spec = target.spec.replicas, scaler.spec
         # Above the tolerance, with one percentage point for rounding.

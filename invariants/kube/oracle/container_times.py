@@ -31,6 +31,8 @@ def _workload_keys(pod: Pod) -> tuple[str, ...]:
     is_revision = owner.kind == "ReplicaSet" and suffix == pod.metadata.labels.get(
         "pod-template-hash"
     )
+    if is_revision and suffix in ("0", "1"):  # another workload may have such a name
+        return (f"{namespace}/{stem}",)
     is_scheduled = owner.kind == "Job" and suffix.isdecimal()
     names = (owner.name, stem) if is_revision or is_scheduled else (owner.name,)
     return tuple(f"{namespace}/{name}" for name in names)

@@ -98,6 +98,7 @@ class ScalingHistory:
     - ``is_shared``: whether another autoscaler has the same target.
     - ``readings``: the metric values that it must report.
     - ``cpu_capacities``: by UID, the CPU that the metrics API reports for an overloaded pod.
+    - ``shared_pods``: by UID, the pods that the autoscaler of another workload selects.
     """
 
     entries: FrozenMap[str, tuple[Recommendation, ...] | None] = FrozenMap()
@@ -111,6 +112,7 @@ class ScalingHistory:
     is_shared: bool = False
     readings: tuple[MetricReading, ...] = ()
     cpu_capacities: FrozenMap[Any, int] = FrozenMap()
+    shared_pods: FrozenMap[Any, Any] = FrozenMap()
 
 
 def _parse_milli(quantity: Any) -> int | None:
@@ -123,14 +125,21 @@ def _pod_usages(
     """Yield each pod's usage of the metric in milli-units, or None if it has none.
 
     A pod's own usage annotation comes first. Otherwise the ready pods share the load that the
-    target's annotation declares, each up to its limit.
+    annotation of their own workload declares, each up to its limit.
     """
-    load = _parse_milli(target.metadata.annotations.get(LOAD_PREFIX + name))
-    ready_count = sum(map(is_ready, pods))
+    own_ready = sum(is_ready(pod) for pod in pods if pod.metadata.uid not in state.shared_pods)
+    shares = {}
+    for pod in state.pods:
+        other = state.shared_pods.get(pod.metadata.uid)
+        workload, ready_count = (other.workload, other.sharing) if other else (target, own_ready)
+        if (
+            load := _parse_milli(workload.metadata.annotations.get(LOAD_PREFIX + name))
+        ) is not None:
+            shares[pod.metadata.name] = ceil(load / max(ready_count, 1))
     for pod in pods:
         usage = _parse_milli(pod.metadata.annotations.get(USAGE_PREFIX + name))
-        if usage is None and load is not None and pod.status.phase == "Running":
-            usage = ceil(load / ready_count) if is_ready(pod) else 0
+        if usage is None and shares and pod.status.phase == "Running":
+            usage = shares.get(pod.metadata.name, 0) if is_ready(pod) else 0
             usage = min(usage, usage_limit(pod, name, container) or usage)
             if name == "cpu":
                 usage = min(usage, state.cpu_capacities.get(pod.metadata.uid, usage))
@@ -383,7 +392,9 @@ def _with_scale_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     )
     clamped = current and max(spec.min_replicas, min(spec.max_replicas, current))
     candidates: list[int | None] = [None]
-    if current == clamped > 0 and not (state.is_shared and pods):
+    contested = {uid for uid, each in state.shared_pods.items() if each.autoscalers > 1}
+    is_ambiguous = any(state.is_shared or pod.metadata.uid in contested for pod in pods)
+    if current == clamped > 0 and not is_ambiguous:
         candidates = [_recommend_replicas(state, target, each) for each in ROUNDING_FACTORS]
         state = evolve(
             state, readings=tuple(_expected_metric_reading(state, target, m) for m in spec.metrics)
@@ -527,4 +538,5 @@ def _start_sync(state: ScalingHistory, event: ReconcileBegan) -> ScalingHistory:
         event.view.now,
         is_shared=is_shared,
         cpu_capacities=event.view.cpu_capacities,
+        shared_pods=event.view.shared_pods,
     )

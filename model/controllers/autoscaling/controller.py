@@ -7,7 +7,7 @@ metrics, the highest proposal wins. If any metric is unavailable, it does not sc
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from wavetank.model.api.autoscaling import (
@@ -188,14 +188,13 @@ def _compute_desired_replicas(
         return max(min_replicas, min(max_replicas, current)), conditions, (), history
     selector: LabelSelector | None = getattr(target.spec, "selector", None)
     pods = view.cache(Pod).selected(hpa.metadata.namespace, selector)
-    if pods and not as_of_1_20 and _has_shared_target(view, hpa):
+    if pods and not as_of_1_20 and _is_ambiguous(view, hpa, pods):
         message = "its pods are controlled by multiple HPAs"
         return None, conditions | {ACTIVE: ("False", "AmbiguousSelector", message)}, (), history
     tolerances = scaling_tolerances(spec.behavior)
     measured = ReplicaCalculatorInput(pods, current, {}, "", now, as_of_1_20, tolerances)
     results = [
-        _evaluate_metric(hpa, target, metric, measured, view.cpu_capacities)
-        for metric in spec.metrics or (None,)
+        _evaluate_metric(hpa, target, metric, measured, view) for metric in spec.metrics or (None,)
     ]
     metrics = tuple(each.status for each in results)
     proposals = [each.proposal.replicas for each in results if each.proposal is not None]
@@ -224,8 +223,11 @@ def _compute_desired_replicas(
     )
 
 
-def _has_shared_target(view: View, hpa: HorizontalPodAutoscaler) -> bool:
-    """Return whether another HPA has the same target. Since 1.26, neither then uses its metrics."""
+def _is_ambiguous(view: View, hpa: HorizontalPodAutoscaler, pods: Sequence[Pod]) -> bool:
+    """Return whether another HPA selects one of its pods. Since 1.26, neither then uses metrics."""
+    shared = (view.shared_pods.get(each.metadata.uid) for each in pods)
+    if any(each.autoscalers > 1 for each in filter(None, shared)):
+        return True
     autoscalers = view.list(HorizontalPodAutoscaler, hpa.metadata.namespace)
     reference = hpa.spec.scale_target_ref
     targets = [(e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name) for e in autoscalers]
@@ -237,7 +239,7 @@ def _evaluate_metric(
     target: Any,
     metric: Any,
     inputs: ReplicaCalculatorInput,
-    capacities: Mapping[Uid, int] = FrozenMap(),
+    view: View,
 ) -> MetricResult:
     """Evaluate one metric."""
     type = metric.get("type", "") if isinstance(metric, Mapping) else ""
@@ -250,7 +252,7 @@ def _evaluate_metric(
     resource, metric_target = string_field(source, "name"), nested_object(source, "target")
     name, pods = resource or string_field(nested_object(source, "metric"), "name"), inputs.pods
     container = string_field(source, "container")
-    usage = usage_by_pod(target, pods, name, container, capacities)
+    usage = usage_by_pod(target, pods, name, container, view.cpu_capacities, view.shared_pods)
     inputs = evolve(inputs, usage=usage, resource=resource)
     proposal: ReplicaProposal | str
     if type in ("Object", "External"):

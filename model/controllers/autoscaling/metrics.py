@@ -18,6 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.quantity import try_parse_quantity
+from wavetank.model.client.view import SharedPod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.semantic_types import Uid
@@ -46,22 +47,27 @@ def usage_by_pod(
     metric: str,
     container: str = "",
     capacities: Mapping[Uid, int] = FrozenMap(),
+    shared: Mapping[Uid, SharedPod] = FrozenMap(),
 ) -> Mapping[str, int]:
     """Return each pod's usage of a metric, by pod name. Pods without a value are omitted.
 
     The load falls on the ``container`` of that name, or with "" on all. ``capacities`` has the
-    CPU that some pods can use at most.
+    CPU that some pods can use at most. A ``shared`` pod has the load of its own workload. It is
+    idle if only other pods have a load.
     """
-    load = annotated_metric_value(target, LOAD_ANNOTATION_PREFIX, metric)
     serving = {pod.metadata.name for pod in pods_sharing_load(pods)}
+    own_count = sum(pod.metadata.uid not in shared for pod in pods_sharing_load(pods))
+    sources = [shared.get(pod.metadata.uid, SharedPod(target, own_count, 1)) for pod in pods]
+    loads = [annotated_metric_value(e.workload, LOAD_ANNOTATION_PREFIX, metric) for e in sources]
+    has_load = any(each is not None for each in loads)
     usage: dict[str, int] = {}
-    for pod in pods:
+    for pod, source, load in zip(pods, sources, loads, strict=True):
         name = pod.metadata.name
         pod_usage = annotated_metric_value(pod, USAGE_ANNOTATION_PREFIX, metric)
         if pod_usage is not None:
             usage[name] = pod_usage
-        elif load is not None and pod.status.phase == "Running":
-            share = even_share(load, len(serving)) if name in serving else 0
+        elif has_load and pod.status.phase == "Running":
+            share = even_share(load or 0, source.sharing or 1) if name in serving else 0
             if metric == "cpu":
                 share = min(share, capacities.get(pod.metadata.uid, share))
             usage[name] = min((share, *_usage_limits(pod, metric, container)))

@@ -21,6 +21,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.cluster.sizes import real_sizes
 from wavetank.model.cluster.users import AddNode, Apply
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Observation
@@ -43,7 +44,9 @@ class EventDrivenStepper:
 
     def __init__(self, config: KubeConfig, see: Callable[[Observation], None]) -> None:
         self.model, self.see = model_named(OPERATIONS_MODEL), see
-        self.config = evolve(with_present_rules(config), max_user_operations=MAX_TRACE_STEPS)
+        self.config = evolve(
+            with_present_rules(config), max_user_operations=MAX_TRACE_STEPS, **real_sizes(config)
+        )
         # Only random drivers need the limit on user operations and the names of all past pods.
         self.plane: ControlPlane = evolve(
             self.model.start(self.config), user_operations_left=10**9, pods=()

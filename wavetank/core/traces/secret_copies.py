@@ -129,6 +129,9 @@ def _template_hashes(
             continue
         if kind == "Deployment":
             hashes[template_digest(changed)] = template_hash(template, 0, recorded)
+            if digits := cluster.long_hash_digits:
+                own = template_digest(template)[:digits]
+                hashes[template_digest(changed)[:digits]] = recorded.get(own, own)
         else:
             key = hash_controller_revision(template_to_patch(changed), collisions)
             own = hash_controller_revision(template_to_patch(template), collisions)

@@ -1,8 +1,9 @@
 """The storage that a default cluster is assumed to have, where the manifests leave it open.
 
 An assumed StorageClass binds at once, in any access mode and to no zone. It attaches its volumes,
-unless its name is that of a file system or of local disks (``attachments.py``). A missing claim or
-volume is assumed to exist, as a missing ConfigMap is.
+unless its name is that of a file system or of local disks (``attachments.py``). A local volume
+stays on the node of its first pod. A missing claim or volume is assumed to exist, as a missing
+ConfigMap is.
 """
 
 from __future__ import annotations
@@ -52,8 +53,10 @@ from wavetank.model.api.volume_binding import (
     access_modes_of,
     find_matching_volumes,
     is_default_class,
+    provisions_local_volumes,
     requested_storage_bytes,
     storage_class_name_of,
+    waits_for_first_consumer,
     with_claim_ref,
 )
 from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
@@ -201,7 +204,21 @@ def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:
         if isinstance(obj, StorageClass):
             name = "the default StorageClass" if is_default_class(obj) else name
             binding = "Immediate binding, any access mode"
+        note = f"{binding}, not zonal; {use}"
+        if isinstance(obj, StorageClass) and waits_for_first_consumer(obj):
+            note = "local disks: a volume stays on the node of its first pod"
         if obj.kind != PersistentVolume.kind or obj.metadata.name not in implied:
-            names_by_note.setdefault(f"{binding}, not zonal; {use}", []).append(name)
+            names_by_note.setdefault(note, []).append(name)
     for note, names in names_by_note.items():
         yield f"not in the manifests, and assumed: {join_first(names, MAX_NAMED)} ({note})"
+
+
+def describe_unpinned_classes(objects: Sequence[Any]) -> Iterator[str]:
+    """Yield a warning for each class of local disks whose volumes get no node in the model."""
+    for each in objects:
+        is_local = isinstance(each, StorageClass) and provisions_local_volumes(each)
+        if is_local and not waits_for_first_consumer(each):
+            yield (
+                f"{kind_and_key_of(each)} seems to have local disks, but its volumes are assumed "
+                "to follow their pods to any node; set volumeBindingMode: WaitForFirstConsumer"
+            )

@@ -27,8 +27,8 @@ from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.json_data import value_at_path
 
 UNATTACHED_STORAGE = re.compile(
-    r"^(?!.*(iscsi|nvmeof|longhorn|rbd|profile))"
-    r".*(local|host-?path|lvm|zfs|nfs|efs|file|smb|cifs|cephfs|fuse|s3)"
+    r"^(?!.*(iscsi|nvmeof|longhorn|rbd|profile|block|\bebs|\b(gp|io)\d))"
+    r".*(local|host-?path|lvm|zfs|nfs|efs|file|smb|cifs|cephfs|fuse|(?<![a-z0-9])s3)"
 )
 """Matches the names of network file systems, and of local disks, which keep pods on one node."""
 

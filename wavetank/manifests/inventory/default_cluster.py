@@ -20,6 +20,7 @@ from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules
+from wavetank.model.cluster.sizes import real_sizes
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.scheduler.config import SchedulerConfig
 
@@ -31,7 +32,7 @@ def as_default_cluster(config: KubeConfig, *, with_cascades: bool = False) -> Ku
     starts converged: one that is cut down or starts cold would be overloaded.
     """
     config = with_present_rules(config)
-    fields = default_cluster_fields(config)
+    fields = default_cluster_fields(config) | real_sizes(config)
     if not with_cascades:
         fields.pop("simulates_cascades", None)
     return evolve(config, **fields)

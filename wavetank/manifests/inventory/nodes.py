@@ -348,16 +348,21 @@ def _generate_node(
     )
 
 
+def describe_node_size(node: Node) -> str:
+    """Return the resources of a generated node."""
+    cpu, memory, disk = (
+        format_resource_quantity(name, node.status.allocatable[name]) for name in SMALLEST_NODE
+    )
+    return f"{cpu} cpu, {memory} memory, {disk} ephemeral storage, {PODS_PER_NODE} pods"
+
+
 def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     """Return the message that the nodes are generated, with their size and special labels."""
     seconds = [e.metadata.name for e in nodes if e.metadata.name.startswith(SECOND_NODE_PREFIX)]
     nodes = [each for each in nodes if each.metadata.name not in seconds]
     allocatable = nodes[0].status.allocatable
     last = nodes[-1].metadata.name
-    cpu, memory, disk = (
-        format_resource_quantity(name, allocatable[name]) for name in SMALLEST_NODE
-    )
-    size = f"{cpu} cpu, {memory} memory, {disk} ephemeral storage, {PODS_PER_NODE} pods"
+    size = describe_node_size(nodes[0])
     special = {name for name in allocatable if name not in (*SMALLEST_NODE, "pods")} | {
         f"{key}={value}"
         for index, node in enumerate(nodes)

@@ -11,6 +11,7 @@ from wavetank.manifests.inventory.workloads import (
     representative_pods,
     with_annotation,
 )
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.api.pod import Pod
@@ -21,17 +22,16 @@ from wavetank.model.api.volume_attachment import PLACEHOLDER_ANNOTATION as PLACE
 from wavetank.model.api.volume_binding import (
     BETA_STORAGE_CLASS_ANNOTATION,
     DEFAULT_CLASS_ANNOTATION,
+    LOCAL_STORAGE,
     is_default_class,
     storage_class_name_of,
 )
+from wavetank.model.api.volume_binding import PLACEHOLDER_PROVISIONER as PLACEHOLDER_PROVISIONER
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import ConfigReference
 from wavetank.model.kubelet.references import config_references as config_references
 from wavetank.model.kubelet.status_manager import readiness_gate_types
-
-PLACEHOLDER_PROVISIONER = "disks.example.com"
-"""The provisioner of generated StorageClasses."""
 
 DEFAULT_STORAGE_CLASS = StorageClass(
     ObjectMeta(
@@ -70,10 +70,16 @@ def missing_storage_classes(
     manual = {storage_class_name_of(each) for each in volumes if "csi" not in each.spec.rest}
     present = manual | {each.metadata.name for each in classes}
     named = sorted(name for name in wanted if name and name not in present)
-    generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
+    generated = list(map(_assumed_class, named))
     if None in wanted and not any(map(is_default_class, classes)):
         generated.append(DEFAULT_STORAGE_CLASS)
     return tuple(map(as_placeholder, generated))
+
+
+def _assumed_class(name: str) -> StorageClass:
+    """A local volume can be provisioned only once its pod has a node."""
+    fields = {"volumeBindingMode": "WaitForFirstConsumer"} if LOCAL_STORAGE.search(name) else {}
+    return StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER, rest=UntypedFields(fields))
 
 
 def template_class_names(stateful_set: Any) -> Iterator[str | None]:

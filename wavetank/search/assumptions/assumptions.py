@@ -14,7 +14,9 @@ from wavetank.core.variants.restrictions import cluster_config, with_cluster_con
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.cascades import with_scaled_loads
+from wavetank.manifests.inventory.node_sizes import nodes_for_all_replicas
 from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.model.api.node import Node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour, Durations
@@ -33,7 +35,12 @@ from wavetank.search.assumptions.durations import (
     has_faulty_script,
 )
 from wavetank.search.assumptions.leaders import ROLE_TITLES, Leaders, LeaderSpace
-from wavetank.search.assumptions.placement import Placement, WorstPlacements, worst_placements
+from wavetank.search.assumptions.placement import (
+    Placement,
+    WorstPlacements,
+    on_larger_nodes,
+    worst_placements,
+)
 
 DURATIONS, PLACEMENT = "durations", "placement"
 LEADERS = "leaders"
@@ -189,6 +196,7 @@ class AssumptionSpace:
             cluster, durations, longest, is_plain=is_plain, boots_hosts=boots_hosts
         )
         self._times_faulty_scripts = True
+        self.enlarges_nodes = False
         self.drawn_from: AssumptionSpace | None = None
 
     def use_old_timing(self) -> None:
@@ -219,6 +227,7 @@ class AssumptionSpace:
         scripted = tuple(each for each in self.ranges.scripted if each in keys)
         space.ranges = evolve(self.ranges, by_workload=own, scripted=scripted)
         space._unplaced = unplaced
+        space.enlarges_nodes = self.enlarges_nodes
         space.leaders = self.leaders
         return space
 
@@ -227,8 +236,23 @@ class AssumptionSpace:
         """The unlucky placements, and what their search has left out."""
         if PLACEMENT not in self.vary:
             return WorstPlacements()
-        config = self._restrict(self.leaders.apply(self._unplaced, LUCKIEST.leaders))
-        return worst_placements(self._model, config, self._warm_ups)
+        config = self.leaders.apply(self._unplaced, LUCKIEST.leaders)
+        if nodes := self.larger_nodes:
+            config = with_cluster_config(config, nodes=nodes)
+        config = self._restrict(config)
+        worst = worst_placements(self._model, config, self._warm_ups)
+        if nodes and not worst.placements:  # the scheduler itself may have packed the pods
+            return evolve(worst, placements=(on_larger_nodes(config),))
+        return worst
+
+    @cached_property
+    def larger_nodes(self) -> tuple[Node, ...]:
+        """The nodes of the unlucky placements, or () if they are those of every other run."""
+        cluster = cluster_config(self._unplaced)
+        if cluster is None or not self.enlarges_nodes or PLACEMENT not in self.vary:
+            return ()
+        nodes = nodes_for_all_replicas(cluster)
+        return () if nodes == cluster.nodes else nodes
 
     @cached_property
     def placements(self) -> dict[str, Placement]:

@@ -96,6 +96,12 @@ class Placement:
         return explain_packing(plane, self._targets, self._given_pods, self._history)
 
 
+def on_larger_nodes(config: Any) -> Placement:
+    """Return the scheduler's own placement in a configuration whose nodes were enlarged."""
+    reason = "The size of generated nodes is a guess, and these have room for all replicas."
+    return Placement(config, "on larger nodes", (), frozenset(), reason)
+
+
 @frozen
 class WorstPlacements:
     """The ``placements`` that were found, and the ``gaps``: the limits that their search reached.

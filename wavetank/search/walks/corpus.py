@@ -53,13 +53,17 @@ def corpus_sequences(corpus: Corpus, model: Model[Any], config: Any) -> Iterator
 
 
 def _stored_keys(model: Model[Any], config: Any) -> Iterable[str]:
-    """Return a configuration's key, and those that it had in the hunts of releases up to 0.7.0."""
+    """Return a configuration's key, and those that it had in the hunts of releases up to 0.8.0."""
     configs = [config]
-    if cluster_config(config) is not None:
+    if (cluster := cluster_config(config)) is not None:
         # Hunts of Raft and etcd do not load the cluster.
         from wavetank.model.client.flags import FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG
         from wavetank.model.cluster.present_rules import with_switches
+        from wavetank.model.cluster.sizes import WATCH_CACHE_CAPACITY
 
+        if cluster.watch_window == WATCH_CACHE_CAPACITY:
+            config = with_cluster_config(config, watch_window=type(cluster)().watch_window)
+            configs.append(config)
         varied = (FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG)
         for count in range(len(varied) + 1):
             configs += (with_switches(config, set(each)) for each in combinations(varied, count))

@@ -27,6 +27,10 @@ class ClusterDefaults:
         """Return ``config`` with the rules of the model."""
         return with_present_rules(config)
 
+    def has_real_sizes(self) -> bool:
+        """Return whether the watch window, the hashes and generated nodes have realistic sizes."""
+        return True
+
     def with_manifest_fields(self, config: Any, given: Any, loaded: ManifestModel) -> Any:
         """Add the ``given`` option's lists to the manifests'. Its schedulers replace theirs."""
         stated = cluster_config(given)

@@ -32,7 +32,10 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.manifests.behaviours import describe_invalid_annotations
-from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.manifests.inventory.assumed_storage import (
+    describe_assumed_storage,
+    describe_unpinned_classes,
+)
 from wavetank.manifests.inventory.cascades import (
     check_annotations,
     describe_declarations,
@@ -42,6 +45,7 @@ from wavetank.manifests.inventory.cascades import (
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import resolve_quorums
+from wavetank.manifests.inventory.nodes import describe_node_size
 from wavetank.manifests.inventory.rejected_pods import describe_rejected_pods
 from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
@@ -50,6 +54,7 @@ from wavetank.manifests.inventory.zone_nodes import (
 )
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.node_pool import ReplaceNode
+from wavetank.model.cluster.sizes import real_sizes
 from wavetank.model.cluster.users import is_operation_named
 from wavetank.model.interface import Model
 from wavetank.search.assumptions.assumptions import LUCKIEST
@@ -148,6 +153,8 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
     is_prepared = (defect is not None and config is defect.config) or generates_clusters(machine)
     config = defaults.with_rules(config)
     cluster = cluster_config(config)
+    if cluster and defaults.has_real_sizes() and not (is_prepared or defect):
+        config = with_cluster_config(config, **real_sizes(cluster))
     if cluster and cluster.reads_annotations and not is_prepared:
         for cause in describe_invalid_annotations(_objects_of(cluster)):
             warn_if_test_passes(machine, cause)
@@ -171,7 +178,10 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         cluster = cluster_config(config) or cluster
         notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster))
         notes += tuple(describe_omitted_parts(machine, cluster))
-        for warning in describe_rejected_pods(cluster):
+        for warning in (
+            *describe_rejected_pods(cluster),
+            *describe_unpinned_classes(cluster.objects),
+        ):
             warn_if_test_passes(machine, warning)
     topology = read_option(machine, "control_plane")
     if topology is not None or not is_prepared:
@@ -188,6 +198,9 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
     space = assumption_space(machine, model, config, restrictions, defaults)
     if space:
         defaults.adjust_timing(space)
+        space.enlarges_nodes = has_generated_nodes and defaults.has_real_sizes()
+        if not is_plain_test(machine) and (larger := space.larger_nodes):
+            notes += (f"in unlucky placements, a node has {describe_node_size(larger[0])}",)
     try:
         config = space.config_under(LUCKIEST) if space else restrictions.apply(model, config)
     except NotConverged as error:

@@ -5,6 +5,7 @@
 - In format 10, ``config`` outranks the manifests, a sole host has no standby, the order of the
   hosts does not choose the leaders, and a zone that a pod cannot leave gets a second node.
 - Format 11 has precise outages, and a pool for the workloads that require a zone.
+- Format 13 has a larger watch window, long hashes, and larger nodes in unlucky placements.
 
 The format is inferred from the trace's switches, because saving a trace again keeps only those.
 """
@@ -32,8 +33,10 @@ def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     """Return the defaults with which a machine replays a trace. ``given`` is its ``config``."""
     cluster = cluster_config(trace.config)
     present = with_present_rules(given or KubeConfig())
-    if cluster is None or switches_of(present) <= switches_of(cluster):
+    if cluster is None:
         return PRESENT_DEFAULTS
+    if switches_of(present) <= switches_of(cluster):
+        return PRESENT_DEFAULTS if cluster.long_hash_digits else _SmallSizes()
     return _EarlierDefaults(trace, cluster)
 
 
@@ -56,7 +59,12 @@ def with_nodes_of_format(trace_format: int, config: Any, loaded: ManifestModel) 
     return with_cluster_config(config, nodes=nodes)
 
 
-class _EarlierDefaults(ClusterDefaults):
+class _SmallSizes(ClusterDefaults):
+    def has_real_sizes(self) -> bool:
+        return False
+
+
+class _EarlierDefaults(_SmallSizes):
     def __init__(self, trace: Trace, cluster: KubeConfig) -> None:
         self._trace = trace
         self._cluster = cluster
