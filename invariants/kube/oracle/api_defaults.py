@@ -150,6 +150,11 @@ _DEFAULTS_TABLE: Mapping[str, Mapping[str, Any]] = {
 
 _DEFAULTS_BY_STRUCT = index_by_struct(_DEFAULTS_TABLE)
 
+DERIVED_DEFAULTS = frozenset(
+    name for each in _DEFAULTS_TABLE.values() for name, default in each.items() if callable(default)
+)
+"""The names of the fields whose default depends on another field."""
+
 SYSTEM_PRIORITIES = {"system-cluster-critical": 2 * 10**9, "system-node-critical": 2 * 10**9 + 1000}
 
 

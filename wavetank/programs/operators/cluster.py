@@ -172,7 +172,7 @@ class OperatorCluster(RunRecords):
         revision, self._revision_seen = self._revision_seen, self.session.plane.store.revision
         self.permissions.observe(self.session, answer)
         writes = len(self.writes)
-        self._note(request, answer, fault, self._record_writes())
+        self._note(request, answer, fault, self._record_writes(request))
         if len(self.writes) > writes:
             self.crash_points.append((shape, self.fate.counts[WRITE_CATEGORY, shape]))
         target = describe_target(request, self._rows())

@@ -314,9 +314,10 @@ class FinalStateOracle:
         self, plan: OperatorPlan, expected: StateEntries, found: StateEntries
     ) -> StateEntries:
         """Return those parts of what a fresh start ends with that the plan asks for."""
-        plane = self.fault_free(self.fresh_plan(plan)).cluster.session.plane
-        autoscalers = plane.stored_objects("HorizontalPodAutoscaler")
+        fresh = self.fault_free(self.fresh_plan(plan)).cluster
+        autoscalers = fresh.session.plane.stored_objects("HorizontalPodAutoscaler")
         expected = without_autoscaled_replicas(expected, autoscalers)
+        expected = fresh.defaulted.exempt(expected, self.fault_free(plan).cluster.defaulted)
         if plan.operations[-1] == UPGRADE_OPERATION:
             old = self.fault_free(plan).cluster.state_before_upgrade
             return upgrade_expectation(expected, old, found)

@@ -25,6 +25,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_last_call
+from wavetank.programs.operators.defaulted_fields import DefaultedFields
 from wavetank.programs.operators.failures import OperatorFailures
 from wavetank.programs.operators.request_text import (
     changed_fields,
@@ -64,6 +65,7 @@ class RunRecords:
     - ``made``: the objects that the operator has created.
     - ``created``: the same objects as they were created, without Events and Leases.
     - ``changed``: the names of other objects that it has updated.
+    - ``defaulted``: the fields that it has left to the API server.
     - ``statuses``: each version of a custom resource to which it has given a new status.
     - ``change_handlers``: the ids of those of its kopf handlers that a change or a restart runs.
     - ``writes``: the times of its effective writes, except periodic status updates.
@@ -95,6 +97,7 @@ class RunRecords:
         self.made: CreatedByUid = FrozenMap()
         self.created: list[Any] = []
         self.changed: set[str] = set()
+        self.defaulted = DefaultedFields()
         self.statuses: list[CustomResource] = []
         self.change_handlers: tuple[str, ...] = ()
         self._secrets = SecretValues(session)
@@ -161,7 +164,7 @@ class RunRecords:
         self.refused[attempt] = self.clock()
         self.is_blocked_from_start |= not (self.operation_count or self._starts_with_resource)
 
-    def _record_writes(self) -> str:
+    def _record_writes(self, request: IncomingRequest) -> str:
         """Record the effects of the last request. Return a description of what it updated."""
         now, description = self.clock(), ""
         for event in self.session.seen:
@@ -177,6 +180,8 @@ class RunRecords:
             is_heartbeat, is_effect, is_progress = False, True, True
             self.created += [event.obj] if event.verb == "created" else []
             self._existed.add(object_name(event.obj))
+            if not isinstance(event.obj, CustomResource):
+                self.defaulted.note_write(event, request.body)
             if event.kind == "Secret":
                 self._secrets.remember()
             if event.verb == "deleted" and is_deleting(event.before):
