@@ -25,6 +25,7 @@ from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.inventory.suppliers import EXTERNAL_SECRETS_THRESHOLD
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import Environment, argo_cd_fields, flux_fields
+from wavetank.manifests.repository.contents import Release
 from wavetank.manifests.repository.flux_references import SETTINGS_KINDS, FluxObjects, Reference
 from wavetank.manifests.repository.unchecked_files import UncheckedFiles
 
@@ -197,10 +198,18 @@ def _check_definitions(flux: FluxObjects) -> Iterator[ManifestFinding]:
 
 def _complete_objects(environment: Environment) -> Iterable[Document]:
     """Return the last definition of each object that is applied as it was read."""
+    releases = (*environment.releases, *environment.neighbours)
+    flux_roots = {e.owner for e in releases if e.owner and e.owner.get("kind") == "Kustomization"}
+
+    def is_unused_base(release: Release) -> bool:
+        """Where Flux applies the other directories, nobody applies a base by hand."""
+        return release.is_undeployed_base and bool(flux_roots - set(release.deployers))
+
     return {
         each.key: each
         for release in (*environment.hub, *environment.releases)
         if not (release.is_unapplied or release.may_be_partial or release.may_lack_values)
+        and not is_unused_base(release)
         for each in (*release.documents, *release.deployers)
     }.values()
 

@@ -53,6 +53,14 @@ PARTIAL_MANIFEST_FIX_HINT = "correct it, or --exclude it if it is a patch or an 
 _MAX_CRON_JOB_NAME_LENGTH = 52
 """The lowest limit on the length of a name."""
 
+_RELATED_FIELDS = (
+    (r"^spec\.clusterIPs(\[0])?$", "spec.clusterIP"),
+    (r"^spec\.LoadBalancerSourceRanges", "spec.loadBalancerSourceRanges"),
+    (r"^spec\.template\.metadata\.labels$", "spec.selector.matchLabels"),
+    (r"\.serviceAccountName$", ".serviceAccount"),
+)
+"""Where the API server reports an error, and the field that it has copied or compared there."""
+
 _SERVER_SIDE_MERGE_MARKER = re.compile(r'(?i)fluxcd\.io/ssa": "merge|ServerSideApply=true')
 _STRING_FIELD = re.compile(r"\b(env|args|command|data|stringData|labels|annotations)\b")
 _INCOMPLETE_VALUE = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
@@ -106,6 +114,11 @@ class Release:
         skipped = sorted(each.digest for each in self.unread)
         return digest_of(*sorted(each.text for each in self.documents), *skipped)
 
+    @property
+    def is_undeployed_base(self) -> bool:
+        """Whether it is named like a base, and no Flux or Argo CD object deploys it."""
+        return self.owner is None and bool(re.search(r"[ /]bases?(/|$)", self.name))
+
     def judge(self, invalid: UnreadInput) -> UnreadInput:
         """Return an invalid document as skipped, if the invalid value is not the final one."""
         location = invalid.place
@@ -124,6 +137,7 @@ class Release:
             ]
         else:
             values = [str(value)]
+        values += _related_placeholders(location)
         if self.keeps_variables and any("${" in each for each in values):
             fix = f"Flux substitutes nothing, since {self.name} has no variables in its postBuild"
             return evolve(invalid, obstacle=UnreadReason.FAILED, fix=fix)
@@ -250,9 +264,8 @@ class Environment:
             yield "add the namespace, or --exclude it if that is set at installation"
         if document.place.release:
             lacks_volume = re.search(r"volumeMounts\[\d+]\.name$", path)
-            is_base = re.search(r"[ /]bases?(/|$)", owner.name)
             if (is_incomplete and _is_partial_manifest(document)) or (
-                is_base and (is_incomplete or lacks_volume)
+                owner.is_undeployed_base and (is_incomplete or lacks_volume)
             ):
                 yield "correct it, or --exclude it if it is a base that an overlay completes"
             return
@@ -398,6 +411,16 @@ def _is_unfilled_field(node: LocatedValue, path: str) -> bool:
     is_choice = path.endswith(("protocol", "type", "Policy", "apiVersion", "kind"))
     has_capitals = re.search(r"^[A-Z]+$|(?<![^\W_])[A-Z]{4,}(?![a-z])", string_or_empty(node))
     return not is_choice and (node.value in (None, "") or bool(has_capitals))
+
+
+def _related_placeholders(location: SourceLocation) -> Iterator[str]:
+    """Yield the placeholders in other fields that can cause an error at this location."""
+    for pattern, related in _RELATED_FIELDS:
+        path, count = re.subn(pattern, related, location.path)
+        node, rest = location.tree.find(path) if count and location.tree else (None, "")
+        if node is not None and not rest:
+            parts = node.value.values() if isinstance(node.value, dict) else [node]
+            yield from filter(PLACEHOLDER.search, map(string_or_empty, parts))
 
 
 def _is_partial_manifest(document: Document) -> bool:

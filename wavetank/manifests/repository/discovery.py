@@ -125,6 +125,12 @@ def _needs_values(chart: RootRelease) -> bool:
     return any(each.fix == VALUES_FIX_HINT for each in chart.releases[0].unread)
 
 
+def _lacks_flux_source(document: Document) -> bool:
+    spec = document.get("spec", {})
+    is_release = document.kind.endswith((".kustomize.toolkit.fluxcd.io", ".helm.toolkit.fluxcd.io"))
+    return is_release and bool(spec) and {"sourceRef", "chart", "chartRef"}.isdisjoint(spec)
+
+
 def _left_out_for(values: str, unread: UnreadInput) -> UnreadInput:
     """Return a chart's failure for lack of values as left out, since that cannot be deployed."""
     if unread.fix != VALUES_FIX_HINT or unread.obstacle is not UnreadReason.FAILED:
@@ -451,9 +457,27 @@ class _RootFinder:
         names = [name for each in found for name in {(d.kind, d.name) for d in each}]
         return len(names) > len(set(names))
 
+    def _patches_flux_objects(self, path: str) -> bool:
+        """Return whether a file has only parts of Flux releases that are defined elsewhere."""
+        if not DEPLOYER_API_PATTERN.search(self.input.content(path)):
+            return False
+        file = read_file(self.space, path)
+        if file.unread or not file.documents or not all(map(_lacks_flux_source, file.documents)):
+            return False
+        if _PATCH_FILE_PATH.search(path) or "patches" in Path(path).parts:
+            return True
+        if any(each.get("spec.interval") for each in file.documents):
+            return False  # it may be another cluster's version, which has lost its source
+        documents = (d for each in self.space.files for d in read_file(self.space, each).documents)
+        whole = {(each.kind, each.name) for each in documents if not _lacks_flux_source(each)}
+        return all((each.kind, each.name) in whole for each in file.documents)
+
     def _read_directory(self, folder: str, files: Sequence[str]) -> list[RootRelease]:
         """Read a directory. Files that define the same objects are alternatives."""
-        read = (read_file(self.space, each) for each in files)
+        patches = list(filter(self._patches_flux_objects, files))
+        for path in patches:
+            self.input.leave_out(path, "it is a patch, and no kustomization lists it")
+        read = (read_file(self.space, each) for each in files if each not in patches)
         parts = [RootRelease(each.name, (each,)) for each in read if each.documents or each.unread]
         common = [a for a in parts if not any(a is not b and a.conflicts_with(b) for b in parts)]
         groups = group_without_conflicts([each for each in parts if each not in common])
