@@ -87,6 +87,40 @@ def test_fail_replay_fix_and_pass(project, wavetank):
 
 
 @pytest.mark.slow
+def test_a_trace_follows_a_renamed_test_if_only_one_machine_fits(project):
+    run_pytest_in_fork(project, "--tank-fix-seconds=0").assert_outcomes(failed=1)
+    old = project / "tests/test_shop.py"
+    old.write_text(MACHINE.replace("Shop", "Store"))
+    (project / "tests/test_other.py").write_text(
+        MACHINE.replace("Shop", "Other").replace("a_pod_serves", "unrelated")
+    )
+    run_pytest_in_fork(project, "traces").stdout.fnmatch_lines(["a_pod_serves: still violated"])
+
+    old.rename(project / "tests/test_store.py")
+    (project / "k8s/web.yaml").write_text(MANIFEST.replace("Unavailable: 2", "Unavailable: 0"))
+    result = run_pytest_in_fork(project, "traces")
+    result.assert_outcomes(passed=1)
+    result.stdout.fnmatch_lines(["*Shop in tests/test_shop.py is gone; using Store in *store.py"])
+
+    (project / "tests/test_other.py").write_text(MACHINE.replace("Shop", "Other"))
+    result = run_pytest_in_fork(project, "tests/test_store.py", "traces", "-k", "not TestStore")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*one of: Store in tests/test_store.py, Other in *"])
+
+
+@pytest.mark.slow
+def test_replay_takes_the_renamed_file_of_a_test(project, wavetank):
+    run_pytest_in_fork(project, "--tank-fix-seconds=0").assert_outcomes(failed=1)
+    (trace,) = map(str, (project / "traces").iterdir())
+    (project / "tests/test_store.py").write_text(MACHINE.replace("Shop", "Store"))
+    replay = ("replay", trace, "--with", "tests/test_store.py")
+    assert wavetank(*replay).returncode == 2  # its own file still exists
+    (project / "tests/test_shop.py").unlink()
+    done = wavetank(*replay)
+    assert done.returncode == 1 and "using Store" in done.stderr
+
+
+@pytest.mark.slow
 def test_a_trace_causes_no_import(project):
     run_pytest_in_fork(project).assert_outcomes(failed=1)
     (trace,) = (project / "traces").iterdir()

@@ -20,6 +20,7 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
@@ -77,6 +78,13 @@ class TraceFile(pytest.File):
 
     def collect(self) -> Iterator[pytest.Item]:
         """Yield the trace's tests. An unreadable file yields one test that reports the error."""
+        notes: list[str] = []
+        with listen_for_warnings(notes.append):
+            items = list(self._build_items())
+        items[0].user_properties += [("wavetank hunt", escape_output(each)) for each in notes]
+        yield from items
+
+    def _build_items(self) -> Iterator[pytest.Item]:
         try:
             trace = self._read()
             defect = defect_of(trace)
@@ -105,9 +113,11 @@ class TraceFile(pytest.File):
     def _read(self) -> Trace:
         """Read the trace. If it needs the user's code, load the project's tests first."""
         load_extensions()
-        with suppress(BadInput):
+        renames: list[str] = []  # whether only one machine fits depends on all the tests
+        with suppress(BadInput), listen_for_warnings(renames.append):
             trace = read_trace(self.path)
-            if trace.machine is None or trace.required_test or find_machine(trace.machine):
+            has_code = trace.machine is None or trace.required_test or find_machine(trace.machine)
+            if has_code and not renames:
                 return trace
         failed = import_project_tests(self.session)
         try:

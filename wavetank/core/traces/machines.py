@@ -10,8 +10,12 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from wavetank.core.extensions import has_invariant, missing_extensions
 from wavetank.core.traces.trace import MachineRecord
 from wavetank.invariants.invariant import Invariant, Kind
+
+INSTANCE_CLAIM_PREFIX = "self_"
+"""How the name of a claim begins if an attribute of the instance holds it."""
 
 _machines: dict[tuple[str, str], type[Any]] = {}
 
@@ -65,3 +69,43 @@ def find_machine(record: MachineRecord) -> Any:
     if best is None or likeness(best) or (len(named) == 1 and not Path(record.file).is_file()):
         return best
     return None
+
+
+def renamed_machines(record: MachineRecord, model: str, check: str) -> list[type[Any]] | None:
+    """Return the loaded classes that fit a record, or None unless its class or file is gone.
+
+    A class fits if it has the trace's model, its ``check`` and the rules that it calls.
+    """
+    is_loaded = not missing_extensions([(record.file, "")])
+    named = find_machine(record)
+    if record.test or not record.file or "<locals>" in record.name or (named and is_loaded):
+        return None
+    if not is_loaded and Path(record.file).is_file():
+        return None
+    needed = {call.rule for call in record.calls}
+    if record.is_own_check and not needs_no_method(model, check):
+        needed.add(check)
+    candidates = [named] if named else loaded_machines()
+    return [each for each in candidates if _fits(each, model, needed)]
+
+
+def _fits(machine: Any, model: str, names: set[str]) -> bool:
+    if "<locals>" in machine.__qualname__ or getattr(machine, "model", None) != model:
+        return False
+    try:
+        return names.issubset(machine.own_names())
+    except Exception:  # an invalid machine, which its own test reports
+        return False
+
+
+def describe_candidates(record: MachineRecord, machines: list[type[Any]]) -> str:
+    """Return the end of an error about a trace that no machine fits, or several."""
+    if not machines:
+        return f"; if {record.name} or its file was renamed, load the new file"
+    names = ", ".join(f"{each.__qualname__} in {source_file(each)}" for each in machines)
+    return f"; if {record.name} was renamed, set machine.name in the trace to one of: {names}"
+
+
+def needs_no_method(model: str, check: str) -> bool:
+    """Return whether a check is a declared invariant, or a claim that an instance holds."""
+    return check.startswith(INSTANCE_CLAIM_PREFIX) or has_invariant(model, check)

@@ -53,7 +53,12 @@ from wavetank.core.traces.drift import (
     first_drifted_step,
     is_users_code_unchanged,
 )
-from wavetank.core.traces.machines import find_machine, placeholder_invariant
+from wavetank.core.traces.machines import (
+    describe_candidates,
+    find_machine,
+    placeholder_invariant,
+    renamed_machines,
+)
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Section, Trace
 from wavetank.core.traces.trace_file import needed_extensions, needs_users_code
@@ -263,9 +268,11 @@ def machine_of(trace: Trace) -> Any:
     record = trace.machine
     machine = None if record is None else find_machine(record)
     if machine is None and record is not None and record.is_own_check:
+        fitting = renamed_machines(record, trace.model, trace.invariant)
         raise BadInput(
             f"the trace needs the class {record.name}, which {record.file or 'the loaded code'} "
             "does not define at its top level; restore the class, or delete the trace"
+            + (describe_candidates(record, fitting) if fitting else "")
         )
     return machine
 

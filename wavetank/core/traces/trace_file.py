@@ -24,6 +24,7 @@ from wavetank.core.runs.run import check_start, initial_state, state_after, why_
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large_error
+from wavetank.core.support.input_warnings import report_warning
 from wavetank.core.support.temporary_files import (
     create_under_free_name,
     replace_atomically,
@@ -37,7 +38,12 @@ from wavetank.core.traces.codec import (
     from_json_data,
     to_json_data,
 )
-from wavetank.core.traces.machines import placeholder_invariant
+from wavetank.core.traces.machines import (
+    describe_candidates,
+    placeholder_invariant,
+    renamed_machines,
+    source_file,
+)
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import TRACE_VERSION, MachineRecord, Section, Trace
 from wavetank.invariants.invariant import Kind
@@ -153,6 +159,7 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
     parts.setdefault("objects_read", [])
     parts.setdefault("explanation", [])
     _check_fields(parts, where)
+    rename_advice = _follow_renamed_test(parts, where)
     missing = missing_extensions(needed_extensions(parts["made_by"]))
     if missing and to_view and (trace := _load_without_extensions(parts, where)) is not None:
         return trace
@@ -160,7 +167,7 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
         needs = " ".join(f"--with {name}" for name in missing)
         raise NeedsExtensions(
             f"{where}: the trace needs {needs}; add that option (in pytest, list the file under "
-            "tank_with in the configuration, or import it in conftest.py)"
+            f"tank_with in the configuration, or import it in conftest.py){rename_advice}"
         )
     with errors_at(f"{where}: $.layer", BadInput):
         model = model_named(parts["layer"])
@@ -174,6 +181,25 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
                 parts, lambda migrated: _build_trace(migrated, model, where), where
             )
     return _build_trace(parts, model, where)
+
+
+def _follow_renamed_test(parts: dict[str, Any], where: str) -> str:
+    """Name the only loaded machine that fits, if the trace's is gone. Else return any advice."""
+    record = _parse_machine(parts, where)
+    files = [name for name, _ in needed_extensions(parts["made_by"])]
+    if record is None or not (record.calls or files):  # its steps replay without the class
+        return ""
+    machines = renamed_machines(record, parts["layer"], parts["invariant"])
+    if machines is None:
+        return ""
+    if len(machines) != 1:
+        return describe_candidates(record, machines)
+    name = machines[0].__qualname__
+    file = source_file(machines[0])
+    report_warning(f"{where}: {record.name} in {record.file} is gone; using {name} in {file}")
+    parts["machine"] |= {"name": name, "file": file}
+    parts["made_by"]["extensions"] = ", ".join(file if e == record.file else e for e in files)
+    return ""
 
 
 def _load_without_extensions(parts: dict[str, Any], where: str) -> Trace | None:

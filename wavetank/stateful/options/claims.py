@@ -17,6 +17,7 @@ from types import FrameType
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 from wavetank.stateful.support.user_source import (
     collection_at,
@@ -25,9 +26,6 @@ from wavetank.stateful.support.user_source import (
     is_read_by_user,
     unread_globals,
 )
-
-INSTANCE_CLAIM_PREFIX = "self_"
-"""Begins the name of a claim that is stored on an instance, which its class does not know."""
 
 ONE_LINE_CLAIM_ATTRIBUTE = "wavetank_one_line_claim"
 """Marks the invariant of a claim."""

@@ -15,7 +15,6 @@ from attrs import evolve
 
 from wavetank.core.extensions import (
     Extension,
-    has_invariant,
     user_invariants_for,
 )
 from wavetank.core.models import model_named
@@ -27,7 +26,7 @@ from wavetank.core.traces.disturbances import (
     is_disturbance,
     why_nothing_is_tested,
 )
-from wavetank.core.traces.machines import placeholder_invariant
+from wavetank.core.traces.machines import needs_no_method, placeholder_invariant
 from wavetank.core.traces.replay import ReplayResult, as_corrected
 from wavetank.core.traces.secret_originals import with_original_steps
 from wavetank.core.traces.trace import (
@@ -48,7 +47,6 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     RuleInvocation,
 )
-from wavetank.stateful.options.claims import INSTANCE_CLAIM_PREFIX
 from wavetank.stateful.options.own_invariants import original_error
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.corrections import (
@@ -119,8 +117,8 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     record = trace.machine
     names = machine.own_names()
     assert record is not None
-    is_known = trace.invariant in names or has_invariant(trace.model, trace.invariant)
-    if record.is_own_check and not (is_known or trace.invariant.startswith(INSTANCE_CLAIM_PREFIX)):
+    is_known = trace.invariant in names or needs_no_method(trace.model, trace.invariant)
+    if record.is_own_check and not is_known:
         raise BadInput(
             f"{record.name} has no invariant or rule {trace.invariant!r} any more; "
             "restore it, or delete the trace"

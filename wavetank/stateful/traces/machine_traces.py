@@ -23,7 +23,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.imported_files import file_of_module
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.secret_texts import hide_in_message
-from wavetank.core.traces.machines import source_file
+from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.secret_copies import without_secret_copies
@@ -55,7 +55,6 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
 )
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
-from wavetank.stateful.options.claims import INSTANCE_CLAIM_PREFIX
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.own_invariants import deadline_key, failed_subject, original_error
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
