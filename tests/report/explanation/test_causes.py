@@ -337,6 +337,23 @@ def test_ordered_members_wait_for_their_quorum(tank_simulation):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("corrected", ["web:v1", "web:v3"])
+def test_a_stateful_set_keeps_its_unready_pod_after_a_correction(tank_simulation, corrected):
+    web = workload("web", 2, {"readinessProbe": PROBE}, kind="StatefulSet", serviceName="web")
+    broken = {"web:v2": Behaviour(opens_after=5, ends_after=1, exit_code=1)}
+    cluster = start(tank_simulation, web, behaviours=broken)
+    cluster.kubectl.set_image("web", "web:v2")
+    cluster.run_for(20)
+    assert CauseKind.ORDERED_READY not in kinds(explain(cluster, serving))
+    cluster.kubectl.set_image("web", corrected)
+    cluster.run_for(5)
+    found = explain(cluster, serving)
+    assert kinds(found) == [CauseKind.EXITED, CauseKind.ORDERED_READY]
+    assert found.causes[1].text.startswith("web-1 still runs the superseded image web:v2")
+    assert "triggered by: a user rolls out image web:v2" in found.lines()[-1]
+
+
+@pytest.mark.slow
 def test_scale_down_names_who_made_it(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2))
     cluster.kubectl.scale("web", 0)

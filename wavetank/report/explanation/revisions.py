@@ -8,7 +8,11 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.model.api.codec import encode
-from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod, PodSpec, is_active
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.stateful_set.members import ordinal_of, pod_revision_name
 from wavetank.report.explanation.causes import Cause, CauseKind, object_cause
 from wavetank.report.explanation.history import History, names_in
 
@@ -20,6 +24,9 @@ _CONTAINER_FAILURES = (
     CauseKind.READINESS_PROBE,
     CauseKind.HUNG,
 )
+
+_TRANSIENT = (CauseKind.STARTING, CauseKind.NODE_DOWN, CauseKind.NODE_UNREACHABLE)
+"""A pod with one of these causes needs no other revision to become Ready."""
 
 
 def with_new_revision(history: History, workload: Any, causes: Sequence[Cause]) -> list[Cause]:
@@ -54,6 +61,35 @@ def with_new_revision(history: History, workload: Any, causes: Sequence[Cause]) 
             found.insert(causes.index(failing[-1]) + 1, cause)
         return found
     return list(causes)
+
+
+def explain_superseded_pods(
+    plane: ControlPlane, workload: Any, obstacles: Sequence[Cause]
+) -> Iterator[Cause]:
+    """Yield the unready pods of a StatefulSet that its rollout waits for, and never replaces.
+
+    See "Forced rollback" in the Kubernetes documentation of StatefulSets.
+    """
+    if not isinstance(workload, StatefulSet):
+        return
+    spec = workload.spec
+    if spec.pod_management_policy == "Parallel" or spec.update_strategy.type == "OnDelete":
+        return
+    rolling = spec.update_strategy.rolling_update
+    updated = range(spec.start + (rolling.partition if rolling else 0), spec.start + spec.replicas)
+    wanted = {each.image for each in spec.template.spec.containers}
+    failing = {each.pod for each in obstacles if each.kind not in _TRANSIENT}
+    for pod in (each for each in plane.pods_of(workload) if key_of(each) in failing):
+        is_outdated = pod_revision_name(pod) != workload.status.update_revision
+        if is_outdated and is_active(pod) and not pod.status.ready and ordinal_of(pod) in updated:
+            images = [each.image for each in pod.spec.containers if each.image not in wanted]
+            what = f"image {images[0]}" if images else "revision"
+            text = (
+                f"{pod.metadata.name} still runs the superseded {what}: OrderedReady does not "
+                "replace an unready pod, so you must delete it"
+            )
+            field = "spec.podManagementPolicy"
+            yield object_cause(CauseKind.ORDERED_READY, plane, workload, text, field)
 
 
 def _fields(spec: PodSpec) -> dict[tuple[str, str], Any]:

@@ -46,7 +46,7 @@ from wavetank.report.explanation.rejections import (
     explain_rejected_creation,
 )
 from wavetank.report.explanation.retries import explain_back_offs, explain_mount_back_off
-from wavetank.report.explanation.revisions import with_new_revision
+from wavetank.report.explanation.revisions import explain_superseded_pods, with_new_revision
 from wavetank.report.explanation.scheduling import describe_overlap
 from wavetank.report.explanation.surges import explain_blocked_surge
 
@@ -134,6 +134,11 @@ def explain_workload(
         history, lambda obj: _is_still_wanted(plane, workload, obj), name, is_past=bool(back_offs)
     )
     obstacles += list(explain_blocked_surge(plane, workload, obstacles))
+    if superseded := list(explain_superseded_pods(plane, workload, obstacles)):
+        # That the rollout once stopped a pod does not explain why it is stuck.
+        rollout = next((e.trigger for e in losses if e.kind is CauseKind.ROLLOUT), None)
+        obstacles += (evolve(each, trigger=rollout) for each in superseded)
+        losses = [each for each in losses if each.kind is not CauseKind.ROLLOUT]
     obstacles += _explain_missing_pods(history, workload, pods)
     obstacles += (c for pod in pods for c in explain_refused_eviction(history, pod))
     obstacles += _explain_stopped_controller(history, workload, pods)
