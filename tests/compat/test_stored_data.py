@@ -8,6 +8,7 @@ import pytest
 
 from tests.compat.expected_drift import Row, assert_expected
 from tests.compat.fixtures import (
+    EIGHTH,
     EXHAUSTIVE,
     NINTH_SUPPLEMENT,
     RELEASES,
@@ -26,6 +27,7 @@ from wavetank.search.walks.corpus import (
     encode_actions,
     read_corpus,
 )
+from wavetank.search.walks.pool import RunPool
 
 CHECKPOINTS = frozen(SECOND, "checkpoints")
 COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
@@ -56,6 +58,30 @@ def test_a_hunt_begins_with_the_violation_in_a_stored_corpus(defect, tmp_path):
     hunt = ["hunt", "--defect", defect, "--plain", "--steps", "1", "--seed", "1", "--no-save"]
     assert main(hunt) != 1
     assert main([*hunt, "--corpus", str(NINTH_SUPPLEMENT.unpack(tmp_path, "corpus"))]) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("jobs", [(), ("--jobs", "1")])
+def test_a_corpus_is_used_after_the_digest_of_its_configuration_has_changed(jobs, tmp_path):
+    (tmp_path / "kube-0.corpus").write_bytes(NINTH_SUPPLEMENT.file("corpus/kube-*").read_bytes())
+    hunt = ["hunt", "--defect", "B4", "--plain", "--steps", "1", "--seed", "1", "--no-save", *jobs]
+    assert main(hunt) != 1
+    assert main([*hunt, "--corpus", str(tmp_path)]) == 1
+
+
+@pytest.mark.slow
+def test_a_short_default_hunt_plays_a_kube_corpus_of_0_7(tmp_path, monkeypatch):
+    followed = []
+    follow = RunPool.follow
+
+    def record(pool, run, actions):
+        followed.append(encode_actions(run.model, actions))
+        return follow(pool, run, actions)
+
+    monkeypatch.setattr(RunPool, "follow", record)
+    (stored,) = read_corpus(EIGHTH.unpack(tmp_path, "corpus"), "kube").values()
+    main(["hunt", "--model", "kube", "--steps", "700", "--no-save", "--corpus", str(tmp_path)])
+    assert any(followed[0] in sequences for sequences in stored.values())
 
 
 @pytest.fixture

@@ -304,6 +304,8 @@ def _hunt_model(options: argparse.Namespace) -> int:
         if why is not None:
             raise BadInput(f"--corpus {why}")
         request = evolve(request, corpus=read_corpus(options.corpus, request.model.name))
+        if request.corpus and request.scenarios:  # only the walks play it
+            request = evolve(request, scenarios=evolve(request.scenarios, postpones_walks=False))
     components = parse_names(options.coverage or "")
     if request.coverage:  # rejects unknown components before the hunt
         report_coverage(request.model, ReachedCoverageGoals(), components)

@@ -27,7 +27,13 @@ from wavetank.model.etcd.client_actions import Put, PutAll
 from wavetank.model.raft.group.rules import Cut, Sync, TimeOut
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks.action_sampler import ActionSampler
-from wavetank.search.walks.corpus import read_corpus, write_corpus
+from wavetank.search.walks.corpus import (
+    assign_corpus,
+    corpus_key,
+    encode_actions,
+    read_corpus,
+    write_corpus,
+)
 from wavetank.search.walks.pool import RunPool
 from wavetank.search.walks.random_walk import generate_episodes
 
@@ -149,3 +155,15 @@ def test_shrinking_prefers_one_write_and_one_client() -> None:
         run = Run(order.model, order.config, Checker.of(order.model, order.asked))
         assert run.follow(many)
         assert Put("client 1", 1, "a") in shrink(run, canonical=True).run.actions
+
+
+@pytest.mark.slow
+def test_sequences_of_an_unknown_configuration_go_to_those_that_can_follow_them() -> None:
+    configs = [evolve(RAFT.config(), members=count) for count in (3, 5)]
+    small, large = (corpus_key(RAFT, each) for each in configs)
+    own, old = (encode_actions(RAFT, [TimeOut(1), TimeOut(last)]) for last in (2, 5))
+    corpus = {small: {"target": [own]}, large: {"target": [own]}, "raft-0": {"target": [old]}}
+    assert assign_corpus(corpus, RAFT, configs) == {
+        small: {"target": [own]},
+        large: {"target": [own, old]},
+    }

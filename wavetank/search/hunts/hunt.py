@@ -59,7 +59,13 @@ from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
 from wavetank.search.hunts.model_runs import ModelRuns
 from wavetank.search.hunts.run_shrinker import RunShrinker
 from wavetank.search.shipped_runs import ShippedCoverage
-from wavetank.search.walks.corpus import Corpus, corpus_key, encode_actions, merge_corpora
+from wavetank.search.walks.corpus import (
+    Corpus,
+    assign_corpus,
+    corpus_key,
+    encode_actions,
+    merge_corpora,
+)
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk
 
 if TYPE_CHECKING:
@@ -336,8 +342,9 @@ class _ModelStrategy(SearchStrategy[_FailedRun]):
         checker, options, random = self._checker, self._options, Random(self._seed)
         configs = (self._config, *options.variants)
         kept = None if options.scenarios is None else MAX_WALK_STATES_WITH_SCENARIOS
+        corpus = options.corpus and assign_corpus(options.corpus, checker.model, configs)
         while True:
-            walks = MultiConfigWalk(checker, configs, random, options.swarm, options.corpus, kept)
+            walks = MultiConfigWalk(checker, configs, random, options.swarm, corpus, kept)
             runs = self._runs.generate(checker, self._config, walks, random)
             if (violated := (yield from self._until_known(runs, walks))) is None:
                 return

@@ -326,7 +326,10 @@ class _ResultMerger:
         self.provisional: list[TaskFinding] = []
         self.groups: tuple[FindingGroup, ...] = ()
         self.violations: Counter[str] = Counter()
-        self.corpus = whole.order.corpus or {}
+        self.corpus: Corpus = {}
+        if (order := whole.order).corpus:  # assigned here, so that no task repeats the work
+            configs = (order.config, *order.variants)
+            self.corpus = corpus.assign_corpus(order.corpus, order.model, configs)
         self.scenarios: ScenarioCoverage | None = None
         self.parts: list[HuntResult] = []
         self.found_after: tuple[int, float] | None = None

@@ -9,15 +9,17 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import combinations, product
+from itertools import chain
 from pathlib import Path
 from typing import Any, TypeAlias
 
+from wavetank.core.runs.run import Run, describe_unknown_value
+from wavetank.core.runs.step_failures import hang_watchdog
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.trace_file import replace_file
-from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.invariants.checker import Checker
 from wavetank.invariants.renamed import present_name, released_name
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action, Model
@@ -34,6 +36,12 @@ CORPUS_VERSION = 1
 SEQUENCES_PER_TARGET = 2
 """The number of sequences kept for each target: the shortest and the latest."""
 
+MAX_LAG = 2
+"""The steps by which a configuration may fall behind another, and still compete for a sequence.
+
+A corrected model may lack a step even in the configuration that the sequence came from.
+"""
+
 
 def corpus_key(model: Model[Any], config: Any) -> str:
     """Return the corpus key of a configuration, which is also the stem of its file name."""
@@ -46,42 +54,52 @@ def encode_actions(model: Model[Any], actions: Sequence[Action]) -> EncodedActio
 
 
 def corpus_sequences(corpus: Corpus, model: Model[Any], config: Any) -> Iterator[list[Action]]:
-    """Yield the sequences of a configuration, the most recently reached target first."""
-    for key in _stored_keys(model, config) if corpus else ():
-        for sequences in reversed(corpus.get(key, {}).values()):
+    """Yield the sequences of a configuration, the most recently reached target first.
+
+    If the corpus does not know the configuration, any of its sequences may be for it.
+    """
+    own = corpus_key(model, config) if corpus else ""
+    for key in [own] if own in corpus else corpus:
+        for sequences in reversed(corpus[key].values()):
             yield from (decode_actions(model, sequence) for sequence in sequences)
 
 
-def _stored_keys(model: Model[Any], config: Any) -> Iterable[str]:
-    """Return a configuration's key, and those that it had in the hunts of releases up to 0.8.0."""
-    configs = [config]
-    if (cluster := cluster_config(config)) is not None:
-        # Hunts of Raft and etcd do not load the cluster.
-        from wavetank.model.client.flags import FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG
-        from wavetank.model.cluster.present_rules import with_switches
-        from wavetank.model.cluster.sizes import WATCH_CACHE_CAPACITY
+def assign_corpus(corpus: Corpus, model: Model[Any], configs: Sequence[Any]) -> Corpus:
+    """Return the corpus with exactly the keys of ``configs``, and all of its sequences.
 
-        if cluster.watch_window == WATCH_CACHE_CAPACITY:
-            config = with_cluster_config(config, watch_window=type(cluster)().watch_window)
-            configs.append(config)
-        varied = (FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG)
-        for count in range(len(varied) + 1):
-            configs += (with_switches(config, set(each)) for each in combinations(varied, count))
-        configs += (with_switches(each, set()) for each in _without_assumptions(config))
-    return dict.fromkeys(corpus_key(model, each) for each in configs)
+    A key is a digest, so it changes with the manifests and with any default of a release. The
+    sequences of an unknown key go to the configurations that can follow them.
+    """
+    by_key = {corpus_key(model, each): each for each in configs}
+    assigned = {key: dict(corpus.get(key, {})) for key in by_key}
+    unknown = [corpus[key] for key in sorted(corpus.keys() - by_key.keys())]
+    if not unknown:
+        return assigned
+    checker = Checker.of(model, ())
+    with hang_watchdog():
+        starts = {key: Run(model, config, checker) for key, config in by_key.items()}
+        for by_target in unknown:
+            longest = max(chain(*by_target.values()), key=len, default=[])
+            for key in _best_followers(starts, decode_actions(model, longest)):
+                own = assigned[key]
+                for target, sequences in by_target.items():
+                    own[target] = [*own.get(target, ()), *sequences]
+    return assigned
 
 
-def _without_assumptions(config: Any) -> Iterator[Any]:
-    """Yield the configurations that the same manifests may have had in a hunt of 0.7.0."""
-    cluster = getattr(config, "kube", config)
-    # Assumed volumes may need one more round to converge.
-    warm_ups = [cluster.warm_up]
-    if cluster.assumed_objects and cluster.warm_up:
-        warm_ups.append(cluster.warm_up - 1)
-    for schedulers, warm_up in product((cluster.schedulers, ()), warm_ups):
-        yield with_cluster_config(
-            config, assumed_objects=(), schedulers=schedulers, warm_up=warm_up
-        )
+def _best_followers(starts: dict[str, Run[Any]], actions: Iterable[Action]) -> list[str]:
+    """Return the keys of the runs that can take the most of these actions."""
+    runs = {key: Run.resume(each) for key, each in starts.items()}
+    most = 0
+    for action in actions:
+        if len(runs) == 1:
+            break
+        for run in runs.values():
+            if not describe_unknown_value(run.model, run.state, action):
+                run.attempt(action)
+        most = max(len(run.actions) for run in runs.values())
+        runs = {key: run for key, run in runs.items() if most - len(run.actions) <= MAX_LAG}
+    return [key for key, run in runs.items() if len(run.actions) == most]
 
 
 def decode_actions(model: Model[Any], way: EncodedActions) -> list[Action]:
