@@ -19,9 +19,9 @@ setup(
         "": ["py.typed", "*.html", "*.css", "*.js", "*.yaml"],
         "wavetank.compat": ["aliases.txt", "members.txt"],
         "wavetank.core.defects": ["confirmations.csv"],
-        "wavetank.examples": ["**/*.py", "**/*.yaml"],
+        "wavetank.examples": ["**/*.py", "**/*.yaml", "**/*.yml", "**/*.txt", "**/*.diff"],
         "wavetank.invariants": ["built_in.txt", "renamed.txt"],
-        "wavetank.search.scenarios": ["seeds/*.jsonl", "seeds/real/*.jsonl"],
+        "wavetank.search.scenarios": ["seeds/**/*.jsonl", "seeds/**/*.yaml"],
         "wavetank.saved": ["*.json"],
     },
 )

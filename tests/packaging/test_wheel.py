@@ -88,9 +88,16 @@ def installed_python(site: Path, folder: Path, *arguments: str) -> Run:
 def test_wheel_installs_exactly_one_package(site: Path) -> None:
     names = {path.name for path in site.iterdir() if path.suffix != ".dist-info"}
     assert names - {"bin"} == {"wavetank"}
-    for typed in ("", "model", "invariants"):
-        assert (site / "wavetank" / typed / "py.typed").exists()
-    assert (site / "wavetank" / "compat" / "aliases.txt").exists()
+
+
+@pytest.mark.parametrize("folder", SOURCES)
+def test_wheel_has_every_tracked_file_except_readmes(site: Path, folder: str) -> None:
+    listed = subprocess.run(["git", "ls-files", "-z"], cwd=ROOT / folder, capture_output=True)
+    if not listed.stdout:
+        pytest.skip("needs a git clone")
+    package = site / "wavetank" / {"wavetank": "", "traces": "saved"}.get(folder, folder)
+    missing = [each for each in listed.stdout.decode().split("\0") if not (package / each).exists()]
+    assert [each for each in missing if Path(each).name != "README.md"] == []
 
 
 def test_the_sdist_has_each_file_once_and_builds_the_same_wheel(
