@@ -107,7 +107,7 @@ class Level(Enum):
 
 _LEVEL_LABELS = {
     Level.GUARANTEE: "guarantee",
-    Level.REFERENCE: "reference check (a deviation from upstream's algorithm, perhaps harmless)",
+    Level.REFERENCE: "reference check (a deviation from upstream's algorithm)",
     Level.CUSTOM: "custom invariant",
     Level.ANOMALY: "anomaly (a property that users may assume, but the real system does not keep)",
 }

@@ -72,13 +72,15 @@ def test_fruitless_search_respects_and_reports_its_limit(monkeypatch):
 
 
 @pytest.mark.slow
-def test_an_undecided_guarantee_is_named_but_is_no_harm(monkeypatch):
+def test_an_undecided_guarantee_is_named_with_what_was_still_wrong(monkeypatch):
     deviation = shipped_trace("raft-R28")
     finding = replay(shipped_trace("raft-R1", Level.GUARANTEE)).findings[0]
     undecided = RecoveryResult("not_reached", (finding,), 1, (), None)
     monkeypatch.setattr("wavetank.core.runs.run.check_loop_or_recovery", lambda *_: undecided)
     harm = search_deviation_impact(deviation)
     assert (harm.trace, harm.undecided) == (None, (finding.invariant.name,))
+    assert "none found" not in harm.headline()
+    assert finding.evidence[0] in harm.headline()
     assert harm.headline().endswith(f"undecided: {finding.invariant.name}.")
 
 

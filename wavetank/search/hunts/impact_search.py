@@ -74,6 +74,7 @@ class DeviationImpact:
     - ``stopped_by``: what ended the search or the shrinking before its limit, or "".
     - ``path``: the file of the trace, if it was saved.
     - ``shared_steps``: the number of first steps that the trace has in common with the deviation.
+    - ``unrecovered``: what was still wrong at the bound of the first undecided guarantee, or "".
     """
 
     trace: Trace | None
@@ -82,6 +83,7 @@ class DeviationImpact:
     stopped_by: str = ""
     path: Path | None = None
     shared_steps: int = 0
+    unrecovered: str = ""
 
     def headline(self) -> str:
         """Return the result in one line."""
@@ -91,6 +93,8 @@ class DeviationImpact:
         steps = format_count(self.small_steps, "small step")
         stopped = f"; stopped by {self.stopped_by}" if self.stopped_by else ""
         undecided = f"; undecided: {', '.join(self.undecided)}" if self.undecided else ""
+        if self.unrecovered:
+            return f"Harm: when the time for recovery ends, {self.unrecovered}{stopped}{undecided}."
         return f"Harm: none found in {steps} after the deviation{stopped}{undecided}."
 
     def saved_in(self, folder: Path | None) -> DeviationImpact:
@@ -137,7 +141,8 @@ def _reproduces(trace: Trace) -> bool:
 
 def _search_for_violation(deviation: Trace) -> DeviationImpact:
     start, prefix = _replay_with_guarantees(deviation)
-    began, undecided = small_steps_checked(), set[str]()
+    began = small_steps_checked()
+    undecided: dict[str, str] = {}
     for run in _continuation_runs(start, prefix, Random(deviation.seed or 0)):
         if run.findings and not run.is_undecided:
             steps = small_steps_checked() - began
@@ -147,8 +152,11 @@ def _search_for_violation(deviation: Trace) -> DeviationImpact:
             trace = evolve(trace, manifests=deviation.manifests)
             shared = _count_shared_steps(deviation, trace)
             return DeviationImpact(trace, steps, stopped_by=stopped_by, shared_steps=shared)
-        undecided.update(each.invariant.name for each in run.findings)
-    return DeviationImpact(None, small_steps_checked() - began, tuple(sorted(undecided)))
+        for each in run.findings:
+            undecided.setdefault(each.invariant.name, "".join(each.evidence[:1]))
+    steps = small_steps_checked() - began
+    unrecovered = next(iter(undecided.values()), "")
+    return DeviationImpact(None, steps, tuple(sorted(undecided)), unrecovered=unrecovered)
 
 
 def _count_shared_steps(first: Trace, second: Trace) -> int:
