@@ -44,6 +44,7 @@ from wavetank.stateful.kubectl import Kubectl
 from wavetank.stateful.kubectl_requests import RejectedRequestWarning
 from wavetank.stateful.machines import (
     ClusterMachine,
+    ConsensusMachine,
     EtcdMachine,
     FullMachine,
     KubeMachine,
@@ -87,6 +88,7 @@ __all__ = [
     "ApiCall",
     "ApiClient",
     "ClusterMachine",
+    "ConsensusMachine",
     "EtcdAnswer",
     "EtcdMachine",
     "Etcdctl",

@@ -132,6 +132,12 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     in the Kubernetes machines.
     """
 
+    hunt_steps: ClassVar[int | None] = None
+    """The steps of a hunt's search that the test takes besides its random runs: the random walks of
+    Raft and etcd, or the scenarios on generated clusters. None for a number that grows with
+    ``max_examples`` and ``stateful_step_count``.
+    """
+
     current_run = _execution_property("current_run", "run")
     known = _execution_property("known", "step_cache")
 

@@ -46,6 +46,7 @@ from wavetank.stateful.options.machine_setup import (
 )
 from wavetank.stateful.options.own_invariants import is_invalid_invariant
 from wavetank.stateful.options.rule_options import PROCEDURE_ATTRIBUTE
+from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.context import CaseSource, MachineTest, case_conditions
 from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 from wavetank.stateful.phases.injections import inject_inside_rules
@@ -57,7 +58,11 @@ from wavetank.stateful.phases.stored_timelines import (
     play_timeline_of_case,
 )
 from wavetank.stateful.phases.timelines import has_timelines, may_have_timelines
-from wavetank.stateful.phases.without_runner import search_timelines_if_skipped, shrink_and_report
+from wavetank.stateful.phases.without_runner import (
+    search_timelines_if_skipped,
+    shrink_and_report,
+    walk_if_skipped,
+)
 from wavetank.stateful.statistics import (
     count_run,
     count_scenario,
@@ -176,7 +181,7 @@ def _resume_start(machine: ModelMachine[Any], start: Any) -> tuple[MachineSetup,
     if isinstance(start, Assumptions):
         return machine._wavetank_test.setup_under(start), start
     if shared.generates is None:
-        return shared, start
+        return machine._wavetank_test.setup_for(start), start
     starts = _start_generator(machine)
     if isinstance(start, shared.start.model.config):
         start = starts.resume(start)
@@ -203,6 +208,7 @@ def _start_generator(machine: ModelMachine[Any]) -> RunStartGenerator:
             getattr(machine, "clusters", None),
             partial(count_scenario, type(machine), setup),
             fails_own_checks if definitions.invariants else None,
+            read_option(type(machine), "hunt_steps"),
         )
     return test.starts
 
@@ -218,7 +224,7 @@ def check_invariants(machine: ModelMachine[Any], *_args: Any, **_kwargs: Any) ->
     execution.begin_script()
     run_guarded(machine, execution.check_invariants)
     is_new_case = is_first and execution.mode is RunMode.LIVE and currently_in_test_context()
-    if is_new_case and (found := failure_in_shipped_traces(machine)) is not None:
+    if is_new_case and (found := failure_in_shipped_traces(machine) or walk_if_skipped(machine)):
         _raise_failure(machine, found)
     if is_new_case and has_timelines(machine):
         draw = current_build_context().data.draw

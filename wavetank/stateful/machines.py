@@ -60,14 +60,23 @@ _NO_TIMING_WARNING = (
 )
 
 
-class RaftMachine(ModelMachine["RaftGroup"]):
+class ConsensusMachine(ModelMachine[W]):
+    """The base of ``RaftMachine`` and ``EtcdMachine``. It adds the random walks of a hunt."""
+
+    vary_config: ClassVar[bool] = False
+    """Whether the walks also check your invariants in the other configurations of a hunt. Those
+    have other members, and features such as PreVote and alarms.
+    """
+
+
+class RaftMachine(ConsensusMachine["RaftGroup"]):
     """A Raft group with its disks and network. ``state`` is a ``RaftGroup``."""
 
     model = "raft"
     default_examples = 100
 
 
-class EtcdMachine(ModelMachine["EtcdState"]):
+class EtcdMachine(ConsensusMachine["EtcdState"]):
     """A replicated etcd with clients, watches and leases. ``state`` is an ``EtcdState``."""
 
     model = "etcd"

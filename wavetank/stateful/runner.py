@@ -16,6 +16,7 @@ from wavetank.core.support.deadlines import ExternalTimeout, ending_on_external_
 from wavetank.core.support.failure_listener import announce_failure, announce_interrupt
 from wavetank.core.support.interrupts import reraising_ignored, sigterm_as_interrupt
 from wavetank.engine.progress import reporting_progress, showing_progress
+from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.phases.assumptions import search_timelines_of_class
 from wavetank.stateful.phases.context import CaseFailure, MachineTest, case_conditions, set_up_test
 from wavetank.stateful.phases.failing_subjects import add_failing_subjects, add_packing_to_summary
@@ -24,6 +25,7 @@ from wavetank.stateful.phases.margins import add_failure_margins, add_pass_margi
 from wavetank.stateful.phases.report import attach_counterexample, error_to_report
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.phases.timelines import may_have_timelines
+from wavetank.stateful.phases.walks import built_in_violation_in_walk, failure_in_walk, has_walks
 from wavetank.stateful.statistics import runs_counted
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.overhead import call_in_large_stack_chunk, reduced_gc_frequency
@@ -82,16 +84,37 @@ def _find_failure(test: MachineTest, wanted: settings) -> BaseException | None:
     # 2. Replay the failures of the example database, or that of @reproduce_failure.
     error = replay_stored_failures(test, wanted)
 
-    if error is None and test.may_generate(wanted):
-        # 3. Play the timelines: each disturbance alone, and then in pairs. Repeat them with
-        # slow containers, late endpoints and packed placements.
-        if may_have_timelines(test.machine):
-            _run_phase(test, wanted, search_timelines_of_class, test, wanted)
+    if error is not None or not test.may_generate(wanted):
+        return error
 
-        # 4. Let Hypothesis make random runs. If a timeline has failed, it repeats that one
-        # instead, and so stores it like a failure of its own.
+    # 3. Play the timelines: each disturbance alone, and then in pairs. Repeat them with slow
+    # containers, late endpoints and packed placements. Raft and etcd take a random walk instead.
+    if may_have_timelines(test.machine):
+        _run_phase(test, wanted, search_timelines_of_class, test, wanted)
+    elif has_walks(test.machine):
+        error = _run_phase(test, wanted, _walk_for_built_in_invariants, test, wanted)
+
+    # 4. Let Hypothesis make random runs. If a timeline has failed, it repeats that one instead,
+    # and so stores it like a failure of its own.
+    if error is None:
         error = run_random_cases(test, wanted)
+
+    # The user's invariants get their walk last, because Hypothesis stores only what it has found.
+    if error is None and has_walks(test.machine):
+        error = _run_phase(test, wanted, _walk_for_all_invariants, test, wanted)
     return error
+
+
+def _walk_for_built_in_invariants(test: MachineTest, wanted: settings) -> BaseException | None:
+    return built_in_violation_in_walk(new_template_machine(test.machine), wanted)
+
+
+def _walk_for_all_invariants(test: MachineTest, wanted: settings) -> BaseException | None:
+    machine = new_template_machine(test.machine)
+    if (found := failure_in_walk(machine, wanted)) is None:
+        return None
+    test.record_failure(machine, found)
+    return found.error
 
 
 def _complete_summary(test: MachineTest, wanted: settings) -> None:

@@ -391,6 +391,14 @@ def count_scenario(machine: Any, setup: MachineSetup, run: Run[Any]) -> None:
     _count_coverage(totals, Run(run.model, run.config, run.checker), run)
 
 
+def count_walk(machine: Any, setup: MachineSetup, run: Run[Any]) -> None:
+    """Add a run of a random walk. Only the machine's own configuration counts for its coverage."""
+    totals = totals_of(machine, setup)
+    totals.steps += len(run.actions) - run.inherited
+    if run.config == setup.start.config or read_option(machine, "vary_config"):
+        _count_coverage(totals, Run(run.model, run.config, run.checker), run)
+
+
 def count_timeline(machine: ModelMachine[Any]) -> None:
     """Add the run of an instance that has played a timeline."""
     start, run = machine._wavetank.setup.start, machine._wavetank.run

@@ -21,7 +21,7 @@ names the component that a hunt of real binaries replaces.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from fnmatch import fnmatchcase
 from functools import cache
 from hashlib import blake2b
@@ -228,11 +228,15 @@ def seed_with_id(name: str) -> Scenario:
     return {seed.id: seed for seed in seeds_for_real_components()}[name]
 
 
-def shuffled_seeds(random: Random) -> list[Scenario]:
+def shuffled_seeds(
+    random: Random, is_last: Callable[[Scenario], bool] = lambda seed: False
+) -> list[Scenario]:
     """Return the shipped seeds tier by tier, in a random order that roughly follows their rank."""
     shuffled: list[Scenario] = []
     for tier in seed_tiers():
         ranks = enumerate(tier, len(shuffled) // 2 + 1)
-        sort_keys = {seed: rank * random.uniform(1, RANK_JITTER) for rank, seed in ranks}
+        sort_keys = {
+            seed: (is_last(seed), rank * random.uniform(1, RANK_JITTER)) for rank, seed in ranks
+        }
         shuffled += sorted(tier, key=sort_keys.__getitem__)
     return shuffled

@@ -80,19 +80,20 @@ def strategy_mix_of(model: Model[Any]) -> StrategyMix:
 
 
 def generate_runs(
-    checker: Checker[W], config: Any, random: Random, pool: RunPool[W]
+    checker: Checker[W], config: Any, random: Random, pool: RunPool[W], start: Run[W] | None = None
 ) -> Iterator[Run[W]]:
     """Yield plain and paced runs in one configuration forever. They share ``pool``."""
     model = checker.model
+    start = start or Run(model, config, checker)
     is_small = len(getattr(config, "objects", ())) <= MAX_PACED_OBJECTS
     mix = strategy_mix_of(model) if is_small else StrategyMix()
     paced: Iterator[Run[W]] | None = None
     paced_budget = -mix.paced * mix.plain_first
-    for run in generate_episodes(model, config, checker, random, pool):
+    for run in generate_episodes(model, config, checker, random, pool, start=start):
         paced_budget += mix.paced * (len(run.actions) - run.inherited)
         yield run
         while paced_budget > 0:
-            paced = paced or iter(PacedWalk(Run(model, config, checker), pool, random, mix.rounds))
+            paced = paced or iter(PacedWalk(Run.resume(start), pool, random, mix.rounds))
             paced_run = next(paced)
             paced_budget -= 1 + len(paced_run.actions) - paced_run.inherited
             yield paced_run
@@ -103,7 +104,7 @@ class MultiConfigWalk(Generic[W]):
     drawn by ``swarm``.
 
     The paths in ``corpus`` are interleaved with the first runs. ``kept_states`` overrides the
-    model's limit on stored states.
+    model's limit on stored states. ``begin`` returns the start of a configuration's runs.
     """
 
     def __init__(
@@ -114,7 +115,10 @@ class MultiConfigWalk(Generic[W]):
         swarm: Callable[[Random], Any] | None = None,
         corpus: Corpus | None = None,
         kept_states: int | None = None,
+        *,
+        begin: Callable[[Any], Run[W] | None] = lambda config: None,
     ) -> None:
+        self._begin = begin
         self._checker, self._model, self._corpus = checker, checker.model, corpus or {}
         self._pools: list[tuple[Any, RunPool[W]]] = []
         self._kept_states = kept_states or strategy_mix_of(self._model).kept_states
@@ -171,7 +175,7 @@ class MultiConfigWalk(Generic[W]):
     def _walk(self, config: Any, random: Random) -> Iterator[Run[W]]:
         pool: RunPool[W] = RunPool(random)
         self._pools.append((config, pool))
-        runs = self._failures.noting(generate_runs(self._checker, config, random, pool), pool)
+        runs = self._runs(config, random, pool)
         start = None
         for path in corpus_sequences(self._corpus, self._model, config):
             start = start or Run(self._model, config, self._checker)
@@ -182,5 +186,8 @@ class MultiConfigWalk(Generic[W]):
     def _drawn(self, swarm: Callable[[Random], Any], random: Random) -> Iterator[Run[W]]:
         while True:
             pool: RunPool[W] = RunPool(random)
-            runs = generate_runs(self._checker, swarm(random), random, pool)
-            yield from islice(self._failures.noting(runs, pool), RUNS_PER_DRAWN_CONFIG)
+            yield from islice(self._runs(swarm(random), random, pool), RUNS_PER_DRAWN_CONFIG)
+
+    def _runs(self, config: Any, random: Random, pool: RunPool[W]) -> Iterator[Run[W]]:
+        runs = generate_runs(self._checker, config, random, pool, self._begin(config))
+        return self._failures.noting(runs, pool)

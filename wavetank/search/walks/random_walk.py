@@ -113,18 +113,19 @@ def generate_episodes(
     pool: RunPool[W] | None = None,
     *,
     seed: int | None = None,
+    start: Run[W] | None = None,
 ) -> Iterator[Run[W]]:
     """Yield runs forever, each stopped at its length or its first finding.
 
     Some start from the initial state. The others resume from ``pool``, where an earlier run reached
     a rare coverage target. ``run.actions`` always holds the full path from the initial state.
-    Passing a seed instead of ``random`` is deprecated.
+    ``start`` is a run that all continue. Passing a seed instead of ``random`` is deprecated.
     """
     if not isinstance(random, Random):
         warn_deprecated("episodes(seed)", "random=Random(seed)")
         random = Random(random if seed is None else seed)
     pool = pool or RunPool(random)
-    start = Run(model, config, checker)
+    start = start or Run(model, config, checker)
     while True:
         sampler = ActionSampler(model, draw_swarm_weights(model, random, start.state))
         slow = random.choice(SLOW_ACTION_SHARES)

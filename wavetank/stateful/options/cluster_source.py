@@ -64,9 +64,6 @@ def generates_clusters(machine: Any) -> bool:
         if not isinstance(clusters, SearchStrategy):
             raise BadInput("clusters: expected a strategy, such as wavetank.strategies.clusters()")
         return True
-    defect = None if machine.defect is None else defect_named(machine.defect)
-    is_prepared = defect is not None and not defect.is_benchmark and not is_user_defect(defect)
-    has_config = is_prepared or (defect is not None and defect.config is not None)
     naming = ("quorums", "node_pools", "cpu_load", "probe_needs", "control_plane")
     names_objects = definitions_of(machine).rules or any(read_option(machine, e) for e in naming)
     names_objects = names_objects or any(
@@ -74,8 +71,16 @@ def generates_clusters(machine: Any) -> bool:
     )  # no time passes in the etcd of a generated cluster
     needs_example = machine.start_converged or has_behaviours or bool(names_objects)
     return machine.model in CLUSTER_GENERATING_MODELS and not (
-        is_given or has_config or needs_example
+        is_given or has_config_of_defect(machine) or needs_example
     )
+
+
+def has_config_of_defect(machine: Any) -> bool:
+    """Return whether the machine injects a bug that comes with its configuration."""
+    if machine.defect is None:
+        return False
+    defect = defect_named(machine.defect)
+    return defect.config is not None or not (defect.is_benchmark or is_user_defect(defect))
 
 
 def describe_cluster_source(machine: Any, setup: MachineSetup) -> str:

@@ -81,6 +81,7 @@ class RunStartGenerator:
     - ``count``: called with the run of each screened scenario.
     - ``fails_own_checks``: returns whether an opening violates one of the machine's own invariants.
       None if it has none.
+    - ``hunt_steps``: the steps of scenarios to screen in the whole test, or None for the default.
     """
 
     def __init__(
@@ -90,7 +91,9 @@ class RunStartGenerator:
         clusters: st.SearchStrategy[Any] | None,
         count: Callable[[Run[Any]], None] = lambda run: None,
         fails_own_checks: Callable[[RunStart], bool] | None = None,
+        hunt_steps: int | None = None,
     ) -> None:
+        self._hunt_steps = hunt_steps
         self.base, self._restrictions, self._clusters = base, restrictions, clusters
         self._count, self._fails_own_checks = count, fails_own_checks
         self._model = base.start.model
@@ -142,7 +145,10 @@ class RunStartGenerator:
         key = draw_case_key(draw)
         if key not in self._plans:
             self._plans[key] = self._screen(key)
-        self._steps_due += SCREENED_STEPS_PER_RULE * settings().stateful_step_count
+        if self._hunt_steps is None:
+            self._steps_due += SCREENED_STEPS_PER_RULE * settings().stateful_step_count
+        else:
+            self._steps_due = self._hunt_steps
         scenario = self._plans[key]
         if isinstance(scenario, Exception):
             raise scenario

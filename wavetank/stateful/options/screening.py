@@ -1,7 +1,8 @@
 """The scenario search that a machine with generated clusters runs between its test cases.
 
 It is the search of a ``kube`` hunt: each shipped seed once, roughly by rank, and then new
-scenarios. Hypothesis cannot choose in that order, because its test cases are independent.
+scenarios. Hypothesis cannot choose in that order, because its test cases are independent. The seeds
+about a subsystem whose invariants the machine leaves out come last in their tier.
 """
 
 from __future__ import annotations
@@ -13,7 +14,10 @@ from typing import Any
 
 from wavetank.core.conditions.recording import CoverageRecording, record_condition_coverage
 from wavetank.core.runs.run import clear_initial_state_cache
+from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.search.generation.subjects import all_subjects
 from wavetank.search.scenarios.search import (
     COVERAGE_FEEDBACK_PACKAGES,
     ScenarioOutcome,
@@ -31,6 +35,26 @@ MIN_GUIDED_STEPS = 4000
 """Fewest steps in one batch of new scenarios. Starting to record conditions is slow."""
 
 
+_SUBSYSTEMS = {
+    "apps": "apps daemon_sets deployments replica_sets stateful_sets",
+    "autoscaling": "autoscalers",
+    "batch": "batch cron_jobs jobs",
+    "kubelet": "kubelet resizes",
+    "lifecycle": "namespaces node_lifecycle ownership",
+    "networking": "services",
+    "policy": "disruptions quotas",
+    "scheduler": "preemption scheduler scheduling",
+    "storage": "volumes",
+}
+"""The modules of subjects and the files of written seeds, by the subsystem of their invariants."""
+
+
+def _subsystem_of(seed: Scenario) -> str:
+    subject = all_subjects().get(str(seed.recipe.get("subject")))
+    origin = subject.__module__.rpartition(".")[2] if subject else seed.name.partition("/")[0]
+    return next((name for name, of in _SUBSYSTEMS.items() if origin in of.split()), "controllers")
+
+
 class BatchedScenarioSearch:
     """One test's search, which advances in batches. The arguments are ``ScenarioSearch``'s."""
 
@@ -41,7 +65,9 @@ class BatchedScenarioSearch:
         random: Random,
         has_own_checks: bool = False,
     ) -> None:
-        self._seeds = (each for seed in shuffled_seeds(random) for each in seed.expanded())
+        checked = {subcomponent_of(e) for e in checker.invariants if e.kind is not Kind.SOMETIMES}
+        seeds = shuffled_seeds(random, lambda seed: _subsystem_of(seed) not in checked)
+        self._seeds = (each for seed in seeds for each in seed.expanded())
         self._played = ScenarioSearch(checker, random, adapt=adapt, has_own_checks=has_own_checks)
         guided = ScenarioSearch(
             checker, random, self._take_conditions, adapt, covering=self._played.covering

@@ -83,6 +83,7 @@ from wavetank.stateful.options.machine_setup import MachineSetup, setup_from_run
 from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
+from wavetank.stateful.options.other_configs import check_walk_options
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
@@ -136,6 +137,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
     # A mistake in this option must not wait for a failure.
     fix_seconds_given(read_option(machine, "fix_seconds"))
     jobs_given(read_option(machine, "timeline_jobs"))
+    check_walk_options(machine)
     if not isinstance(most := getattr(machine, "max_disturbances", 0), int) or most < 0:
         raise BadInput(f"max_disturbances={most!r}: expected a whole number, 0 or more")
     notes: tuple[str, ...] = ()
@@ -218,9 +220,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         invariants = [each for each in invariants if not is_built_in_target(each)]
     if machine.refine:
         invariants += refinement_invariants(model)
-    start = Run(model, config, Checker.of(model, invariants))
-    if machine.start_converged and not has_cluster:
-        _elect_leader(model, start)
+    start = start_run(machine, Checker.of(model, invariants), config)
     if has_cluster:
         plane = control_plane_of(start.state)
         warn_of_untimed_webhooks(machine, plane)
@@ -256,6 +256,14 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         keeps_built_ins=keeps_built_ins,
         unmodelled=find_unmodelled(objects, objects),
     )
+
+
+def start_run(machine: Any, checker: Checker[Any], config: Any) -> Run[Any]:
+    """Return the run that all of a machine's runs in this configuration continue."""
+    start = Run(checker.model, config, checker)
+    if machine.start_converged and cluster_config(config) is None:
+        _elect_leader(checker.model, start)
+    return start
 
 
 def _objects_of(cluster: KubeConfig | None) -> tuple[Any, ...]:

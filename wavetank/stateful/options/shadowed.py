@@ -74,10 +74,12 @@ _IS_LIKE_OPTION: dict[str, Callable[[Any], bool]] = {
     "timeline_jobs": lambda value: value is None or type(value) is int,
     "values": _is_like_values,
     "vary": _is_like_vary,
+    "vary_config": lambda value: type(value) is bool,
+    "hunt_steps": lambda value: value is None or type(value) is int,
 }
 """The options whose names were free in earlier releases."""
 
-_OPTIONS_UNLESS_READ = ("cpu_load", "probe_needs")
+_OPTIONS_UNLESS_READ = ("cpu_load", "probe_needs", "vary_config", "hunt_steps")
 """A user's own table can have such a name and value, so it is theirs if their code reads it."""
 
 

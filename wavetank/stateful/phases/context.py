@@ -9,7 +9,7 @@ from enum import Enum, auto
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from attrs import Factory, define, field
+from attrs import Factory, define, evolve, field
 from hypothesis import Phase, settings
 from hypothesis.control import current_build_context, currently_in_test_context
 
@@ -31,7 +31,7 @@ from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.placement_questions import watching_placements
 from wavetank.stateful.options.reading import reading_as
-from wavetank.stateful.options.setup import load_machine_setup
+from wavetank.stateful.options.setup import load_machine_setup, start_run
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.options.trace_defaults import defaults_of_trace
 from wavetank.stateful.phases.claim_state import ClaimState
@@ -86,6 +86,7 @@ class MachineTest:
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
     - ``last_failure``: the latest failure on the whole cluster, to report after an interrupt.
     - ``shipped_failure``: the failure of a shipped trace, once it ``has_played_shipped_traces``.
+    - ``walk_failure``: without the runner, the failure of a random walk, once it ``has_walked``.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
     - ``case_steps``: the steps of those timelines, each of which Hypothesis repeats.
@@ -129,6 +130,9 @@ class MachineTest:
         self.random_slice = ""
         self.default_share = 1.0
         self._has_generated = False
+        self._other_setups: dict[Any, MachineSetup] = {}
+        self.has_walked = False
+        self.walk_failure: MachineFailure | AssertionError | None = None
         self._setup: MachineSetup | str | None = None
         self._failures: dict[int, tuple[CaseFailure, int]] = {}
 
@@ -139,6 +143,16 @@ class MachineTest:
     def setup_under(self, assumptions: Assumptions) -> MachineSetup:
         """Return the set-up for other durations or another placement. Raises ``NotConverged``."""
         return self.setups.under(assumptions)
+
+    def setup_for(self, config: Any) -> MachineSetup:
+        """Return the set-up in another configuration, if the class sets ``vary_config``."""
+        setup = self.setup()
+        if config is None or not read_option(self.machine, "vary_config"):
+            return setup
+        if config not in self._other_setups:
+            start = start_run(self.machine, setup.start.checker, config)
+            self._other_setups[config] = evolve(setup.with_config(config), start=start)
+        return self._other_setups[config]
 
     def slice_of(self, failure: MachineFailure) -> Reduction | None:
         """Return the slice that a failure's run is on, or None for the whole cluster."""

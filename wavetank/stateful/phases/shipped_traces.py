@@ -1,4 +1,4 @@
-"""Plays the shipped traces of ``raft`` and ``etcd`` under a machine's own invariants.
+"""Plays the shipped traces of ``raft`` and ``etcd`` under a machine's invariants.
 
 This happens before the first draw of a test case, so it changes no stored example. If a trace
 fails, every case of the test fails with it.
@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.extensions import is_user_invariant
 from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
 from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
 from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
-from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.other_configs import describe_features_off
 from wavetank.stateful.statistics import count_timeline, totals_of
 from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
 
@@ -27,7 +27,7 @@ _STEPPING_RULES = ("take_steps", "inject_fault")
 def failure_in_shipped_traces(machine: ModelMachine[Any]) -> MachineFailure | None:
     """Return the first failure of a shipped trace. A test plays them only once."""
     test = machine._wavetank_test
-    if not test.has_played_shipped_traces and _has_claims_about_etcd(machine):
+    if not test.has_played_shipped_traces and is_consensus_test(type(machine)):
         with exclude_from_deadline():
             test.shipped_failure = _play_all(machine)
             reset_hypothesis_targets()
@@ -35,21 +35,27 @@ def failure_in_shipped_traces(machine: ModelMachine[Any]) -> MachineFailure | No
     return test.shipped_failure
 
 
-def _has_claims_about_etcd(machine: ModelMachine[Any]) -> bool:
-    own = machine._wavetank.definitions
-    start = machine._wavetank.setup.start
-    if own.kind is not MachineKind.MODEL or start.model.name not in TRACE_MODELS:
-        return False
-    return bool(own.invariants) or any(map(is_user_invariant, start.checker.invariants))
+def is_consensus_test(machine: type[ModelMachine[Any]]) -> bool:
+    """Return whether a class tests ``raft`` or ``etcd``, and is not the driver of a hunt."""
+    return definitions_of(machine).kind is MachineKind.MODEL and machine.model in TRACE_MODELS
+
+
+def replaced_stepping_rule(machine: type[Any]) -> str:
+    """Return the name of a built-in rule for steps that the class replaces, or ""."""
+    for name in _STEPPING_RULES:
+        if sum(name in vars(each) for each in machine.__mro__) > 1:
+            return name
+    return ""
 
 
 def _play_all(machine: ModelMachine[Any]) -> MachineFailure | None:
     setup = machine._wavetank.setup
     totals = totals_of(type(machine), setup)
-    for name in _STEPPING_RULES:
-        if sum(name in vars(each) for each in type(machine).__mro__) > 1:
-            totals.notes += (f"shipped traces: none played, because the machine replaces {name}",)
-            return None
+    totals.notes += tuple(describe_features_off(machine))
+    if name := replaced_stepping_rule(type(machine)):
+        note = f"shipped traces: none played, and no walk, because the machine replaces {name}"
+        totals.notes += (note,)
+        return None
     outcomes: Counter[str] = Counter()
     for steps, is_whole in shipped_runs(setup.start):
         script = MachineScript(steps, ends=True)

@@ -19,6 +19,8 @@ from wavetank.stateful.phases.context import CaseSource
 from wavetank.stateful.phases.margins import add_assumed
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
+from wavetank.stateful.phases.walks import built_in_violation_in_walk, failure_in_walk, has_walks
+from wavetank.stateful.statistics import count_failure
 from wavetank.stateful.support.overhead import exclude_from_deadline
 
 if TYPE_CHECKING:
@@ -39,6 +41,22 @@ def search_timelines_if_skipped(machine: ModelMachine[Any], key: bytes) -> None:
         test.timelines = TimelineOutcome()  # a search that raises is not repeated
         with exclude_from_deadline(), reporting_progress(type(machine).__name__):
             test.timelines = search_under_all_assumptions(machine, settings())
+
+
+def walk_if_skipped(machine: ModelMachine[Any]) -> MachineFailure | None:
+    """Walk before the first draw of the test. If a walk fails, every test case fails with it."""
+    test = machine._wavetank_test
+    if test.source is not CaseSource.WITHOUT_RUNNER or not has_walks(test.machine):
+        return None
+    if not test.has_walked and test.may_generate(wanted := settings()):
+        with exclude_from_deadline(), reporting_progress(test.machine.__name__):
+            violation = built_in_violation_in_walk(machine, wanted)
+            test.walk_failure = violation or failure_in_walk(machine, wanted)
+        test.has_walked = True
+    if isinstance(test.walk_failure, AssertionError):
+        count_failure(test.machine)
+        raise test.walk_failure.with_traceback(None)
+    return test.walk_failure
 
 
 def shrink_and_report(

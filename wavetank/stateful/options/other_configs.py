@@ -1,0 +1,105 @@
+"""The options that decide where, and for how long, a machine of ``raft`` or ``etcd`` walks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
+
+from hypothesis import settings
+
+from wavetank.core.extensions import is_user_invariant
+from wavetank.core.models import has_user_extensions
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import Restrictions, fault_limits
+from wavetank.stateful.options.cluster_source import has_config_of_defect
+from wavetank.stateful.options.shadowed import read_option
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+WALK_STEPS_PER_RULE = {"raft": 10, "etcd": 4}
+"""The default small steps of the walks, for each rule that the settings allow in the whole test."""
+
+
+def check_walk_options(machine: Any) -> None:
+    """Raise ``BadInput`` if ``hunt_steps`` or ``vary_config`` is invalid."""
+    steps = read_option(machine, "hunt_steps")
+    if steps is not None and (type(steps) is not int or steps < 0):
+        raise BadInput(f"hunt_steps={steps!r:.60}: expected None or a whole number, 0 or more")
+    varies = read_option(machine, "vary_config", False)
+    if type(varies) is not bool:
+        raise BadInput(f"vary_config: expected True or False, found {varies!r:.60}")
+    if varies and machine.config is not None:
+        raise BadInput("vary_config: it replaces the configuration; remove it or config")
+
+
+def hunt_steps_of(machine: Any, wanted: settings) -> int:
+    """Return the small steps that a test's walks may take together."""
+    given: int | None = read_option(machine, "hunt_steps")
+    rules: int = wanted.max_examples * wanted.stateful_step_count
+    return WALK_STEPS_PER_RULE[machine.model] * rules if given is None else given
+
+
+def has_users_invariants(machine: ModelMachine[Any]) -> bool:
+    """Return whether the machine checks an invariant of the user's, as a method or a function."""
+    declared = machine._wavetank.setup.start.checker.invariants
+    return bool(machine._wavetank.definitions.invariants) or any(map(is_user_invariant, declared))
+
+
+def may_use_other_configs(machine: Any) -> bool:
+    """Return whether nothing fixes the configuration. A user's action may assume the default."""
+    is_given = machine.config is not None or has_config_of_defect(machine)
+    return not is_given and not has_user_extensions(machine.model)
+
+
+def with_faults_of(machine: Any, start: Run[Any], config: Any) -> Any:
+    """Return a hunt's configuration, within the machine's ``faults``.
+
+    No fault is added, because some combinations of a fault and a feature are known anomalies.
+    """
+    if machine.faults is None:
+        return Restrictions().apply(start.model, config)
+    allowed = fault_limits(start.config)
+    limits = {name: min(n, allowed.get(name, 0)) for name, n in fault_limits(config).items()}
+    return Restrictions(faults=limits).apply(start.model, config)
+
+
+def describe_features_off(machine: ModelMachine[Any]) -> Iterator[str]:
+    """Yield a note on the features with which the user's invariants are not checked."""
+    features = ", ".join(_features_off(machine._wavetank.setup.start.config))
+    if features and has_users_invariants(machine) and not read_option(type(machine), "vary_config"):
+        remedy = "set vary_config = True" if machine.config is None else "change config"
+        yield f"off for your invariants: {features}; to try them, {remedy}"
+
+
+def _features_off(config: Any) -> list[str]:
+    """Return the features of etcd or its Raft library that a configuration never uses."""
+    raft = getattr(config, "raft", config)
+    features = {
+        "PreVote": raft.pre_vote,
+        "CheckQuorum": raft.check_quorum,
+        "membership changes": raft.changes,
+        "snapshots": raft.snapshots,
+    }
+    if config is raft:
+        features |= {
+            "reads": raft.reads,
+            "lease reads": raft.read_only.name == "LEASE_BASED",
+            "leadership transfers": raft.transfers,
+            "ForgetLeader": raft.forgets,
+            "asynchronous writes": raft.async_storage_writes,
+            "the limit on uncommitted entries": raft.max_uncommitted_size,
+        }
+    else:
+        from wavetank.model.etcd.config import OPERATOR_TASK_CATEGORIES  # Raft alone needs no etcd
+
+        tasks = [each for each in OPERATOR_TASK_CATEGORIES if each not in config.operator.subjects]
+        features |= {
+            "lease expiry": config.servers.counts_leases,
+            "lease checkpoints": config.servers.checkpoint_interval,
+            "the quota": config.servers.quota,
+            "watch filters": config.filters,
+            f"an operator's requests ({', '.join(tasks)})": not tasks,
+        }
+    return [name for name, is_on in features.items() if not is_on]
