@@ -1,34 +1,49 @@
 """The scheduler, judged by z3: ``pytest tests/test_scheduler.py``.
 
-Three nodes run a Deployment ``web``. Hypothesis scales it, also beyond their capacity.
-The scheduler must bind every pod exactly when z3 finds a placement for all of them.
+Hypothesis draws nodes, and creates and deletes pods. A pod must be bound exactly when it fits.
 """
 
-from hypothesis import strategies as st
-from hypothesis.stateful import rule
+from hypothesis.stateful import Bundle, consumes, rule
 
-from wavetank import Question, place
+from wavetank import pod_fits, strategies
 from wavetank.stateful import KubeMachine
 
 
 class Scheduler(KubeMachine):
-    start_converged = True
-    faults = {}
-    user_operations = []
-    confirm_with_z3 = True
-    check_model = True
-    # A small search. Delete these lines to try pairs, durations and more random runs.
-    max_disturbances = 1
-    vary = ()
-    default_examples = 3
-    default_rules = 5
+    clusters = strategies.empty_clusters()
+    only_invariants = []  # z3 is the only judge
+    take_steps = run_fair_round = let_time_pass = None  # only the two rules below
+    default_examples = 40
+    default_rules = 8
 
-    @rule(replicas=st.sampled_from([1, 6, 13]))
-    def pods_are_bound_if_they_fit(self, replicas):
-        self.kubectl.scale("web", replicas)
-        self.run_for(60)
-        are_bound = all(pod.spec.node_name for pod in self.state.pods_of("web"))
-        assert place(self.state, Question()).verdict == ("feasible" if are_bound else "infeasible")
+    @rule(target=Bundle("names"), pod=strategies.pending_pods())
+    def create(self, pod):
+        self.kubectl.apply(pod)
+        self.schedule()
+        return pod["metadata"]["name"]
+
+    @rule(name=consumes(Bundle("names")))
+    def delete(self, name):
+        self.kubectl.delete(f"pod/{name}")
+        self.schedule()
+
+    def pending(self):
+        return {pod.metadata.name for pod in self.state.objects("Pod") if not pod.spec.node_name}
+
+    def schedule(self):
+        while (waiting := self.pending()) and self.run_until(lambda: self.pending() != waiting, 11):
+            for name in waiting - self.pending():
+                pod = self.state.get("Pod", name)
+                assert pod_fits(self.state, pod), f"z3: {name} does not fit on {pod.spec.node_name}"
+        fitting = [name for name in waiting if pod_fits(self.state, self.state.get("Pod", name))]
+        assert not fitting, f"z3: {min(fitting)} fits, but stays Pending"
+
+
+class ScoresAndPreemption(KubeMachine):
+    only_invariants = ["scheduler"]  # the built-in ones, on a hunt's scenarios
+    hunt_steps = 3000
+    default_examples = 2
 
 
 TestScheduler = Scheduler.TestCase
+TestScoresAndPreemption = ScoresAndPreemption.TestCase

@@ -418,6 +418,7 @@ if TYPE_CHECKING:
     from wavetank.checks.entry_point import check as check
     from wavetank.checks.runner import CheckResult as CheckResult
     from wavetank.engine.placement import place as place
+    from wavetank.engine.placing.pod_fit import pod_fits as pod_fits
     from wavetank.engine.placing.questions import Question as Question
     from wavetank.invariants.feasibility.z3_checks import Z3Disagreement as Z3Disagreement
     from wavetank.core.support.errors import BadInput as BadInput

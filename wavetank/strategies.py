@@ -7,6 +7,7 @@ cluster: one node, and a Deployment ``web`` with one replica. Hunts use the same
         clusters = strategies.clusters(workloads=strategies.workloads("StatefulSet"))
 """
 
+from wavetank.search.generation.scheduling_strategies import empty_clusters, pending_pods
 from wavetank.search.generation.strategies import (
     api_servers,
     clusters,
@@ -17,6 +18,16 @@ from wavetank.search.generation.strategies import (
     workloads,
 )
 
-__all__ = ["api_servers", "clusters", "nodes", "pods", "policies", "storage", "workloads"]
+__all__ = [
+    "api_servers",
+    "clusters",
+    "empty_clusters",
+    "nodes",
+    "pending_pods",
+    "pods",
+    "policies",
+    "storage",
+    "workloads",
+]
 
 __path__: list[str] = []  # so that its former submodule, an alias now, can be imported

@@ -1,0 +1,68 @@
+"""z3 decides whether one pod fits, and so judges the scheduler without the built-in invariants."""
+
+import pytest
+from hypothesis import given, seed, settings
+
+from tests.test_scheduler import Scheduler
+from wavetank import pod_fits, strategies
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.support.errors import BadInput
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.generation.competing_pods import PLACEMENT_RULES
+from wavetank.search.generation.draft import ClusterDraft, build_manifest, manifest_to_object
+from wavetank.search.generation.nodes import numbered_nodes
+from wavetank.search.generation.placement import with_placement_rule
+from wavetank.stateful.runner import run_machine_test
+
+pytestmark = pytest.mark.slow
+
+
+def pod(name, rule, node=None, **fields):
+    spec = {"containers": [{"name": "web", "image": "web:1"}], "nodeName": node, **fields}
+    spec = with_placement_rule(spec, PLACEMENT_RULES[rule])
+    return build_manifest("Pod", name, metadata={"labels": {"app": "web"}}, spec=spec)
+
+
+def cluster(*pods):
+    return KUBE.start(ClusterDraft(nodes=numbered_nodes("ab"), objects=list(pods)).to_config())
+
+
+@pytest.mark.parametrize("rule", ["memory", "port", "away host", "spread zone"])
+@pytest.mark.parametrize(("node", "fits"), [(None, True), ("n1", False), ("n2", True)])
+def test_a_bound_pod_must_fit_on_its_own_node(rule, node, fits):
+    state = cluster(pod("first", rule, "n1"), pod("pending", rule), pod("asked", rule, node))
+    assert pod_fits(state, state.get("Pod", "asked")) is fits
+
+
+def test_a_pod_does_not_fit_on_full_nodes():
+    state = cluster(pod("a", "memory", "n1"), pod("b", "memory", "n2"))
+    assert not pod_fits(state, manifest_to_object(pod("c", "memory")))
+
+
+@pytest.mark.parametrize(
+    "asked",
+    [
+        pod("a", "near in team"),
+        pod("a", "port", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]),
+    ],
+)
+def test_a_rule_that_is_not_evaluated_gets_no_answer(asked):
+    with pytest.raises(BadInput, match="use place"):
+        pod_fits(cluster(), manifest_to_object(asked))
+
+
+@settings(max_examples=200, derandomize=True)
+@given(strategies.pending_pods())
+def test_the_api_server_accepts_each_drawn_pod(drawn):
+    name = drawn["metadata"]["name"]
+    manifest = build_manifest("Pod", name, metadata=drawn["metadata"], spec=drawn["spec"])
+    assert cluster(manifest).get("Pod", name).status.phase == "Pending"
+
+
+def test_ignored_taints_shrink_to_one_pod():
+    module = "wavetank.model.scheduler.filters"
+    mistake = SourceEdit(module, "filter_taint_toleration", "info.node.spec.taints", "()")
+    machine = seed(1)(type("Seeded", (Scheduler,), {}))
+    with apply_edits([mistake]), pytest.raises(AssertionError, match="does not fit") as caught:
+        run_machine_test(machine, settings(machine.TestCase.settings, database=None))
+    assert [each.rule for each in caught.value.wavetank_trace.machine.calls] == ["create"]
