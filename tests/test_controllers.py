@@ -1,24 +1,35 @@
 """The controllers and kubelets: ``pytest tests/test_controllers.py``.
 
-Processes crash and writes are refused, while a user scales a Deployment ``web`` and deletes its
-pods. Every built-in invariant is checked after each step, and the replicas at the end of each run.
+One invariant is spelled out, and the built-in ones are checked after each step.
 """
 
 from wavetank.stateful import KubeMachine
 
 
 class Controllers(KubeMachine):
+    """Each fault and user operation hits a running Deployment ``web``."""
+
     start_converged = True
-    faults = {"crash_process": 1, "refuse_write": 1}
-    user_operations = ["scale", "delete_pod"]
+    faults = {"crash_process": 1, "refuse_write": 1, "container_crashes": 1}
+    user_operations = ["scale", "rollout", "delete_pod"]
     check_model = True
-    # Only a few random runs. Delete these lines to try each disturbance, and each pair.
-    max_disturbances = 0
-    default_examples = 6
+    # A small search. Delete these lines to try pairs, durations and more random runs.
+    max_disturbances = 1
+    vary = ()
+    default_examples = 2
 
     def teardown(self):
         wanted = self.state.get("Deployment", "web").spec.replicas
         assert len(self.state.ready_pods("web")) == wanted
 
 
+class GeneratedClusters(KubeMachine):
+    """A hunt's scenarios, with every kind of workload, probes, volumes, quotas and faults."""
+
+    skip_invariants = ["scheduler"]  # see test_scheduler.py
+    hunt_steps = 12_000
+    default_examples = 2
+
+
 TestControllers = Controllers.TestCase
+TestGeneratedClusters = GeneratedClusters.TestCase

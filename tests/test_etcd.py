@@ -1,7 +1,8 @@
 """etcd on Raft: ``pytest tests/test_etcd.py``.
 
-Clients write, read and watch, while members crash and links fail. One invariant is spelled out,
-and every built-in one, such as linearizability, is checked beside it.
+Clients write, read and watch, while members crash and links fail. A random walk adds lease expiry,
+alarms, authentication and changes of membership. One invariant is spelled out, and every built-in
+one, such as linearizability, is checked beside it.
 """
 
 from itertools import combinations
@@ -12,7 +13,8 @@ from wavetank.stateful import EtcdMachine
 
 
 class Etcd(EtcdMachine):
-    default_examples = 6
+    hunt_steps = 15_000
+    default_examples = 3
 
     @invariant()
     def members_at_one_revision_have_the_same_keys(self):

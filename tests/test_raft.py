@@ -1,7 +1,8 @@
 """Raft alone: ``pytest tests/test_raft.py``.
 
-Hypothesis crashes members, and drops, duplicates and reorders their messages. One invariant is
-spelled out, and every built-in one is checked beside it.
+Hypothesis crashes members, and drops, duplicates and reorders their messages. A random walk does so
+in groups of other sizes too, with features such as PreVote and asynchronous writes. One invariant
+is spelled out, and every built-in one is checked beside it.
 """
 
 from hypothesis.stateful import invariant
@@ -10,7 +11,8 @@ from wavetank.stateful import RaftMachine
 
 
 class Raft(RaftMachine):
-    default_examples = 10
+    hunt_steps = 25_000
+    default_examples = 3
 
     def __init__(self):
         super().__init__()
