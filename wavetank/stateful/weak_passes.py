@@ -46,6 +46,7 @@ from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inact
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunMode, RunPhase
+from wavetank.stateful.model_differences import differences_met
 from wavetank.stateful.options.late_options import describe_late_options
 from wavetank.stateful.options.operation_claims import (
     Unfinished,
@@ -86,6 +87,7 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
     if setup.assumptions is not None:
         found += (*_option_gaps(execution, plane), *_load_gaps(plane), *_read_gaps(execution))
         found += _spare_node_gaps(execution, gaps)
+        found += ((e, e) for e in differences_met(control_plane_of(setup.start.state), plane))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
         has_ended &= not execution.own_invariants.has_failed

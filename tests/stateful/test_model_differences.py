@@ -1,0 +1,123 @@
+"""A pass warns of a difference from Kubernetes in the runs that meet it, and in no others."""
+
+# ruff: noqa: F811
+
+import pytest
+
+from tests.checks import small_inputs as small
+from tests.stateful.test_node_rules import app, start  # noqa: F401
+from wavetank import Behaviour, FrozenMap, KubeConfig
+from wavetank.model.api.object_codec import decode_object
+from wavetank.stateful import KubeMachine, model_differences
+from wavetank.stateful.model_differences import differences_met
+from wavetank.stateful.weak_passes import note_gaps
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning"),
+]
+
+
+@pytest.fixture(params=[True, False], ids=["met", "not met"])
+def is_met(request):
+    return request.param
+
+
+def warnings_after(cluster, name, patch, **options):
+    before = cluster.state
+    assert cluster.kubectl.patch(name, patch, **options)
+    cluster.run_for(10)
+    return " ".join(differences_met(before, cluster.state))
+
+
+def workload(kind="Deployment", **spec):
+    obj = app("db")[0]
+    return obj | {"kind": kind, "spec": obj["spec"] | spec}
+
+
+ROLL_OUT = {"spec": {"template": {"metadata": {"annotations": {"version": "2"}}}}}
+
+
+def test_max_unavailable_without_a_stated_gate(start, is_met):
+    gates = FrozenMap({} if is_met else {"MaxUnavailableStatefulSet": True})
+    db = workload("StatefulSet", updateStrategy={"rollingUpdate": {"maxUnavailable": 2}})
+    cluster = start(db, config=KubeConfig(feature_gates=gates))
+    assert ("ignores by default" in warnings_after(cluster, "sts/db", ROLL_OUT)) is is_met
+
+
+def test_a_relabelled_revision(start, is_met):
+    cluster = start(workload("StatefulSet"))
+    [revision] = cluster.state.objects("ControllerRevision")
+    patch = {"metadata": {"labels" if is_met else "annotations": {"app": "other"}}}
+    assert ("relabelled" in warnings_after(cluster, revision, patch)) is is_met
+
+
+def test_a_pod_that_leaves_its_budget(start, is_met):
+    spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": "db"}}}
+    cluster = start(workload(), small.obj("PodDisruptionBudget", "db", spec=spec))
+    patch = {"metadata": {"labels": {"app" if is_met else "team": "other"}}}
+    [pod] = cluster.state.pods_of("db")
+    assert ("eviction too many" in warnings_after(cluster, pod, patch)) is is_met
+
+
+def test_recreate_beside_a_failed_pod(start, is_met):
+    cluster = start(workload(strategy={"type": "Recreate"}))
+    if is_met:
+        [pod] = cluster.state.pods_of("db")
+        assert not warnings_after(cluster, pod, {"spec": {"activeDeadlineSeconds": 1}})
+    assert ("has ended" in warnings_after(cluster, "deploy/db", ROLL_OUT)) is is_met
+
+
+def test_a_raised_allocatable(start, is_met):
+    patch = {"status": {"allocatable": {"pods": "500" if is_met else "5"}}}
+    found = warnings_after(start(workload()), "node/n1", patch, subresource="status")
+    assert ("resets it" in found) is is_met
+
+
+def test_automatic_zone_hints(start, is_met):
+    service = app("db")[1]
+    service["metadata"]["annotations"] = {"service.kubernetes.io/topology-mode": "Auto"}
+    cluster = start(workload(replicas=3 if is_met else 1), service)
+    assert ("zone hints" in warnings_after(cluster, "deploy/db", ROLL_OUT)) is is_met
+
+
+def test_a_static_pod_that_ends(start, is_met):
+    spec = {
+        "nodeName": "n1",
+        "restartPolicy": "Never",
+        "containers": [{"name": "a", "image": "a:1"}],
+    }
+    pod = small.obj("Pod", "agent", spec=spec)
+    pod["metadata"]["namespace"] = "default"
+    config = KubeConfig(static_pods=(decode_object(pod),))
+    behaviours = {"a:1": Behaviour(ends_after=5 if is_met else 500)}
+    cluster = start(workload(), config=config, behaviours=behaviours, start_converged=False)
+    assert ("static pod" in warnings_after(cluster, "deploy/db", ROLL_OUT)) is is_met
+
+
+def test_a_burst_of_pods(start, is_met, monkeypatch):
+    monkeypatch.setattr(model_differences, "MAX_PODS_AT_ONCE", 2)
+    patch = {"spec": {"replicas": 4 if is_met else 3}}
+    assert ("20 a second" in warnings_after(start(workload()), "deploy/db", patch)) is is_met
+
+
+def test_a_burst_of_retries(start, is_met, monkeypatch):
+    monkeypatch.setattr(model_differences, "MAX_REJECTED_AT_ONCE", 0 if is_met else 1)
+    cluster = start(workload(), small.obj("ResourceQuota", "pods", spec={"hard": {"pods": "1"}}))
+    assert ("ten a second" in warnings_after(cluster, "deploy/db", ROLL_OUT)) is is_met
+
+
+def test_a_machine_that_changes_a_schedule_warns(tmp_path):
+    template = app("db", restartPolicy="Never")[0]["spec"]["template"]
+    spec = {"schedule": "0 3 1 6 *", "jobTemplate": {"spec": {"template": template}}}
+    path = tmp_path / "app.yaml"
+    path.write_text(small.as_text([small.obj("CronJob", "db", spec=spec)]))
+
+    class Backups(KubeMachine):
+        manifests = path
+
+    machine = Backups()
+    assert machine.kubectl.patch("cronjob/db", {"spec": {"schedule": "0 4 1 6 *"}})
+    gaps = {}
+    note_gaps(machine._wavetank, gaps)
+    assert any("the new schedule of CronJob default/db" in each for each in gaps.values())

@@ -1,0 +1,157 @@
+"""Finds where a run has met a known difference that makes the model kinder than Kubernetes.
+
+The manual lists them under "Differences from a real cluster". They are read from the writes in
+etcd's history when the run is over, so they add nothing to a step.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from wavetank.model.api.batch import CronJob
+from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.meta import condition, controller_of, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import MIRROR_ANNOTATION, Pod, is_terminal
+from wavetank.model.api.selectors import matches
+from wavetank.model.api.service import EndpointSlice, Service
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
+from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.replica_set import REPLICA_FAILURE
+from wavetank.model.controllers.stateful_set.controller import resolve_max_unavailable
+from wavetank.model.controllers.topology_hints import has_automatic_hints
+from wavetank.model.kubelet.static_pods import find_static_pod
+from wavetank.model.services.proxy import slice_service_key
+
+MAX_PODS_AT_ONCE = 130
+"""The pods that a real controller creates in 5 s: a burst of 30, then 20 a second."""
+
+MAX_REJECTED_AT_ONCE = 15
+"""The keys that a real work queue retries ten times in 5 s: a burst of 100, then ten a second."""
+
+
+def differences_met(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
+    """Yield a warning for each difference that the writes between two states have met."""
+    bursts: Counter[tuple[str, int]] = Counter()
+    rejections: Counter[int | None] = Counter()
+    for event in end.store.events_after(start.store.revision):
+        obj = event.current.value
+        if event.previous is None:
+            if obj.kind == Pod.kind and (owner := controller_of(obj)):
+                bursts[owner.kind, obj.metadata.creation_timestamp] += 1
+        elif obj.kind == ReplicaSet.kind:
+            before, after = (
+                condition(each.status.conditions, REPLICA_FAILURE)
+                for each in (event.previous.value, obj)
+            )
+            if before is None and after is not None:
+                rejections[after.last_transition_time] += 1
+        elif check := _CHECKS_BY_KIND.get(obj.kind):
+            yield from check(end, event.previous.value, obj)
+    if max(rejections.values(), default=0) > MAX_REJECTED_AT_ONCE:
+        yield (
+            f"the pods of over {MAX_REJECTED_AT_ONCE} ReplicaSets were rejected at once; a real "
+            "controller retries only ten a second, so allow for that in deadlines"
+        )
+    if max(bursts.values(), default=0) > MAX_PODS_AT_ONCE:
+        yield (
+            f"a controller created over {MAX_PODS_AT_ONCE} pods at once; a real one creates 20 a "
+            "second, so allow for that in deadlines"
+        )
+
+
+def _check_pod(plane: ControlPlane, old: Pod, new: Pod) -> Iterator[str]:
+    if old.metadata.labels != new.metadata.labels:
+        for budget in plane.stored_objects("PodDisruptionBudget"):
+            before, after = (matches(budget.spec.selector, e.metadata.labels) for e in (old, new))
+            if before and not after and budget.metadata.namespace == new.metadata.namespace:
+                yield (
+                    f"a pod lost the labels of PodDisruptionBudget {key_of(budget)}; Kubernetes "
+                    "counts it until another pod changes, and may allow one eviction too many"
+                )
+    machine = plane.machines.get(new.spec.node_name) if plane.config.static_pods else None
+    is_static = machine and find_static_pod(machine, key_of(new))
+    if is_static and (is_terminal(new) or MIRROR_ANNOTATION not in new.metadata.annotations):
+        yield (
+            f"static pod {key_of(new)} ended, or another pod had its name; a real kubelet may not "
+            "replace that Pod object"
+        )
+
+
+def _check_node(_plane: ControlPlane, old: Node, new: Node) -> Iterator[str]:
+    for name, amount in new.status.allocatable.items():
+        if "/" not in name and amount > old.status.allocatable.get(name, amount):
+            yield (
+                f"a write raised the allocatable {name} of node {key_of(new)}; a real kubelet "
+                "resets it, so add or replace a node instead"
+            )
+
+
+def _check_deployment(plane: ControlPlane, old: Deployment, new: Deployment) -> Iterator[str]:
+    if new.spec.strategy.type != "Recreate" or old.spec.template == new.spec.template:
+        return
+    ended = filter(is_terminal, plane.objects(Pod, new.metadata.namespace))
+    if any(matches(new.spec.selector, each.metadata.labels) for each in ended):
+        yield (
+            f"Deployment {key_of(new)} was recreated beside a pod that has ended; Kubernetes may "
+            "then miss the exit of the last old pod, and start the new ones minutes later"
+        )
+
+
+def _check_stateful_set(plane: ControlPlane, old: StatefulSet, new: StatefulSet) -> Iterator[str]:
+    update = new.spec.update_strategy.rolling_update
+    if (
+        not (update and update.max_unavailable)
+        or MAX_UNAVAILABLE_GATE in plane.config.feature_gates
+    ):
+        return
+    has_effect = new.spec.pod_management_policy == "Parallel" or resolve_max_unavailable(new) > 1
+    if has_effect and old.spec.template != new.spec.template:
+        yield (
+            f"StatefulSet {key_of(new)} rolled out with maxUnavailable, which Kubernetes ignores "
+            f"by default; set {MAX_UNAVAILABLE_GATE} in KubeConfig(feature_gates=...) as in your "
+            "cluster"
+        )
+
+
+def _check_cron_job(_plane: ControlPlane, old: CronJob, new: CronJob) -> Iterator[str]:
+    if old.spec.schedule != new.spec.schedule:
+        yield (
+            f"the new schedule of CronJob {key_of(new)} took effect at once; Kubernetes starts no "
+            "missed run before that schedule next fires"
+        )
+
+
+def _check_revision(
+    _plane: ControlPlane, old: ControllerRevision, new: ControllerRevision
+) -> Iterator[str]:
+    owner = controller_of(old)
+    if owner and owner.kind == StatefulSet.kind and old.metadata.labels != new.metadata.labels:
+        yield (
+            f"a ControllerRevision of StatefulSet {owner.name} was relabelled; the model releases "
+            "one that no longer matches, and Kubernetes does not"
+        )
+
+
+def _check_slice(plane: ControlPlane, old: EndpointSlice, new: EndpointSlice) -> Iterator[str]:
+    service = plane.stored_object(Service.kind, slice_service_key(new))
+    if service and has_automatic_hints(service) and any("hints" in e.rest for e in old.endpoints):
+        yield (
+            f"the zone hints of Service {key_of(service)} were allocated again; with topology-mode "
+            "Auto, Kubernetes may give a zone other endpoints, so prefer trafficDistribution"
+        )
+
+
+_CHECKS_BY_KIND: dict[str, Callable[[ControlPlane, Any, Any], Iterator[str]]] = {
+    Pod.kind: _check_pod,
+    CronJob.kind: _check_cron_job,
+    Node.kind: _check_node,
+    Deployment.kind: _check_deployment,
+    StatefulSet.kind: _check_stateful_set,
+    ControllerRevision.kind: _check_revision,
+    EndpointSlice.kind: _check_slice,
+}
+"""The checks of an update or a deletion. Each receives the last state of the run."""
