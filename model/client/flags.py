@@ -55,6 +55,8 @@ Kubernetes did that until 1.34. Pull request 134294 made the scheduler skip such
 
 GRACE_PERIOD_FLAG = "node-monitor-grace-period"
 
+BINDER_PERIOD_FLAG = "pvclaimbinder-sync-period"
+
 FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
     {
         PDB_CONDITIONS_FLAG: 0,
@@ -68,6 +70,7 @@ FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,
         GRACE_PERIOD_FLAG: 50,
+        BINDER_PERIOD_FLAG: 15,
         "terminated-pod-gc-threshold": 12_500,
     }
 )

@@ -254,7 +254,7 @@ def reconcile_queued_key(
         )
         if unobserved_write:
             skipped = Reconciled(STALE_CACHE_RETRY_SECONDS, f"skipped because {unobserved_write}")
-            process, finished = _finish_program(process, key, skipped, around.view.now)
+            process, finished = _finish_program(process, key, skipped, around.view)
             return ProcessStepResult(process, around.machine, (finished,))
         process = evolve(process, written=process.written.discard(key))
     overlaps = bool(process.running and work_queue_of(process.name)) and any(
@@ -432,7 +432,7 @@ def _run_program(
             )
         if process.retries and not (result and result.is_rate_limited):
             process = _forget_failures(process, key)
-        process, finished = _finish_program(process, key, result, view.now, response)
+        process, finished = _finish_program(process, key, result, view, response)
         events.append(finished)
     outcome = ProcessStepResult(
         process, machine, tuple(map(OfElection, events) if key == LEADER_ELECTION_KEY else events)
@@ -479,7 +479,7 @@ def _finish_program(
     process: Process,
     key: Hashable,
     result: Reconciled | None,
-    now: int,
+    view: View,
     response: Response | None = None,
 ) -> tuple[Process, ReconcileRan]:
     """Finish a program and requeue its key as its result specifies.
@@ -487,6 +487,7 @@ def _finish_program(
     A conflict, as its last ``response``, has no back-off. The retry can succeed only once the cache
     has the newer object, and that event enqueues the key at once in a real controller too.
     """
+    now = view.now
     result = result or _EMPTY_RESULT
     delay = result.requeue_after
     requeue = None if result.is_muted else delay
@@ -496,7 +497,7 @@ def _finish_program(
     if result.is_muted != (key in process.muted):
         process = evolve(process, muted=process.muted ^ {key})
     if result.is_rate_limited and (response is None or response.reason != "Conflict"):
-        process = _count_failure(process, key, now)
+        process = _count_failure(process, key, view)
         if retry := process.retry_of(key):
             delay = retry.due - now
     if delay is None:
@@ -508,13 +509,16 @@ def _finish_program(
     return evolve(process, later=tuple(timers)), finished
 
 
-def _count_failure(process: Process, key: Hashable, now: int) -> Process:
+def _count_failure(process: Process, key: Hashable, view: View) -> Process:
     """Extend the key's back-off (``AddRateLimited``). The delaying queue keeps an earlier timer."""
     queue = work_queue_of(process.name)
     if queue is None:
         return process
     last = process.retry_of(key)
-    retry = next_retry(queue, key, last.failures if last else 0, now)
+    if queue.period_flag:
+        period = view.flag(queue.period_flag)
+        queue = evolve(queue, base_milliseconds=1000 * period, max_seconds=period)
+    retry = next_retry(queue, key, last.failures if last else 0, view.now)
     due = min((retry.due, *(when for when, each in process.later if each == key)))
     others = (each for each in process.retries if each is not last)
     return evolve(process, retries=(*others, evolve(retry, due=due)))

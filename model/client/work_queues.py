@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 
+from wavetank.model.client.flags import BINDER_PERIOD_FLAG
 from wavetank.model.semantic_types import Moment, ProcessName
 from wavetank.model.values import frozen
 
@@ -32,12 +33,14 @@ class WorkQueue:
     - ``workers``: the number of keys that it reconciles concurrently.
     - ``base_milliseconds``, ``max_seconds``: the first delay, and the limit of its doubling.
     - ``drops_keys``: whether it gives up on a key after ``MAX_RETRIES``.
+    - ``period_flag``: the flag that gives a constant delay instead, or "".
     """
 
     workers: int = 1
     base_milliseconds: int = 5
     max_seconds: int = 1000
     drops_keys: bool = False
+    period_flag: str = ""
 
 
 @frozen
@@ -86,7 +89,7 @@ WORK_QUEUES = {
     "clusterrole-aggregation-controller": WorkQueue(5),
     "ephemeral-volume-controller": WorkQueue(5),
     # The binder has no rate limiter, and leaves a failure to its next resync.
-    "persistentvolume-binder-controller": WorkQueue(base_milliseconds=15_000, max_seconds=15),
+    "persistentvolume-binder-controller": WorkQueue(period_flag=BINDER_PERIOD_FLAG),
     "persistentvolume-binder": WorkQueue(base_milliseconds=15_000, max_seconds=15),
     "persistentvolume-protection-controller": WorkQueue(),
     "persistentvolumeclaim-protection-controller": WorkQueue(),

@@ -360,13 +360,9 @@ def traffic_rules() -> tuple[Rule[ControlPlane], ...]:
     )
 
 
-MAX_CLIENT_NODES = 4
-"""Maximum number of nodes from which requests are sent in one round."""
-
-
 def traffic_round_actions(plane: ControlPlane) -> Iterator[Action]:
-    """Yield one request per name from each of the first nodes, and one request per URL."""
-    for node in plane.nodes[:MAX_CLIENT_NODES]:
+    """Yield one request per name from each node, and one request per URL."""
+    for node in plane.nodes:
         yield from (Ask(node, to) for to in service_addresses(plane))
         yield from (AskFromOutside(node, to) for to in external_service_addresses(plane))
     yield from (Browse(url) for url in ingress_urls(plane))

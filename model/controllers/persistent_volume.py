@@ -45,7 +45,7 @@ from wavetank.model.api.volume_binding import (
 from wavetank.model.apiserver.requests import Create, Get, Response, UpdateStatus
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Reconciled, Reconciling, try_again
-from wavetank.model.client.flags import FULL_STATUS_FLAG
+from wavetank.model.client.flags import BINDER_PERIOD_FLAG, FULL_STATUS_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -59,9 +59,6 @@ WAITS_FOR_CONSUMER, NO_VOLUME = "waiting for the first consumer", "no matching P
 
 BIND_COMPLETED_ANNOTATION = "pv.kubernetes.io/bind-completed"
 """The annotation by which the real scheduler detects that a claim is bound."""
-
-RESYNC_PERIOD = 15
-"""Seconds between two syncs of an object without an event (``--pvclaimbinder-sync-period``)."""
 
 
 @program
@@ -102,7 +99,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         is_reserved = claim_ref_of(volume) == (key, claim.metadata.uid)
         response = Response() if is_reserved else (yield view.update(with_claim_ref(volume, claim)))
     elif storage_class is None or storage_class.provisioner == NO_PROVISIONER or named:
-        return Reconciled(note=NO_VOLUME)
+        return Reconciled(view.flag(BINDER_PERIOD_FLAG), NO_VOLUME)
     else:
         volume = build_provisioned_volume(claim, storage_class, node)
         response = yield Create(volume)
@@ -167,7 +164,7 @@ def _sync_volume(view: View, name: str) -> Reconciling:
     elif (phase, policy) == (RELEASED, "Delete"):
         response = yield view.delete(volume)
     elif phase == BOUND and not _has_uid(view.get(PersistentVolumeClaim, key), uid):
-        return Reconciled(RESYNC_PERIOD)
+        return Reconciled(view.flag(BINDER_PERIOD_FLAG))
     else:
         return Reconciled()
     return None if response.ok else try_again(response.reason)
@@ -245,19 +242,11 @@ def bound_claim_status_fields(volume: PersistentVolume) -> UntypedFields:
     return UntypedFields({"accessModes": access_modes_of(volume), "capacity": FrozenMap(sizes)})
 
 
-def _unbound_claims_for_node(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """Return the unbound claims of a node that is relabelled or deleted.
-
-    The real controller has no node handler, and finds them in its next resync.
-    """
-    is_relabelled = event.old is not None and event.old.metadata.labels != event.obj.metadata.labels
-    if event.type != "DELETED" and not is_relabelled:
-        return ()
-    unbound = (claim for claim in view.list(PersistentVolumeClaim) if claim.status.phase != BOUND)
-    return tuple(key_of(claim) for claim in unbound if _selected_node(view, claim) == event.key)
-
-
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
+    """A volume wakes only the claim that it names (``syncVolume``). Others await their resync.
+
+    A claim that waits for its consumer has no timer, so a change of a class stands for its resync.
+    """
     if event.kind == Pod.kind:
         pods = (pod for pod in (event.obj, event.old) if pod and pod.spec.node_name)
         return tuple(key for pod in pods for key in pod_claim_keys(pod))
@@ -266,12 +255,10 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
             key_of(e) for e in view.list(PersistentVolume) if claim_ref_of(e)[0] == event.key
         )
         return (event.key, *claimed_volumes)
-    if event.kind == Node.kind:
-        return _unbound_claims_for_node(view, event)
-    unbound_claims = tuple(
-        key_of(claim) for claim in view.list(PersistentVolumeClaim) if claim.status.phase != BOUND
-    )
-    return (event.key, *unbound_claims) if event.kind == PersistentVolume.kind else unbound_claims
+    unbound = (key_of(e) for e in view.list(PersistentVolumeClaim) if e.status.phase != BOUND)
+    if event.kind == PersistentVolume.kind:
+        return (event.key, *(key for key in unbound if key == claim_ref_of(event.obj)[0]))
+    return tuple(unbound) if event.kind == StorageClass.kind and event.type != "ADDED" else ()
 
 
 PV_CONTROLLER = Controller(

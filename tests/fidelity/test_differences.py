@@ -123,3 +123,21 @@ def test_a_deleted_node_holds_its_volume_for_six_minutes(tank_simulation):
     assert cluster.kubectl.apply(pod(main, volumes=volumes, nodeName="n2"))
     assert not lists("n2", "volumesAttached", within=345)
     assert lists("n2", "volumesAttached", within=30)
+
+
+def test_a_waiting_claim_finds_a_new_volume_at_the_next_resync(tank_simulation):
+    cluster = tank_simulation()
+    assert cluster.kubectl.apply(CLASS)
+
+    def seconds_to_bind(name):
+        began = cluster.state.clock
+        assert cluster.kubectl.apply(CLAIM | {"metadata": {"name": name}})
+        cluster.run_for(2)
+        assert cluster.kubectl.apply(VOLUME | {"metadata": {"name": name}})
+        assert cluster.run_until(
+            lambda: status(cluster, "PersistentVolumeClaim", name)["phase"] == "Bound", within=20
+        )
+        return cluster.state.clock - began
+
+    seconds_to_bind("first")  # it ends at a resync
+    assert seconds_to_bind("second") >= 10

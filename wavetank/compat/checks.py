@@ -46,6 +46,12 @@ MAX_OVERLAPPING_JOBS = 16
 
 play_to_peak = partial(cron_jobs.play_to_peak, run_times=run_times_of)
 
+MAX_CLIENT_NODES = 4
+"""The former number of nodes that sent requests in a round. Nothing reads it."""
+
+RESYNC_PERIOD = 15
+"""The default of the volume binder's flag. Nothing reads it."""
+
 REQUESTS_PER_TARGET = 4
 """The former number of requests per round in the ``traffic`` model. Nothing reads it."""
 

@@ -71,9 +71,17 @@ def rounds_to_converge(plane: ControlPlane) -> int:
         BASE_ROUNDS
         + min(max(durations, default=0), MAX_ROLLOUT_ROUNDS)
         + _rounds_for_slow_terminations(plane)
+        + _rounds_for_forced_detaches(plane)
         + (plane.config.endpoint_lag or 0) // SECONDS_PER_ROUND
         + rounds_for_slow_containers(plane)
     )
+
+
+def _rounds_for_forced_detaches(plane: ControlPlane) -> int:
+    """Return the rounds for which the Nodes that a pool is about to delete may hold volumes."""
+    if not plane.node_operations or not plane.objects("PersistentVolume"):
+        return 0
+    return len(plane.node_operations) * BASE_ROUNDS
 
 
 def rounds_for_boots(plane: ControlPlane) -> int:

@@ -90,7 +90,12 @@ QUEUE_KEY_KINDS = {
 For a controller with other keys, the keys are those that its handlers enqueue for a new object.
 """
 
-POLLING_CONTROLLERS = (KUBELET_PREFIX, "namespace-controller", *GARBAGE_COLLECTORS)
+POLLING_CONTROLLERS = (
+    KUBELET_PREFIX,
+    "namespace-controller",
+    "persistentvolume-binder-controller",
+    *GARBAGE_COLLECTORS,
+)
 """The controllers that poll for what they do not watch, so that any pending timer is in time."""
 
 

@@ -51,7 +51,6 @@ FLAGS_BY_PROGRAM = {
     "kube-controller-manager": (
         f"--controllers={','.join(CONTROLLERS.split())}",
         FEATURE_GATES,
-        "--pvclaimbinder-sync-period=3s",
         "--concurrent-namespace-syncs=30",
         "--node-monitor-period=2s",
         *(

@@ -51,6 +51,7 @@ CONTROLLER_MANAGER_FLAGS = FrozenMap(
         "max-endpoints-per-slice": 3,
         "large-cluster-size-threshold": 4,
         "node-monitor-grace-period": 19,
+        "pvclaimbinder-sync-period": 3,
         "terminated-pod-gc-threshold": 2,
     }
 )

@@ -44,7 +44,7 @@ from wavetank.selftest.conformance.scenes.effects import (
     with_scheduler_scores,
 )
 from wavetank.selftest.conformance.scenes.store import SceneStore, merge_patch
-from wavetank.selftest.conformance.scenes.tested_components import TESTED_COMPONENTS
+from wavetank.selftest.conformance.scenes.tested_components import SCENE_FLAGS, TESTED_COMPONENTS
 
 START_TIME = 1_800_000_000
 MAX_STEPS_PER_SECOND = 500
@@ -96,7 +96,9 @@ class _SceneReplay:
 
     @property
     def _view(self) -> View:
-        return View(tuple(self._caches), tuple(self._caches.values()), self.store.now)
+        return View(
+            tuple(self._caches), tuple(self._caches.values()), self.store.now, flags=SCENE_FLAGS
+        )
 
     def wait(self, seconds: int, *, until_done: bool) -> int:
         """Advance the clock, or with ``until_done`` only to the next effect. Return the seconds

@@ -5,6 +5,7 @@ from __future__ import annotations
 from attrs import frozen
 
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.flags import BINDER_PERIOD_FLAG
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
 from wavetank.model.controllers.autoscaling.controller import HPA_CONTROLLER
 from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
@@ -12,6 +13,7 @@ from wavetank.model.controllers.volume_protection import (
     PV_PROTECTION_CONTROLLER,
     PVC_PROTECTION_CONTROLLER,
 )
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.scheduler import FULL_STATUS_SCHEDULER
 
 
@@ -35,12 +37,19 @@ _SCHEDULER_COMPONENT = TestedComponent(
 SCHEDULER_QUEUES_COMPONENT = "queues"
 """The role of a scheduler whose queue lengths are compared too, using its metrics."""
 
+SCENE_FLAGS = FrozenMap({BINDER_PERIOD_FLAG: 2})
+"""The flags with which both the real program and the model run."""
+
 TESTED_COMPONENTS = {
     "scheduler": _SCHEDULER_COMPONENT,
     SCHEDULER_QUEUES_COMPONENT: _SCHEDULER_COMPONENT,
     "autoscaler": TestedComponent(HPA_CONTROLLER, ("--controllers=horizontalpodautoscaling",)),
     "binder": TestedComponent(
-        PV_CONTROLLER, ("--controllers=persistentvolume-binder", "--pvclaimbinder-sync-period=2s")
+        PV_CONTROLLER,
+        (
+            "--controllers=persistentvolume-binder",
+            f"--{BINDER_PERIOD_FLAG}={SCENE_FLAGS[BINDER_PERIOD_FLAG]}s",
+        ),
     ),
     "attacher": TestedComponent(ATTACH_DETACH_CONTROLLER, ("--controllers=attachdetach",)),
     "claim protection": TestedComponent(
