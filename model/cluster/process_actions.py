@@ -15,6 +15,7 @@ from itertools import filterfalse
 
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import idle_queued_keys, why_not_reconcile
+from wavetank.model.client.work_queues import work_queue_of
 from wavetank.model.cluster.blocked_syncs import (
     can_go_on_without_response,
     continue_sync,
@@ -215,6 +216,10 @@ def _why_not_reconcile_key(
         # A real kubelet has a worker for each pod, so one that is blocked holds up no other.
         blocked = sum(_is_request_blocked(plane, name, number) for number in process.running)
         controller = evolve(controller, workers=controller.workers + blocked)
+    elif process.running and plane.infrastructure and (queue := work_queue_of(name)):
+        # A sync that takes no time needs no second worker, and during an outage none would help.
+        slow = sum(_is_request_slow(plane, name, number) for number in process.running)
+        controller = evolve(controller, workers=controller.workers + min(slow, queue.workers - 1))
     reason = why_not_reconcile(controller, process, key)
     for stream in () if reason else plane.watched_by(controller):
         if not informers[stream][name].position:
@@ -272,6 +277,14 @@ def _is_request_blocked(plane: ControlPlane, process: ProcessName, number: int) 
     from wavetank.model.etcd.quiescence import is_quiescent  # slow to import
 
     return is_quiescent(plane.etcd)
+
+
+def _is_request_slow(plane: ControlPlane, process: ProcessName, number: int) -> bool:
+    """Return whether a worker's request is waiting for a webhook, or for a slow disk of etcd."""
+    running = plane.processes[process].running[number]
+    has_slow_disk = plane.etcd is not None and bool(plane.etcd.group.slow_disks)
+    takes_time = has_slow_disk if running.sent else plane.clock < (running.admitted_at or 0)
+    return takes_time and not running.beside and _is_request_blocked(plane, process, number)
 
 
 def _blocked_sync(plane: ControlPlane, process: ProcessName, key: str = "") -> int | None:

@@ -12,12 +12,15 @@ from tests.fidelity.test_retries import (
     with_settings,
     workload,
 )
+from tests.report.explanation.test_outage_chain import explain
 from wavetank import ControlPlaneConfig, KubeConfig
+from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.own.trial_sync import built_in_controller
 from wavetank.model.client.work_queues import WORK_QUEUES
 from wavetank.report.explanation.history import History
+from wavetank.report.explanation.services import explain_service
 from wavetank.report.explanation.workloads import explain_workload
-from wavetank.stateful import KubeMachine
+from wavetank.stateful import FullMachine, KubeMachine
 
 __all__ = ["start"]
 
@@ -88,12 +91,34 @@ def test_converge_does_not_wait_for_a_controller_that_has_given_up(start):
     assert "deployment-controller has given up on Deployment web" in causes(cluster)
 
 
+def test_a_failed_wait_names_the_back_off_and_the_past_rejection(start):
+    cluster = exceed_quota(start, 180)
+    raise_quota(cluster)
+
+    def wait():
+        assert cluster.run_until(lambda state: len(state.ready_pods("web")) == 2, within=60)
+
+    cause, _ = explain(cluster, "wait", wait)
+    assert "a retry would succeed, but is not due for 87 s" in cause
+    assert "the API server rejected a new Pod" in cause
+
+
+def test_a_cause_names_the_back_off_of_a_service(start):
+    cluster = start(webhook("deny: closed", "endpointslices"), workload())
+    spec = {"selector": {"app": "web"}, "ports": [{"port": 80}]}
+    reject_for(cluster, 40, manifest("Service", "web", spec=spec))
+    cluster.run_for(1)
+    (cause,) = explain_service(History.of_state(cluster.state), cluster.state.get("Service", "web"))
+    assert cause.text.startswith("endpointslice-controller is in back-off")
+
+
 def test_a_cause_names_the_back_off_of_a_mount(start):
     cluster = start()
     assert cluster.kubectl.apply(workload(pod=with_settings()))
     cluster.run_for(40)
     assert "back-off" not in causes(cluster)
     assert cluster.kubectl.apply(manifest("ConfigMap", "late"))
+    cluster.run_for(1)
     assert "the kubelet's back-off delays the next mount" in causes(cluster)
 
 
@@ -129,3 +154,18 @@ def test_overlapping_syncs_violate_no_built_in_invariant(start, kind):
         assert cluster.kubectl.apply(workload(kind, name))
     cluster.run_for(30)
     assert all(pods(cluster, name) for name in names)
+    assert OVERLAP_KEY in cluster.current_run.readings.monitors
+
+
+def test_workers_wait_for_a_slow_disk_together(start):
+    topology = ControlPlaneConfig(hosts=1)
+    cluster = start(
+        workload(name="a"), workload(name="b"), machine=FullMachine, control_plane=topology
+    )
+    for name in "ab":
+        assert cluster.kubectl.set_image(name, "app:v2")
+    cluster.inject("slow_disk", 1, 1)
+    cluster.run_for(1)
+    assert len(cluster.state.plane.processes["deployment-controller"].running) == 2
+    cluster.run_for(40)
+    assert cluster.converge()

@@ -50,6 +50,7 @@ from wavetank.report.explanation.history import History
 from wavetank.report.explanation.nodes import fault_of
 from wavetank.report.explanation.overload import overload_cause
 from wavetank.report.explanation.pods import explain_pod, is_pod_serving
+from wavetank.report.explanation.retries import explain_back_offs
 from wavetank.report.explanation.workloads import (
     NODE_LOSSES,
     PodTest,
@@ -103,7 +104,7 @@ def explain_service(
             service_cause(CauseKind.NO_ENDPOINTS, plane, service, text, "spec.selector", trigger),
         )
     causes = [each for one in workloads for each in explain_workload(history, one, is_up)]
-    return _for_whole_service(history, service, causes)
+    return _for_whole_service(history, service, [*explain_back_offs(plane, name), *causes])
 
 
 def _for_whole_service(
