@@ -84,9 +84,9 @@ def test_converge_waits_for_each_back_off_of_a_rollout(start):
     assert cluster.state.clock - began > 600
 
 
-def test_converge_does_not_wait_for_a_controller_that_has_given_up(start):
-    cluster = start(webhook("deny: closed", "replicasets"))
-    reject_for(cluster, 180, workload())
+def test_only_the_recovery_phase_waits_for_a_controller_that_has_given_up(start):
+    cluster = start(webhook("deny: closed", "replicasets"), machine=Recovers)
+    reject_for(cluster, 180, workload(replicas=2))
     assert not cluster.converge()
     assert "deployment-controller has given up on Deployment web" in causes(cluster)
 

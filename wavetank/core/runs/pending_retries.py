@@ -6,14 +6,16 @@ So the rounds spent in it do not count against a limit. A retry that would fail 
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from attrs import define
 
-from wavetank.model.client.work_queues import INFORMER_RESYNC_SECONDS, Retry
+from wavetank.model.client.work_queues import Retry
+from wavetank.model.interface import Action, Model
 
-MAX_WAIT_SECONDS = 3 * 3600
-"""The total wait for back-offs, which covers ten of the longest."""
+MAX_WAIT_ROUNDS = 1080
+"""The total wait for back-offs: three hours, which cover ten of the longest."""
 
 
 def useful_retries(state: Any) -> list[Retry]:
@@ -27,6 +29,14 @@ def useful_retries(state: Any) -> list[Retry]:
     return [each for p in waiting for each in p.retries if is_useful_retry(plane, p, each)]
 
 
+def steps_until(time: int, model: Model[Any], current: Callable[[], Any]) -> Iterator[Action]:
+    """Yield fair steps that skip idle time. A dropped key would wait for thousands of rounds."""
+    from wavetank.core.runs.fair_schedule import FairSchedule  # Raft alone does not need it
+
+    state = current()
+    return FairSchedule(model, current).run_for(time - getattr(state, "plane", state).clock)
+
+
 @define
 class RetryAllowance:
     """The ``rounds``, of ten seconds each, spent in the back-off of a useful retry."""
@@ -37,9 +47,6 @@ class RetryAllowance:
     def note_round(self, retries: list[Retry]) -> None:
         """Record the useful retries after a round. It counts if one has waited throughout it."""
         waited = self._pending.intersection(retries)
-        self._pending = frozenset(retries)
-        limit = MAX_WAIT_SECONDS
-        if any(each.is_dropped for each in waited):
-            limit += INFORMER_RESYNC_SECONDS
-        if waited and self.rounds * 10 < limit:
+        self._pending = frozenset(each for each in retries if not each.is_dropped)
+        if waited and self.rounds < MAX_WAIT_ROUNDS:
             self.rounds += 1

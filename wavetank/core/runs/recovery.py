@@ -27,7 +27,7 @@ from typing import Generic
 from attrs import define
 
 from wavetank.core.runs.guards import GuardCache
-from wavetank.core.runs.pending_retries import RetryAllowance, useful_retries
+from wavetank.core.runs.pending_retries import RetryAllowance, steps_until, useful_retries
 from wavetank.core.runs.step_failures import (
     STEP_ERRORS,
     InvariantRaised,
@@ -89,6 +89,10 @@ def run_recovery_phase(
     rounds = 0
     allowance = RetryAllowance()
     is_final_check = False
+
+    def current_state() -> W:
+        return state
+
     while streaks:
         settled = bounds.keys() - streaks.keys()
         missing = _update_streaks(checker, state, readings, streaks)
@@ -100,7 +104,8 @@ def run_recovery_phase(
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(state).items()}
                 cycle_detector = _CycleDetector(model.shape)
-        allowance.note_round(useful_retries(state) if missing else [])
+        retries = useful_retries(state) if missing else []
+        allowance.note_round(retries)
         overdue = tuple(f for f in missing if bounds[f.invariant.name] + allowance.rounds <= rounds)
         if earlier := cycle_detector.visit(rounds, state, readings):
             earlier_round, earlier_state, earlier_readings = earlier
@@ -127,10 +132,12 @@ def run_recovery_phase(
             return RecoveryResult(
                 "not_reached", overdue, rounds, tuple(actions), state, tuple(round_ends)
             )
-        round_actions = model.recovery(state)
-        for action in (
-            round_actions if expand is None else chain.from_iterable(map(expand, round_actions))
-        ):
+        round_actions: Iterable[Action] = model.recovery(state)
+        if rounds and (resyncs := [each.due for each in retries if each.is_dropped]):
+            round_actions = steps_until(max(resyncs), model, current_state)
+        elif expand is not None:
+            round_actions = chain.from_iterable(map(expand, round_actions))
+        for action in round_actions:
             if guards.rule_if_enabled(state, action) is None:
                 continue
             actions.append(action)

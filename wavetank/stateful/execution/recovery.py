@@ -132,7 +132,7 @@ def _converge(execution: Execution[Any], limit: int, is_extended: bool) -> bool:
         execution.take_enabled(execution.run.model.recovery(execution.run.state))
         retries = useful_retries(execution.run.state)
         if limit >= DEFAULT_ROUNDS:
-            allowance.note_round([each for each in retries if not each.is_dropped])
+            allowance.note_round(retries)
         is_converged = not retries and not pending_work(execution.run.state)
         if was_converged and is_converged:
             break
