@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import chain
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from wavetank.model.api.config import StaleContainer
@@ -63,13 +64,30 @@ def _uses(
     at_start = run.mounted_at_start or FrozenMap()
     volumes = {each.get("name"): each for each in pod.spec.rest.get("volumes") or ()}
     for mount in container.rest.get("volumeMounts") or ():
-        sub_path = mount.get("subPath")
-        for reference in references_of_volume(pod, volumes.get(mount.get("name"), {})):
-            if sub_path or mount.get("subPathExpr"):
-                entries = reference.entries or ((sub_path,) if sub_path else ())
-                yield "subPath", evolve(reference, entries=entries), at_start
+        volume = volumes.get(mount.get("name"), {})
+        if sub_path := mount.get("subPath"):
+            for reference in _references_below(pod, volume, PurePosixPath(sub_path)):
+                yield "subPath", reference, at_start
+            continue
+        for reference in references_of_volume(pod, volume):
+            if mount.get("subPathExpr"):
+                yield "subPath", reference, at_start
             else:
                 yield "volume", reference, sandbox.mounted if rereads_files else at_start
+
+
+def _references_below(pod: Pod, volume: Any, path: PurePosixPath) -> Iterator[ConfigReference]:
+    """Yield a volume's references, with only the keys whose files are at or below a path."""
+    projected = (volume.get("projected") or {}).get("sources") or ()
+    for source in projected or (volume,):
+        alone = {"projected": {"sources": [source]}} if projected else volume
+        for reference in references_of_volume(pod, alone):
+            items = (source.get("configMap") or source["secret"]).get("items")
+            if not items:  # each file is named after its key
+                yield evolve(reference, entries=path.parts)
+            for item in items or ():
+                if PurePosixPath(item["path"]).is_relative_to(path):
+                    yield evolve(reference, entries=(item["key"],))
 
 
 def _version_seen(

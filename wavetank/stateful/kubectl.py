@@ -77,7 +77,12 @@ from wavetank.stateful.kubectl_names import (
     resolve_object,
     resolve_workload,
 )
-from wavetank.stateful.kubectl_requests import TIMED_OUT, fail_call
+from wavetank.stateful.kubectl_requests import (
+    TIMED_OUT,
+    fail_call,
+    reach_server,
+    reach_server_for_table,
+)
 from wavetank.stateful.kubectl_requests import RejectedRequestWarning as RejectedRequestWarning
 from wavetank.stateful.kubectl_rollouts import (
     is_observed,
@@ -236,7 +241,7 @@ class Kubectl:
         name = resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
         target = parse_workload_name(name)
         if error := paused_error(self._plane.stored_object(*target)):
-            return fail_call(self._execution, error)
+            return reach_server(self._execution) and fail_call(self._execution, error)
         return perform(self._execution, RolloutRestart(name), *target)
 
     def rollout_status(
@@ -257,6 +262,9 @@ class Kubectl:
             resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
         )
         execution = self._execution
+        if not reach_server(execution):
+            execution.note_read()
+            return False
         error = wait_for_rollout(execution, kind, key, timeout)
         execution.note_read()
         execution.kubectl_error = error
@@ -276,6 +284,8 @@ class Kubectl:
         kind, key = parse_workload_name(
             resolve_workload(self._execution, workload, namespace, _WORKLOAD_KINDS)
         )
+        if not reach_server(self._execution):
+            return False
         # The controller records the latest revision sooner than kubectl can start again.
         self._execution.run_until(lambda: is_observed(self._plane, kind, key), self._plane.clock)
         edit = undo_patch(self._plane, kind, key, to_revision)
@@ -555,12 +565,16 @@ class Kubectl:
         """Return the table of ``kubectl get pods -o wide``, by default for all namespaces."""
         self._execution.needs_whole_cluster("calls kubectl.get_pods")
         namespace = table_namespace(self._execution, "get_pods", namespace)
+        if not reach_server_for_table(self._execution):
+            return ""
         return format_pods(self._plane, namespace)
 
     def get_events(self, namespace: str | None = None) -> str:
         """Return the table of ``kubectl get events``, oldest first. This replays the run so far."""
         self._execution.needs_whole_cluster("calls kubectl.get_events")
         namespace = table_namespace(self._execution, "get_events", namespace)
+        if not reach_server_for_table(self._execution):
+            return ""
         return format_events(events_of_run(self._execution.run), self._plane.clock, namespace)
 
     @contextmanager

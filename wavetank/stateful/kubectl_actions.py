@@ -143,6 +143,8 @@ def run_node_operation(
     execution.needs_whole_cluster("waits for all pods to leave a node")
     earlier = len(execution.plane.node_operations)
     if not perform(execution, request):
+        if execution.kubectl_error is not None:
+            return NodeOperationResult(execution.kubectl_error.message)
         return NodeOperationResult("the node is gone, or an earlier node operation is running")
     if not wait:
         return NodeOperationResult()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterable, Iterator
+from functools import partial
 from typing import Any
 
 from wavetank.core.runs.run import Run, why_not_enabled
@@ -12,14 +13,21 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.observed import Answered
 from wavetank.model.client.process import RunningProgram
+from wavetank.model.cluster.behaviour_change import SetBehaviour
 from wavetank.model.cluster.cluster import KUBECTL
-from wavetank.model.cluster.control_plane_health import is_outage_response
+from wavetank.model.cluster.control_plane_health import (
+    CLIENT_WRITE,
+    is_outage_response,
+    server_obstacle,
+)
 from wavetank.model.cluster.hosts import topology_of
+from wavetank.model.cluster.kubectl_read import KubectlRead
 from wavetank.model.cluster.process_actions import Send
 from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLLER
 from wavetank.model.interface import Action, Observation
+from wavetank.stateful.execution.budgets import allow_extra_operation
 from wavetank.stateful.execution.call_outcomes import Refusal
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
@@ -59,15 +67,12 @@ def perform_operation(execution: Execution[Any], granted: Run[Any], action: Acti
     """Take a user operation. Return whether it changes anything, or None if it is rejected."""
     execution.kubectl_error = None
     if why_not_enabled(granted.model, granted.state, action) is not None:
+        if not isinstance(action, SetBehaviour) and not reach_server(execution):
+            return None
         execution.kubectl_calls.unchanged += 1
         note_call(execution.gaps, f"there was nothing to change when {action.sentence()}")
         return False
-    execution.run = granted
-    earlier = _programs_in(granted.state)
-    execution.advance(action)
-    response = _last_response(execution.run.observed)
-    for name in _programs_in(execution.run.state).keys() - earlier:
-        response = _wait_for_response(execution, name)
+    response = _send(execution, granted, action)
     warn_of_untimed_webhooks(execution.machine, control_plane_of(execution.run.state))
     if not response.ok:
         _note_rejection(execution, action, response)
@@ -77,6 +82,40 @@ def perform_operation(execution: Execution[Any], granted: Run[Any], action: Acti
     if response.obj is not None:
         _inform_admission(execution, response.obj.kind)
     return True
+
+
+def reach_server(execution: Execution[Any]) -> bool:
+    """Return whether a call that writes nothing gets an answer. If not, record its error.
+
+    An API server that could store a write also answers a read, so that takes no step.
+    """
+    plane = execution.plane
+    if server_obstacle(plane, plane.connections[KUBECTL], CLIENT_WRITE) is None:
+        return True
+    grant = partial(allow_extra_operation, execution.run, KubectlRead.kind())
+    response = _send(execution, execution.with_raised_limit(KubectlRead, grant), KubectlRead())
+    if is_outage_response(response):
+        _note_rejection(execution, KubectlRead(), response)
+        return False
+    return True
+
+
+def reach_server_for_table(execution: Execution[Any]) -> bool:
+    """Like :func:`reach_server`. A table may be printed to explain a refusal, so that is kept."""
+    if execution.kubectl_error is not None and is_outage_response(execution.kubectl_error):
+        execution.kubectl_error = None
+    return reach_server(execution)
+
+
+def _send(execution: Execution[Any], granted: Run[Any], action: Action) -> Response:
+    """Take an action of kubectl in the run that allows it, and return its last response."""
+    execution.run = granted
+    earlier = _programs_in(granted.state)
+    execution.advance(action)
+    response = _last_response(execution.run.observed)
+    for name in _programs_in(execution.run.state).keys() - earlier:
+        response = _wait_for_response(execution, name)
+    return response
 
 
 def fail_call(execution: Execution[Any], error: Response) -> bool:

@@ -9,15 +9,13 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import condition, key_of, objects_controlled_by, with_annotation
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.apiserver.custom_resources import struct_name_of_kind
 from wavetank.model.apiserver.errors import not_found
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.balancer import is_ready
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.model.cluster.kubectl_apply import three_way_patch
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.controllers.new_replica_set import (
     ROLLBACK_TO_ANNOTATION,
@@ -57,6 +55,8 @@ def wait_for_rollout(
 
 def _rollout_error(plane: ControlPlane, kind: str, key: str) -> Response | None:
     """Return the error with which ``rollout status`` would end now, or None if it succeeds."""
+    if not is_ready(plane, plane.connections[KUBECTL]):  # ``UntilWithSync`` keeps retrying
+        return Response(0, STILL_WAITING, f"the watch of {kind} {key} has lost its API server")
     workload = plane.stored_object(kind, key)
     if workload is None:
         return not_found(kind, key)
@@ -130,19 +130,24 @@ def undo_patch(plane: ControlPlane, kind: str, key: str, revision: int) -> Objec
     else:
         template = template_from_patch(history[revision].data)
         restored = evolve(workload, spec=evolve(workload.spec, template=template))
-    live = _without_load(workload)
-    struct = struct_name_of_kind(kind_by_name(kind))
-    assert struct is not None
-    body = three_way_patch(live, _without_load(restored), live, struct)
-    return paused_error(workload) or ObjectPatch(kind, key, body, "strategic")
+    body = [
+        {
+            "op": "replace",
+            "path": "/spec/template",
+            "value": encode_object(restored)["spec"]["template"],
+        }
+    ]
+    annotations = _annotations_after_undo(workload, restored)
+    if annotations != dict(workload.metadata.annotations):
+        body.append({"op": "add", "path": "/metadata/annotations", "value": annotations})
+    return paused_error(workload) or ObjectPatch(kind, key, body, "json")
 
 
-def _without_load(workload: Any) -> dict[str, Any]:
-    """Return a workload's JSON without the annotations of ``set_load``, which no undo changes."""
-    data = encode_object(workload)
-    data["metadata"]["annotations"] = {
-        name: value
-        for name, value in workload.metadata.annotations.items()
-        if not name.startswith(LOAD_ANNOTATION_PREFIX)
+def _annotations_after_undo(workload: Any, restored: Any) -> dict[str, str]:
+    """Those of ``set_load`` stand for the environment, which no undo changes."""
+    old = restored.metadata.annotations.items()
+    present = workload.metadata.annotations.items()
+    loads = {name: value for name, value in present if name.startswith(LOAD_ANNOTATION_PREFIX)}
+    return loads | {
+        name: value for name, value in old if not name.startswith(LOAD_ANNOTATION_PREFIX)
     }
-    return data

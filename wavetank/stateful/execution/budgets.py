@@ -23,6 +23,7 @@ from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.further_parts import complete_fields
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.kubectl_read import KubectlRead
 from wavetank.model.cluster.users import DrainOnce
 from wavetank.model.faults import Faults
 from wavetank.model.raft.group.config import RaftConfig
@@ -36,6 +37,7 @@ _NAMED_OPERATIONS = (
     *HOST_OPERATIONS,
     "get_etcd_key",
     DrainOnce.kind(),
+    KubectlRead.kind(),
 )
 """The operations that a configuration allows only by naming them."""
 
