@@ -43,6 +43,12 @@ from wavetank.model.program import program
 from wavetank.model.semantic_types import Moment
 
 _SERVER_SET_METADATA = ("uid", "creationTimestamp", "generation", "managedFields")
+
+PRECONDITION_FIELDS = ("resourceVersion", "uid")
+"""With these, the patch from a stale copy is refused. A creation ignores them (``Helper.Create`` in
+cli-runtime/pkg/resource/helper.go).
+"""
+
 _UNTYPED_FIELD = openapi.FieldSchema("any")
 
 
@@ -137,7 +143,7 @@ def _manifest_json(obj: Any) -> JsonObject:
 def written_json(obj: Any, source: Any = None) -> str:
     """Return the JSON of those fields of an object that its ``source`` document has; None for all.
 
-    The values are the object's, which has quantities in canonical form and no secrets.
+    The values are the object's, which has quantities in canonical form.
     """
     manifest = _manifest_json(obj)
     if source is not None:
@@ -147,6 +153,9 @@ def written_json(obj: Any, source: Any = None) -> str:
         metadata = manifest["metadata"].items()
         kept = {k: v for k, v in metadata if v is not None or k in ("labels", "finalizers")}
         manifest["metadata"] = kept | namespace
+        for name in PRECONDITION_FIELDS:
+            if value := source["metadata"].get(name):
+                manifest["metadata"][name] = value
     manifest["metadata"].get("annotations", {}).pop(LAST_APPLIED_ANNOTATION, None)
     return to_canonical_json(manifest)
 

@@ -4,8 +4,8 @@ import pytest
 import yaml
 
 from tests.stateful.traffic_apps import app, manifest, write
-from wavetank import BadInput, condition, place
-from wavetank.stateful import RejectedRequestWarning
+from wavetank import BadInput, ControlPlaneConfig, condition, place
+from wavetank.stateful import FullMachine, RejectedRequestWarning
 
 pytestmark = pytest.mark.slow
 
@@ -168,3 +168,24 @@ def test_queried_pods_and_nodes_can_be_passed_back(start):
     assert cluster.kubectl.cordon(node)
     assert cluster.kubectl.evict(pod)
     assert place(cluster.state)
+
+
+@pytest.mark.parametrize(
+    "hosts", [["cp1", "cp2", "cp3"], ["cp2", "cp3"]], ids=["down", "no quorum"]
+)
+def test_every_call_needs_its_server(tank_simulation, hosts):
+    cluster = tank_simulation(machine=FullMachine, control_plane=ControlPlaneConfig(hosts=3))
+    kubectl = cluster.kubectl
+    assert all(cluster.inject("crash_host", each) for each in hosts)
+    for call in (
+        lambda: kubectl.rollout_status("web"),
+        lambda: kubectl.rollout_undo("web"),
+        lambda: kubectl.uncordon("n1"),
+        kubectl.get_pods,
+    ):
+        assert not call()
+        assert kubectl.last_error.code >= 500
+    cluster.heal()
+    cluster.run_for(60)
+    assert kubectl.get_pods()
+    assert kubectl.last_error is None

@@ -92,20 +92,3 @@ def test_a_patch_of_a_custom_status_warns_only_if_it_is_dropped(factory, tmp_pat
     is_stored = cluster.kubectl.patch("backup/web", {"status": {"phase": "Done"}})
     assert is_stored == (not subresources)
     assert is_stored != any("status has no effect" in each for each in causes_of(type(cluster)))
-
-
-def test_a_failure_says_that_apply_cannot_rotate_a_secret(factory, tmp_path):
-    cluster = factory(write(tmp_path, SERVICE))
-    assert cluster.kubectl.apply(manifest("Secret", stringData={"key": "first"}))
-    with pytest.raises(AssertionError) as raised:
-        assert cluster.kubectl.apply(manifest("Secret", stringData={"key": "second"}))
-    assert "one constant; use patch" in factory.traces_of(raised.value)[0].evidence[-1]
-
-
-def test_a_rotation_by_apply_warns(factory, tmp_path):
-    web = workload(volumes=[{"name": "key", "secret": {"secretName": "web"}}])
-    cluster = factory(write(tmp_path, web, manifest("Secret", stringData={"key": "first"})))
-    rotated = manifest("Secret", stringData={"key": "second"})
-    assert cluster.kubectl.apply(write(tmp_path, rotated, SERVICE))
-    assert not cluster.state.stale_containers("Secret", "web")
-    assert_warns(factory, "one constant; use patch")

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, require_known
 from wavetank.manifests.behaviours import describe_invalid_annotations
 from wavetank.manifests.inventory.cascades import check_annotations, declared_needs
+from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.api.kinds import kind_by_name
@@ -62,15 +63,16 @@ from wavetank.stateful.kubectl_actions import (
     run_node_operation,
 )
 from wavetank.stateful.kubectl_apply import (
+    as_sent,
     load_applied_manifests,
 )
 from wavetank.stateful.kubectl_assumptions import warn_of_assumptions
 from wavetank.stateful.kubectl_gaps import (
     describe_dropped_fields,
-    note_applied_secrets,
     note_unmodelled,
     table_namespace,
 )
+from wavetank.stateful.kubectl_initial import redact_secret
 from wavetank.stateful.kubectl_names import (
     note_names,
     resolve_node,
@@ -177,11 +179,16 @@ class Kubectl:
         As in client-side ``kubectl apply``, a field that the manifest sets gets that value, one
         that only the last applied manifest had is removed, and all others are kept. A new Node gets
         a kubelet. The result is False if any object is rejected, although the others are applied.
+        An invalid manifest raises ``BadInput``, except inside :meth:`expect_rejection`.
         """
         self._execution.needs_whole_cluster("calls kubectl.apply")
         crds = self._plane.objects("CustomResourceDefinition")
         secrets = self._execution.setup.secrets
-        manifests = load_applied_manifests(manifest, crds, type(self._execution.machine), secrets)
+        invalid: list[UnreadInput] = []
+        on_invalid = None if self._execution.expected_rejections is None else invalid.append
+        machine = type(self._execution.machine)
+        loaded = load_applied_manifests(manifest, crds, machine, secrets, on_invalid)
+        manifests = tuple(as_sent(self._execution, each) for each in loaded)
         config, objects = self._plane.config, tuple(each.obj for each in manifests)
         if any(map(declared_needs, objects)):
             check_annotations(evolve(config, edits=(*config.edits, *objects)), objects)
@@ -189,6 +196,9 @@ class Kubectl:
             warn_if_test_passes(self._execution.machine, cause)
         results = []
         first_error = None
+        for refused in invalid:
+            first_error = Response(422, "Invalid", f"{refused.title} is invalid: {refused.reason}")
+            fail_call(self._execution, first_error)
         before = self._plane
         for each in manifests:
             results.append(apply_manifest(self._execution, each, manifests))
@@ -200,9 +210,7 @@ class Kubectl:
             before,
             [m.obj for m, r in zip(manifests, results, strict=True) if r is not None],
         )
-        if None not in results and not hasattr(manifest, "metadata"):  # that keeps its values
-            note_applied_secrets(self._execution, before, objects)
-        return None not in results and any(results)
+        return not invalid and None not in results and any(results)
 
     def scale(
         self, workload: str | KubeObject, replicas: int, namespace: str | None = None
@@ -384,7 +392,7 @@ class Kubectl:
             edit = ObjectPatch(
                 kind,
                 key,
-                self._execution.secret_redactor.write(thaw(edit.body)),
+                redact_secret(self._execution, key, thaw(edit.body)),
                 type,
                 edit.subresource,
             )

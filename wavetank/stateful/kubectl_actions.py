@@ -31,7 +31,6 @@ from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.kubectl_apply import (
     AppliedManifest,
     grant_apply,
-    with_possible_placement,
     with_webhook_backends,
 )
 from wavetank.stateful.kubectl_requests import perform_operation
@@ -88,8 +87,6 @@ def apply_manifest(
         perform(execution, DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
     if obj.kind.endswith("WebhookConfiguration"):
         manifest = with_webhook_backends(execution, manifest, batch)
-    if obj.kind == "Pod":
-        manifest = with_possible_placement(plane, manifest)
     if not isinstance(obj, Node):
         result = _take(execution, *grant_apply(execution, manifest, batch))
         # The API server can undo the patch, as it restores default tolerations or a cluster IP.

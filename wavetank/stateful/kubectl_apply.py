@@ -17,29 +17,28 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.approximations import as_replication_controller
 from wavetank.manifests.documents import split_documents
 from wavetank.manifests.inventory.attachments import mark_if_unattached
-from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.inventory.machine_cluster import webhook_services
 from wavetank.manifests.inventory.workloads import kind_and_key_of
-from wavetank.manifests.origins import origin_of, record_origins
+from wavetank.manifests.origins import origin_of, record_origins, with_origin_of
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.manifests.repository.whole_input import require_whole_input
 from wavetank.manifests.secret_values import SecretValues, sharing_secrets
-from wavetank.manifests.written import source_documents
+from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.meta import with_annotation
 from wavetank.model.apiserver.admission.simulated_webhooks import (
     BEHAVIOUR_ANNOTATION_PREFIX,
     IN_CLUSTER,
 )
-from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import WrittenManifest
 from wavetank.model.cluster.initial_state import needs_more_informers
-from wavetank.model.cluster.kubectl_apply import written_json
+from wavetank.model.cluster.kubectl_apply import PRECONDITION_FIELDS, written_json
 from wavetank.model.cluster.users import Apply, configured_objects_by_name
 from wavetank.model.stated_fields import is_stated
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.kubectl_assumptions import namespace_of, warn_of_assumption
+from wavetank.stateful.kubectl_initial import adapt_like_initial
 from wavetank.stateful.options.paths import applied_path
 
 
@@ -59,24 +58,30 @@ def load_applied_manifests(
     crds: tuple[Any, ...],
     machine: type[Any] = object,
     secrets: SecretValues | None = None,
+    on_invalid: Callable[[UnreadInput], None] | None = None,
 ) -> tuple[AppliedManifest, ...]:
     """Return the objects in YAML text, a path, a dict or a model object. Raises ``BadInput``.
 
     ``crds`` are the cluster's CustomResourceDefinitions. A relative path may be next to the file
     that defines ``machine``. Copies of the ``secrets`` get the placeholders of the initial objects.
+    With ``on_invalid``, that is given each invalid object, and the valid ones are returned.
     """
     if isinstance(manifest, Mapping):
-        return _parse_manifest_text(json.dumps(manifest), crds, secrets)
+        manifest = json.dumps(manifest)
     if isinstance(manifest, str) and ("\n" in manifest or manifest.lstrip().startswith("{")):
-        return _parse_manifest_text(manifest, crds, secrets)
+        if on_invalid is None:
+            return _parse_manifest_text(manifest, crds, secrets)
+        read = partial(read_manifests_text, [("apply", manifest)])
+        return _read_objects(read, crds, secrets, on_invalid)
     if isinstance(manifest, str | os.PathLike):
         path = applied_path(machine, os.fspath(manifest))
         require_whole_input([path], is_rendered=False)
-        return _read_objects(partial(read_manifests, [path]), crds, secrets, is_file=True)
+        return _read_objects(
+            partial(read_manifests, [path]), crds, secrets, on_invalid, is_file=True
+        )
     if not hasattr(manifest, "metadata"):
         raise BadInput(f"apply: expected YAML, a path, a dict or an object, found {manifest!r:.60}")
-    obj = _as_applied_object(manifest)
-    return (AppliedManifest(obj, written_json(obj)),)
+    return (AppliedManifest(manifest, written_json(manifest)),)
 
 
 @lru_cache(maxsize=256)
@@ -90,11 +95,13 @@ def _read_objects(
     read: Callable[..., Manifests],
     crds: tuple[Any, ...],
     secrets: SecretValues | None,
+    on_invalid: Callable[[UnreadInput], None] | None = None,
     *,
     is_file: bool = False,
 ) -> tuple[AppliedManifest, ...]:
     # A copy, so that a run's placeholders do not depend on the runs before it.
     read = sharing_secrets(deepcopy(secrets or SecretValues()))(read)
+    read = partial(read, keep_going=on_invalid is not None)
     manifests, borrowed = read(), {}
     if manifests.skipped and crds:
         own = set(map(kind_and_key_of, manifests.objects))
@@ -105,33 +112,34 @@ def _read_objects(
         raise BadInput(
             f"apply: the model does not know these kinds: {', '.join(manifests.skipped)}"
         )
-    sources = source_documents(manifests)
+    if on_invalid is not None:
+        valid = set(map(kind_and_key_of, manifests.objects))
+        for each in manifests.unread:
+            if not each.is_invalid or each.title in valid:  # no server refuses a duplicate
+                raise BadInput(each.message)
+            on_invalid(each)
     applied = tuple(
         (_ConvertedManifest if kind_and_key_of(obj) in manifests.converted else AppliedManifest)(
-            obj, written_json(obj, source and source.plain())
+            obj, written_json(obj, place.tree and place.tree.plain())
         )
-        for obj in map(_as_applied_object, manifests.objects)
+        for obj, place in zip(manifests.objects, manifests.places, strict=True)
         if kind_and_key_of(obj) not in borrowed
-        for source in (sources.get(kind_and_key_of(obj)),)
     )
     if is_file:
         record_origins((each.obj for each in applied), manifests)
     return applied
 
 
-def _as_applied_object(obj: Any) -> Any:
-    """Adapt an object like an initial one, but leave a new pod its node and scheduling gates."""
-    return obj if obj.kind == "Pod" and not obj.metadata.uid else as_initial_object(obj)
-
-
-def with_possible_placement(plane: ControlPlane, manifest: AppliedManifest) -> AppliedManifest:
-    """Drop a pod's node and gates if it has started without them, or if the node is unknown."""
-    pod = manifest.obj
-    is_initial = kind_and_key_of(pod) in map(kind_and_key_of, plane.config.objects)
-    if not is_initial and pod.spec.node_name in ("", *plane.nodes):
+def as_sent(execution: Execution[Any], manifest: AppliedManifest) -> AppliedManifest:
+    """Return a manifest without a Secret's values, and without what the start has removed."""
+    obj = adapt_like_initial(execution, manifest.obj)
+    if obj == manifest.obj:
         return manifest
-    pod = as_initial_object(pod)
-    return AppliedManifest(pod, written_json(pod, json.loads(manifest.json)))
+    source = json.loads(manifest.json)
+    if obj.metadata.uid != manifest.obj.metadata.uid:  # they are those of the dumped cluster
+        for name in PRECONDITION_FIELDS:
+            source["metadata"].pop(name, None)
+    return type(manifest)(with_origin_of(manifest.obj, obj), written_json(obj, source))
 
 
 def with_webhook_backends(

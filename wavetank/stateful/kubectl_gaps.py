@@ -16,7 +16,7 @@ from wavetank.model.apiserver.custom_resources import struct_name_of_kind
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.unsimulated_use import note_unchanged_secret, note_write
+from wavetank.stateful.execution.unsimulated_use import note_write
 from wavetank.stateful.kubectl_assumptions import namespace_of
 from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.support.pass_warnings import note_gap
@@ -55,17 +55,6 @@ def note_unmodelled(
             note_gap(execution.gaps, f"namespace {namespace_of(new)}", "")
     found = find_unmodelled(written, execution.plane.stored_objects("ConfigMap"))
     execution.kubectl_calls.unmodelled |= found
-
-
-def note_applied_secrets(
-    execution: Execution[Any], before: ControlPlane, applied: Sequence[KubeObject]
-) -> None:
-    """Record each Secret whose new values, if its manifest has any, were not stored."""
-    for key in (key_of(each) for each in applied if each.kind == "Secret"):
-        old, new = (each.stored_object("Secret", key) for each in (before, execution.plane))
-        if old and new and new.data and old.data == new.data:
-            names = names_in_code(type(execution.machine))
-            note_unchanged_secret(execution.gaps, names, is_alone=len(applied) == 1)
 
 
 def describe_dropped_fields(edit: ObjectPatch, crds: Sequence[Any] = ()) -> Iterator[str]:

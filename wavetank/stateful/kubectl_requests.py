@@ -122,7 +122,7 @@ def fail_call(execution: Execution[Any], error: Response) -> bool:
     """Record an error that kubectl finds itself, and return the call's result."""
     execution.kubectl_error = error
     if execution.expected_rejections is not None:
-        execution.expected_rejections.append(error.message)
+        execution.expected_rejections.append(f"{error.code} {error.reason}: {error.message}")
     else:
         is_ignored = note_call(execution.gaps, error.message)
         execution.refusal = Refusal(error.message, len(execution.run.actions), is_ignored)

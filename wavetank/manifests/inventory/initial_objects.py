@@ -160,8 +160,10 @@ def _without_owners(obj: Any) -> Any:
 
 def is_initial_object(obj: Any) -> bool:
     """Return whether the object belongs in the initial state, and is not created by the cluster."""
-    if obj.kind in CLUSTER_MANAGED_KINDS or is_plain_default_account(obj):
+    if obj.kind == "Node" or is_plain_default_account(obj):
         return False
+    if obj.kind in CLUSTER_MANAGED_KINDS:  # unless it is written by hand
+        return not (obj.metadata.uid or obj.metadata.owner_references)
     if obj.kind == "Endpoints":
         return not obj.metadata.uid
     return obj.kind not in ("ReplicaSet", "Pod", "Job") or controller_of(obj) is None
@@ -178,7 +180,7 @@ def as_initial_object(obj: Any) -> Any:
     values, nor those of annotations in which tools may keep a copy.
     """
     if obj.metadata.uid:
-        obj = _without_uids(obj)
+        obj = without_uids(obj)
     if isinstance(obj, Secret):
         keys = (*obj.data, *(obj.rest.get("stringData") or ()))
         last_applied = "kubectl.kubernetes.io/last-applied-configuration"
@@ -206,7 +208,7 @@ SCHEDULING_GATES = "schedulingGates"
 """Removed from pods, because the controllers that would lift them do not run here."""
 
 
-def _without_uids(obj: Any) -> Any:
+def without_uids(obj: Any) -> Any:
     """Remove a dumped object's references by UID to its owner, its claim or itself."""
     if isinstance(obj, Job) and obj.metadata.uid in obj.spec.template.labels.values():
         template = obj.spec.template

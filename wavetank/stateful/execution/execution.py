@@ -19,7 +19,6 @@ from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import is_disturbance
-from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.engine.acceptance.outages import Disturbance, ProcedureDisturbance, RunOutages
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation
@@ -39,6 +38,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.execution.shown_state import show_states
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.execution.written_secrets import WrittenSecrets
 from wavetank.stateful.options.acknowledged_writes import WriteLedger
 from wavetank.stateful.options.claims import instance_claims
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
@@ -130,7 +130,7 @@ class Execution(Generic[W]):
         self.built_in_attributes: set[str] = set()
         self.expected_rejections: list[str] | None = None
         self.kubectl_error: Response | None = None
-        self.secret_redactor = SecretRedactor()
+        self.secret_redactor = WrittenSecrets()
         # For the summary, and for the limit on waits.
         self.kubectl_calls, self.failed_waits = KubectlCallStats(), Counter[str]()
         self.steps_before_recovery: int | None = None

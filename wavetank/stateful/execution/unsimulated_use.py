@@ -24,24 +24,11 @@ _KEY_PREFIX = "unsimulated: "
 _SECRET_VALUES = "the values of Secrets are not simulated, and read as placeholders"
 """Only a failure says this, because a test that passes has probably read just the keys."""
 
-_APPLIED_SECRET = "apply cannot change a Secret's values, which it reads as one constant; use patch"
-
 
 def note_write(gaps: Gaps, old: Any, new: Any) -> None:
     """Record a call that has changed the stored object ``old``, or None, to ``new``."""
     for cause in describe_unsimulated_write(old, new):
         note_gap(gaps, _KEY_PREFIX + cause, cause)
-
-
-def note_unchanged_secret(gaps: Gaps, names: frozenset[str], *, is_alone: bool) -> None:
-    """Record an apply that has kept a Secret's data, in code that uses these ``names``.
-
-    The values may really be the same, so a pass warns only if the test is about a rotation.
-    """
-    if names >= {"stale_containers", "Secret"}:
-        note_gap(gaps, _KEY_PREFIX + _APPLIED_SECRET, _APPLIED_SECRET)
-    elif is_alone:
-        note_gap(gaps, _APPLIED_SECRET, "")
 
 
 def note_read(
@@ -61,7 +48,8 @@ def note_read(
 
 def unsimulated_causes(gaps: Gaps) -> Iterator[str]:
     """Yield what a run has used although nothing simulates it."""
-    yield from (cause for cause in (_SECRET_VALUES, _APPLIED_SECRET) if cause in gaps)
+    if _SECRET_VALUES in gaps:
+        yield _SECRET_VALUES
     yield from (cause for key, cause in gaps.items() if cause and key.startswith(_KEY_PREFIX))
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from random import Random
 from typing import Any, Self, TypeAlias
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
@@ -50,6 +50,7 @@ class MachineSetup(Setup):
     - ``guard``: what stops a claim that depends on an unread part of a dump, if there is one.
     - ``accepted``: the accepted findings, or None if the machine takes none.
     - ``secrets``: the values of the manifests' Secrets, which are also hidden in what is applied.
+    - ``read_objects``: the manifests' objects before the start adapted them, with those values.
     """
 
     start: Run[Any]
@@ -74,6 +75,7 @@ class MachineSetup(Setup):
     guard: DumpGuard | None = None
     keeps_built_ins: bool = False
     secrets: SecretValues | None = None
+    read_objects: tuple[Any, ...] = field(default=(), repr=False)
 
     def with_config(self, config: Any, checker: Checker[Any] | None = None) -> Self:
         changed = super().with_config(config, checker)

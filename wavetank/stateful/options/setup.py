@@ -243,6 +243,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         setup_from_run(start),
         notes=(*notes, *doubts, *_check_user_invariants(machine, start)),
         sources=loaded.sources,
+        read_objects=read.objects,
         secrets=next((each.secrets for each in read.places if each.secrets), None),
         has_generated_nodes=has_generated_nodes,
         accepted=accepted,

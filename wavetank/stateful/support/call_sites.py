@@ -8,6 +8,7 @@ from traceback import walk_stack, walk_tb
 from types import CodeType, FrameType
 from typing import NamedTuple, TypeAlias
 
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 
@@ -34,7 +35,7 @@ class SourceLine(NamedTuple):
 
     def __str__(self) -> str:
         text = linecache.getline(self.file, self.number).strip()
-        return f"{Path(self.file).name}:{self.number}: {text}"
+        return f"{Path(self.file).name}:{self.number}: {hide_in_message(text)}"
 
 
 CallSite: TypeAlias = tuple[SourceLine, ...]
