@@ -42,7 +42,7 @@ def find_stale_containers(
             if reference.name != name:
                 continue
             seen = _version_seen(plane, reference, versions, run)
-            if _data(seen, reference) != _data(source, reference):
+            if selected_data(seen, reference) != selected_data(source, reference):
                 yield StaleContainer(key_of(pod), run.name, through)
                 break
 
@@ -106,7 +106,7 @@ def _version_seen(
     return next((each for each in imported if key_of(each) == reference.key), None)
 
 
-def _data(source: Any, reference: ConfigReference) -> dict[str, str]:
+def selected_data(source: Any, reference: ConfigReference) -> dict[str, str]:
     """Return the entries of a ConfigMap or Secret that a reference selects."""
     if source is None:
         return {}

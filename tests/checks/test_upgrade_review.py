@@ -32,12 +32,31 @@ def with_metadata(manifest, **metadata):
     return manifest | {"metadata": manifest["metadata"] | metadata}
 
 
+def reader(meta=None, image="web:1", **data):
+    env = [{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "db", "key": "a"}}}]
+    secret = obj("Secret", "db", stringData={"a": "1", "b": "1"} | data)
+    return [workload(pods=template(env=env, image=image), meta=meta), secret]
+
+
+STALE = "upgrade-keeps-old-env"
+RELOADED = {"annotations": {"reloader.stakater.com/auto": "true"}}
+DUMPED = reader(meta={"uid": "0a1b", "resourceVersion": "7"})
+DUMPED[0]["spec"]["template"]["metadata"] |= {
+    "annotations": {"kubectl.kubernetes.io/restartedAt": "2024-01-01T00:00:00Z"},
+    "creationTimestamp": None,
+}
+DUMPED[0]["spec"]["template"]["spec"] |= {"dnsPolicy": "ClusterFirst", "securityContext": {}}
 BOUND = [controller(), *role_and_binding()]
 ADOPTING = with_metadata(
     scaled_object(advanced={"horizontalPodAutoscalerConfig": {"name": "web"}}),
     annotations={"scaledobject.keda.sh/transfer-hpa-ownership": "true"},
 )
 UPGRADES = {
+    "secret rotated": (reader(), reader(a="2"), STALE),
+    "secret rotated in a dump": (DUMPED, reader(a="2"), STALE),
+    "other key rotated": (reader(), reader(b="2"), None),
+    "secret rotated with a rollout": (reader(), reader(a="2", image="web:2"), None),
+    "secret rotated with Reloader": (reader(), reader(a="2", meta=RELOADED), None),
     "role deleted": (BOUND, [controller()], LOST),
     "account renamed": (BOUND, [controller("other"), *role_and_binding()], LOST),
     "one of two roles deleted": ([*BOUND, *role_and_binding("b", resource="pods")], BOUND, LOST),

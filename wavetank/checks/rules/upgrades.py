@@ -28,6 +28,7 @@ UPGRADE_REMOVES_USED_OBJECT = FindingType(
 )
 DATA_LOST = FindingType("upgrade-loses-data", "Upgrade leaves stored data behind")
 PERMISSIONS_LOST = FindingType("upgrade-removes-permissions", "Upgrade removes a role in use")
+STALE_ENVIRONMENT = FindingType("upgrade-keeps-old-env", "Pods keep their old environment")
 REPLICAS_RESET = FindingType("upgrade-resets-replicas", "Upgrade scales a workload to one pod")
 UPGRADE_CAPACITY_UNCHECKED = FindingType(
     "upgrade-capacity-unchecked", "Capacity for the upgrade is not checked"
@@ -51,6 +52,7 @@ FINDING_TYPES = (
         DATA_LOST,
         PERMISSIONS_LOST,
         REPLICAS_RESET,
+        STALE_ENVIRONMENT,
         UPGRADE_CAPACITY_UNCHECKED,
         UPGRADE_NOT_SIMULATED,
         VERSION_LABEL_BREAKS_UPGRADE,

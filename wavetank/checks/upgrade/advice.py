@@ -29,6 +29,7 @@ from wavetank.checks.upgrade.plan import (
     is_in_release,
     manifest_entries,
 )
+from wavetank.checks.upgrade.stale_environment import check_stale_environment
 from wavetank.core.support.differences import Difference, find_differences, pair_json_children
 from wavetank.invariants.statements import (
     FailureReason,
@@ -241,6 +242,7 @@ def check_upgrade_statically(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     yield from _check_recreated_hooks(upgrade)
     yield from _check_replaced_scalers(upgrade)
     yield from check_lost_permissions(upgrade)
+    yield from check_stale_environment(upgrade)
     for change in upgrade.changes:
         if change.old is not None and change.new is not None:
             yield from _check_removed_fields(upgrade, change.old, change.new)

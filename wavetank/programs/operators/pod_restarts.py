@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import cached_property
 from typing import Any, cast
 
@@ -19,37 +17,18 @@ from wavetank.invariants.served.pod_configuration import (
     configuration_sources,
     outdated_values,
 )
+from wavetank.manifests.inventory.restarters import restarter_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.quorums import owning_workloads
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.programs.operators.cluster import OperatorCluster
 
-_RELOADER = "reloader.stakater.com"
-_WAVE_SWITCH = "wave.pusher.com/update-on-config-change"
-
 
 def _restarter(plane: ControlPlane, value: OutdatedValue) -> str:
     """Return the controller that annotations ask to restart a pod for a changed value, or ""."""
     kind, _, key = value.source.partition(" ")
-    source, name = plane.stored_object(kind, key), key.partition("/")[2]
-    marks = {} if source is None else source.metadata.annotations
-    typed, exclusion = f"{kind.lower()}.{_RELOADER}", f"{kind.lower()}s.exclude.{_RELOADER}"
-    switches = [f"{_RELOADER}/auto", f"{typed}/auto"]
-    switches += [f"{_RELOADER}/search"] if marks.get(f"{_RELOADER}/match") == "true" else []
-    for each in (value.pod, *owning_workloads(plane, value.pod)):
-        annotations = each.metadata.annotations
-        patterns, excluded = (
-            [part.strip() for part in annotations.get(f"{prefix}/reload", "").split(",")]
-            for prefix in (typed, exclusion)
-        )
-        is_asked = "true" in map(annotations.get, switches)
-        with suppress(re.error):
-            is_asked |= any(re.fullmatch(pattern, name) for pattern in patterns)
-        if is_asked and name not in excluded and marks.get(f"{_RELOADER}/ignore") != "true":
-            return "Reloader"
-        if each is not value.pod and annotations.get(_WAVE_SWITCH) == "true":
-            return "Wave"
-    return ""
+    readers = (value.pod, *owning_workloads(plane, value.pod))
+    return restarter_of(kind, key.partition("/")[2], plane.stored_object(kind, key), readers)
 
 
 def outdated_pod_values(cluster: OperatorCluster) -> list[OutdatedValue]:

@@ -1,0 +1,36 @@
+"""Add-ons that restart pods when their ConfigMap or Secret changes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Any
+
+_RELOADER = "reloader.stakater.com"
+_WAVE_SWITCH = "wave.pusher.com/update-on-config-change"
+
+
+def restarter_of(kind: str, name: str, source: Any, readers: Iterable[Any]) -> str:
+    """Return the add-on that the annotations of a pod or its workloads ask for a restart, or "".
+
+    ``source`` is the changed object of this kind and name, or None if it is gone.
+    """
+    marks = {} if source is None else source.metadata.annotations
+    typed, exclusion = f"{kind.lower()}.{_RELOADER}", f"{kind.lower()}s.exclude.{_RELOADER}"
+    switches = [f"{_RELOADER}/auto", f"{typed}/auto"]
+    switches += [f"{_RELOADER}/search"] if marks.get(f"{_RELOADER}/match") == "true" else []
+    for each in readers:
+        annotations = each.metadata.annotations
+        patterns, excluded = (
+            [part.strip() for part in annotations.get(f"{prefix}/reload", "").split(",")]
+            for prefix in (typed, exclusion)
+        )
+        is_asked = "true" in map(annotations.get, switches)
+        with suppress(re.error):
+            is_asked |= any(re.fullmatch(pattern, name) for pattern in patterns)
+        if is_asked and name not in excluded and marks.get(f"{_RELOADER}/ignore") != "true":
+            return "Reloader"
+        if each.kind != "Pod" and annotations.get(_WAVE_SWITCH) == "true":
+            return "Wave"
+    return ""
