@@ -5,7 +5,7 @@
 3. The single disturbances in the further corners of the durations, between them, and with one
    slow pod or host.
 4. The sequences that hit the retries of a Job, and the faults inside rules.
-5. The early repairs of those faults, and the pairs at the main places.
+5. The time between a procedure's calls, the early repairs, and the pairs at the main places.
 6. Other timings and the other pairs.
 
 The last three run under each of the main assumptions and placements of the leaders. A procedure

@@ -92,6 +92,7 @@ def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale:
     search.set_limit(SearchStage.REPAIRS, scale * repairs)
     search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)
     if budget.has_procedure:
+        search.lift_limit(SearchStage.DELAYS)
         search.assured[Tier.LINE] = scale * ASSURED_INJECTIONS
         if search.timeline.assumptions == LUCKIEST:
             search.assured[Tier.ROLE] = scale * ASSURED_INJECTIONS

@@ -93,7 +93,7 @@ def hunt_coverage_to_json(result: HuntResult) -> dict[str, Any]:
             }
             for stage in SearchStage
             # A hunt has no rules.
-            if stage not in (SearchStage.INSIDE, SearchStage.REPAIRS, SearchStage.INSIDE_PAIRS)
+            if stage <= SearchStage.PAIRS and stage not in (SearchStage.INSIDE, SearchStage.REPAIRS)
         }
     scenarios = None
     if (scenario_coverage := result.scenarios) is not None:

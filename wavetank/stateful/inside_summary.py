@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from attrs import evolve
 
-from wavetank.core.traces.places import Interruption
+from wavetank.core.traces.places import MAX_DELAY_SECONDS, Interruption
 from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.grouping import group_pairs
@@ -47,6 +47,17 @@ def describe_inside_rules(
         gaps.append(f"faults that end early in {', '.join(names)}")
     if gaps:
         yield f"not tried inside rules: {'; '.join(gaps)}"
+    if procedures:
+        yield f"time between calls: {_describe_delays(covered, procedures)}"
+
+
+def _describe_delays(covered: InsideCoverage, procedures: Sequence[str]) -> str:
+    prompt = _rules_without(covered, procedures, Interruption.DELAYS.value)
+    delayed = ", ".join(name for name in procedures if name not in prompt)
+    if not delayed:
+        return "0 s"
+    text = f"0 to {MAX_DELAY_SECONDS} s in {delayed}, but 0 s together with other disturbances"
+    return f"{text}; 0 s in {', '.join(prompt)}" if prompt else text
 
 
 def _describe_order(covered: InsideCoverage) -> str:

@@ -56,6 +56,7 @@ def procedure(
 
     The search injects each of the machine's ``faults`` before each call, and during each wait.
     There it also ends a fault early, and performs the ``user_operations`` that the machine lists.
+    In runs without those, it lets up to two seconds pass between the calls.
 
     - ``restart_after``: it is also killed at each place, and run again from the start after this
       many seconds. Attributes of ``self`` survive the kill, and local variables do not.

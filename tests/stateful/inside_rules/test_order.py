@@ -10,7 +10,7 @@ from tests.stateful.apps import counterexample, deployment, node, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
 from wavetank.core.support.status_line import showing_test_progress
-from wavetank.core.traces.places import Injection, Interruption, Place, When
+from wavetank.core.traces.places import DELAY_EVENTS, Injection, Interruption, Place, When
 from wavetank.engine.inside_summary import InsideCoverage, Progress
 from wavetank.search.timelines.inside_rules import LineEvent
 from wavetank.search.timelines.search import TimelineSearch
@@ -41,14 +41,14 @@ def pool(app, only_keys):
 
 @pytest.fixture
 def injections(monkeypatch):
-    """The injections that the search plays, in order. Their effects do not play out."""
+    """The injections that the search plays, in order and without delays. None plays out."""
     played = []
     play = TimelineSearch._play
 
     def record(search, *arguments):
         play(search, *arguments)
         for _, each in search.timeline.disturbances:
-            played.extend(getattr(each, "inside", ()))
+            played.extend(e for e in getattr(each, "inside", ()) if e.event not in DELAY_EVENTS)
 
     monkeypatch.setattr(TimelineSearch, "_play", record)
     monkeypatch.setattr(

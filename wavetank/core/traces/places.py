@@ -29,6 +29,7 @@ class Place:
     """A moment of the ``number``-th ``call`` of a rule, such as ``etcdctl.member_remove(3)``.
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
+    ``BEFORE`` it, that is the length of a delay.
     """
 
     call: str
@@ -45,6 +46,16 @@ class Interruption(Enum):
     LOST_REQUEST = "lost request"
     REPAIR = "early repair"
     """The faults that the search has injected end. Those of the user's own code stay."""
+    DELAY = "delay"
+    """Time passes before a call, as it does between two commands of a script."""
+    DELAYS = "delays"
+    """It does so before each later call too."""
+
+
+DELAY_EVENTS = (Interruption.DELAY, Interruption.DELAYS)
+
+MAX_DELAY_SECONDS = 2
+"""The longest time between two calls of a procedure."""
 
 
 _SENTENCES = {
@@ -52,6 +63,8 @@ _SENTENCES = {
     Interruption.LOST_REPLY: "the reply is lost",
     Interruption.LOST_REQUEST: "the request is lost",
     Interruption.REPAIR: "the fault ends",
+    Interruption.DELAY: "the procedure takes {} s",
+    Interruption.DELAYS: "the procedure takes {} s between its calls",
 }
 
 
@@ -66,7 +79,7 @@ class Injection:
         """Return a sentence such as ``host cp2 loses power``."""
         if isinstance(self.event, Action):
             return self.event.sentence()
-        return _SENTENCES[self.event]
+        return _SENTENCES[self.event].format(self.place.second)
 
 
 @frozen

@@ -91,6 +91,7 @@ class CallPlaces:
     - ``is_procedure``: whether the rule is one, and so does not count as a disturbance.
     - ``has_failed_call``: whether one of its calls has returned an error.
     - ``call``: the call itself, with the injections that it already has.
+    - ``delays``: the times between a procedure's calls to try. The longest is last.
     """
 
     path: Hashable
@@ -99,6 +100,7 @@ class CallPlaces:
     is_procedure: bool = False
     has_failed_call: bool = False
     call: RuleChoice | None = field(default=None, eq=False)
+    delays: list[Injection] = field(factory=list)
 
 
 @define

@@ -56,6 +56,7 @@ STAGE_SHARES = {
     SearchStage.VARIATIONS: 1.5,
     SearchStage.PAIRS: 2.0,
     SearchStage.INSIDE_PAIRS: 0.0,
+    SearchStage.DELAYS: 0.0,
 }
 """Each stage's step limit, as a multiple of the search's ``steps``.
 
@@ -70,10 +71,13 @@ _STAGE_TITLES = {
     SearchStage.VARIATIONS: "other timings",
     SearchStage.PAIRS: "pairs",
     SearchStage.INSIDE_PAIRS: "pairs inside rules",
+    SearchStage.DELAYS: "time between calls",
 }
 
 KEY_INJECTIONS = SearchStage.INSIDE - 0.5
 """The position among the stages of the injections that cover each line and each role."""
+
+_DELAYS_POSITION = SearchStage.INSIDE + 0.5
 
 MAIN_PAIRS = SearchStage.VARIATIONS - 0.5
 """The position among the stages of the pairs at the main places, if they are played early."""
@@ -258,6 +262,7 @@ class TimelineSearch:
         self._costs: dict[SearchStage, tuple[float, int]] = {}
         self._serial = self._openings = self._rejected_openings = self._cached_actions = 0
         self._opened_calls: set[Hashable] = set()
+        self._delayed_rules: Counter[str] = Counter()
         self._spare_openings: deque[tuple[int, ...]] = deque()
         self.spent = 0.0
         self.assured: dict[Tier, float] = {}
@@ -440,7 +445,7 @@ class TimelineSearch:
         if isinstance(last, RuleChoice):
             coverage.peers_of_rules |= dict.fromkeys(result.peers)
         if isinstance(last, RuleChoice) and last.inside:
-            if task.stage is not SearchStage.REPAIRS:
+            if task.stage not in (SearchStage.REPAIRS, SearchStage.DELAYS):
                 coverage.opened_rules.add(last.rule)
             coverage.injected_kinds.add((last.rule, kind_of(last.inside[-1])))
             if task.ordered_group:
@@ -528,6 +533,18 @@ class TimelineSearch:
             task = _Task(self._serial, SearchStage.REPAIRS, prefix, Slot(point, rank), cached_steps)
             task.choices = [call.with_injection(each) for each in places.repairs]
             self._enqueue(self._priority(task, 0), task)
+        if is_alone or call.rule not in self._delayed_rules:
+            delays = places.delays if timeline.assumptions == LUCKIEST else places.delays[-1:]
+            for each in delays:
+                delayed = prefix.then(point, call.with_injection(each))
+                self._add_delayed(call.rule, delayed)
+
+    def _add_delayed(self, rule: str, timeline: Timeline) -> None:
+        """Queue a timeline with delays. Its number is negative, so other samples stay the same."""
+        self._delayed_rules[rule] += 1
+        count = self._delayed_rules.total()
+        task = _Task(-count, SearchStage.DELAYS, timeline, cached_steps=0)
+        heappush(self._queue, ((_DELAYS_POSITION, count), task.number, task))
 
     def _add_openings(self, picks: Iterable[tuple[int, ...]]) -> None:
         """Queue openings up to the limit, and keep the rest to replace those that are rejected.

@@ -61,7 +61,8 @@ class SearchStage(IntEnum):
 
     ``RETRIES`` has the sequences that hit one attempt of a Job after another. ``INSIDE`` has one
     fault or interruption inside a call of a rule, and ``INSIDE_PAIRS`` adds another disturbance.
-    ``REPAIRS`` ends such a fault early, which counts as no further disturbance.
+    ``REPAIRS`` ends such a fault early, which counts as no further disturbance. Nor does the time
+    between a procedure's calls, in ``DELAYS``. That stage is played after ``INSIDE``.
     """
 
     SINGLES = 0
@@ -71,6 +72,7 @@ class SearchStage(IntEnum):
     VARIATIONS = 4
     PAIRS = 5
     INSIDE_PAIRS = 6
+    DELAYS = 7
 
 
 @frozen

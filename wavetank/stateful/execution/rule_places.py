@@ -26,6 +26,7 @@ from wavetank.model.interface import Action
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
 from wavetank.search.timelines.inside_rules import Event, InjectionGroup, LineEvent
 from wavetank.search.timelines.playback import control_plane_roles
+from wavetank.stateful.execution.call_delays import delays_of
 from wavetank.stateful.execution.injection_order import Candidates, grouped, key_injections
 from wavetank.stateful.execution.scripts import RuleLog, copy_containers
 from wavetank.stateful.execution.target_roles import TargetRoles
@@ -98,6 +99,11 @@ class PlaceList:
     def _repairs_from(self, first: int) -> list[Injection]:
         ends = dict.fromkeys((*self._repair_places[first:], *self._repair_places[:first]))
         return [Injection(place, Interruption.REPAIR) for place in ends]
+
+    def delays(self) -> list[Injection]:
+        """Return the times to try between the calls of a procedure, if its model has time."""
+        has_time = self._is_cluster or self._execution.raft_schedule is not None
+        return delays_of(self._log) if has_time and self._options.is_procedure else []
 
     def groups(self, rule: str) -> list[InjectionGroup]:
         """Return all other injections, waits first. A second injection is only sampled."""

@@ -19,6 +19,7 @@ from wavetank.core.support.deadlines import ExternalTimeout
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.places import (
+    DELAY_EVENTS,
     RESTART_CALL,
     Injection,
     InjectionRecord,
@@ -28,6 +29,7 @@ from wavetank.core.traces.places import (
 )
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
+from wavetank.stateful.execution.call_delays import may_be_late
 from wavetank.stateful.execution.call_records import NOTHING_TO_CHANGE, CallRecord
 from wavetank.stateful.execution.endless_loops import USE_SIMULATED_TIME, LoopDetector
 from wavetank.stateful.execution.rule_places import PlaceList, early_repairs
@@ -105,6 +107,7 @@ class RuleRun:
         self._calls_by_name: Counter[str] = Counter()
         self._loops = LoopDetector(options)
         self._slept = 0.0
+        self._seconds_between_calls = 0
         self._unwind: Unwind | None = None
         self._runner: FrameType
         self._forced_exit = ExitStack()
@@ -268,6 +271,7 @@ class RuleRun:
         try:
             with self._in_call(str(name), site) as call:
                 self.log.records[-1].stack = call_stack(caller, self._code)
+                self._delay(call)
                 place = call.place(When.BEFORE)
                 while (fault := self._visit(place)) is not None:
                     self._execution.advance_within_call(fault)
@@ -282,6 +286,27 @@ class RuleRun:
             if self._options.is_procedure and not isinstance(error, Unwind | SystemExit):
                 self._unwind = Unwind(error, self._runner)
             raise
+
+    def _delay(self, call: _Call) -> None:
+        """Let the planned time pass before a call. It is no part of that call, and has no place."""
+        __tracebackhide__ = True
+        seconds = self._seconds_between_calls
+        for each in tuple(self._pending):
+            if each.event in DELAY_EVENTS and each.place == call.place(
+                When.BEFORE, each.place.second
+            ):
+                self._record(each)
+                seconds = each.place.second
+                if each.event is Interruption.DELAYS:
+                    self._seconds_between_calls = seconds
+        if not (seconds and may_be_late(call.name)):
+            return
+        execution = self._execution
+        self._call = None
+        execution.take_fair_steps(execution.timing.run_for(seconds))
+        self._call = call._replace(clock=execution.clock, steps=len(execution.run.actions))
+        self.log.records[-1].second += seconds
+        self.log.records[-1].steps = self._call.steps
 
     def _add_record(self, name: str, site: CallSite) -> CallRecord:
         execution = self._execution

@@ -123,6 +123,10 @@ def _inject_from_start(
         inside.counts.add(call.rule, each)
         inside.kinds.add((call.rule, kind_of(each)))
         inside.sampled_rules.add(call.rule)
+    for each in places.delays() if places else ():
+        if (failure := _play(machine, script, each)) is not None:
+            return failure
+        inside.kinds.add((call.rule, kind_of(each)))
     inside.first.left += len(injections[MAX_FROM_START:])
     inside.first.is_sample |= bool(call.arguments)
     has_passed[arguments] = True

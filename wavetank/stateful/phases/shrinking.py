@@ -16,7 +16,7 @@ from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.failure_listener import announce_interrupt
-from wavetank.core.traces.places import Injection
+from wavetank.core.traces.places import DELAY_EVENTS, Injection
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.progress import show_progress
 from wavetank.invariants.checker import Checker, CheckerState
@@ -125,13 +125,14 @@ def _with_simplest_injections(entries: ScriptEntries, attempt: ShrinkAttempt) ->
 
 
 def _simpler_injections(inside: tuple[Injection, ...]) -> Iterator[tuple[Injection, ...]]:
-    """Yield them without one, or with one at the start of its wait."""
+    """Yield them without one, with one at the start of its wait, or with a shorter delay."""
     for position, each in enumerate(inside):
         earlier = inside[:position]
         later = inside[position + 1 :]
         yield (*earlier, *later)
-        if each.place.second:
-            yield (*earlier, evolve(each, place=evolve(each.place, second=0)), *later)
+        least = 1 if each.event in DELAY_EVENTS else 0
+        if each.place.second > least:
+            yield (*earlier, evolve(each, place=evolve(each.place, second=least)), *later)
 
 
 def _with_plainest_draws(

@@ -164,8 +164,9 @@ class MachineTimelineTarget(TimelineTarget):
         groups = [] if only_repairs else log.place_list.groups(choice.rule)
         repairs = log.place_list.repairs()
         is_procedure = self._definitions.rule_options[choice.rule].is_procedure
+        delays = log.place_list.delays()
         return CallPlaces(
-            tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call), choice
+            tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call), choice, delays
         )
 
     def select(self, actions: list[Action]) -> list[Action]:

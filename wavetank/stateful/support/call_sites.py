@@ -72,6 +72,8 @@ def describe_injection(injection: Injection, site: CallSite, *, is_second_run: b
     line = f"line {site[0].number}"
     if injection.event is Interruption.LOST_REQUEST:
         where = f"when {line} calls {place.call}, which fails without an effect"
+    elif injection.event is Interruption.DELAYS:
+        where = f"from {place.call} on {line} onwards"
     elif place.when is When.BEFORE:
         where = f"before {line} calls {place.call}"
     elif place.when is When.AFTER and is_wait(place.call):

@@ -12,7 +12,7 @@ from wavetank.core.traces.places import Injection, InjectionRecord
 from wavetank.core.traces.trace import CAUSE_TITLE, Trace, with_section
 from wavetank.invariants.plurals import format_count
 from wavetank.stateful.execution.script_replay import (
-    list_injections,
+    list_places,
     rerun_script,
     run_script_on_new_machine,
     script_replay_context,
@@ -118,6 +118,7 @@ def _with_moved_injections(machine: Any, script: MachineScript) -> Iterator[Mach
         for position, saved in enumerate(inside):
             earlier = inside[:position]
             later = inside[position + 1 :]
-            for place in list_injections(machine, up_to_call.with_injections(index, earlier)):
+            places = list_places(machine, up_to_call.with_injections(index, earlier))
+            for place in (*places.injections(), places.delays()) if places else ():
                 for each in (e for e in place if e.event == saved.event and e != saved):
                     yield script.with_injections(index, (*earlier, each, *later))
