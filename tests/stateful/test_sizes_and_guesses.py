@@ -3,12 +3,16 @@
 import pytest
 from attrs import evolve
 
-from tests.fidelity.test_sizes import APART, HASH, made, node, workload, write
+from tests.fidelity.test_sizes import APART, HASH, SAME_REVISION, made, node, workload, write
 from wavetank import KubeConfig
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
+from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.model.api.volume_binding import LOCAL_STORAGE
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.report.viewer.session import empty_trace
+from wavetank.search.walks.corpus import corpus_key, corpus_sequences, encode_actions
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.options.trace_defaults import defaults_of_trace
@@ -191,3 +195,20 @@ def test_an_autoscaler_measures_all_pods_that_it_selects(
     cluster.kubectl.set_load("worker", cpu="100m")
     cluster.run_for(330)
     assert len(cluster.state.pods_of("web")) == 1
+
+
+def test_pods_that_prefer_each_other_also_gather_on_a_generated_node(tmp_path):
+    terms = [{"weight": 100, "podAffinityTerm": SAME_REVISION}]
+    together = {"podAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}
+    web = workload("web", 5, container=HALF_A_CPU, affinity=together)
+    setup = load_machine_setup(machine(write(tmp_path, web)))
+    states = [setup.start.model.start(e.config) for e in setup.assumptions.placements.values()]
+    assert any(len({pod.spec.node_name for pod in e.objects("Pod")}) == 1 for e in states)
+
+
+def test_a_corpus_from_the_small_window_is_still_used():
+    model = model_named("kube")
+    actions = [Reconcile("scheduler")]
+    key = corpus_key(model, with_present_rules(KubeConfig()))
+    corpus = {key: {"target": [encode_actions(model, actions)]}}
+    assert list(corpus_sequences(corpus, model, as_default_cluster(KubeConfig()))) == [actions]

@@ -57,6 +57,7 @@ class Cell(NamedTuple):
     manifests: Manifests
     finding: ManifestFinding | None = None
     before: Answer | None = None
+    owed_to_node_size: bool = False  # never set, but released programs unpack five items
 
     @property
     def is_unblocked(self) -> bool:
