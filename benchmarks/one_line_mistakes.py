@@ -21,6 +21,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from wavetank.invariants.renamed import present_name
+
 ROOT = Path(__file__).parents[1]
 FOLDERS = ("wavetank", "model", "invariants", "examples", "traces")
 FILES = ("pyproject.toml", "setup.py", "README.md", "LICENSE")
@@ -74,9 +76,8 @@ def run_test(site: Path, machine: str, options: argparse.Namespace) -> Result:
         seconds = cpu_of_children() - before
         for path in Path(project).glob("traces/*.json"):
             trace = json.loads(path.read_text())
-            return Result(
-                "found", seconds, f"{len(trace['actions']):>4} steps  {trace['invariant']}"
-            )
+            check = present_name(trace["invariant"])
+            return Result("found", seconds, f"{len(trace['actions']):>4} steps  {check}")
     return Result("error" if done.returncode else "passed", seconds)
 
 
@@ -112,7 +113,7 @@ def main() -> None:
     parser.add_argument("file", nargs="?", type=Path, help="without it, time the correct model")
     parser.add_argument("ids", nargs="*", help="the mistakes to try; by default, all")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("-k", default="", help="as in pytest: TestScheduler leaves only z3")
+    parser.add_argument("-k", default="", help="as in pytest: Z3 leaves only z3 as the judge")
     parser.add_argument("--verbose", action="store_true", help="show pytest's output")
     options = parser.parse_args()
     mistakes = json.loads(options.file.read_text()) if options.file else {}

@@ -1,7 +1,4 @@
-"""The scheduler, judged by z3: ``pytest tests/test_scheduler.py``.
-
-Hypothesis draws nodes, and creates and deletes pods. A pod must be bound exactly when it fits.
-"""
+"""A pod must be bound exactly when z3 says that it fits: ``pytest tests/test_scheduler.py``."""
 
 from hypothesis.stateful import Bundle, consumes, rule
 
@@ -10,11 +7,10 @@ from wavetank.stateful import KubeMachine
 
 
 class Scheduler(KubeMachine):
-    clusters = strategies.empty_clusters()
     only_invariants = []  # z3 is the only judge
     take_steps = run_fair_round = let_time_pass = None  # only the two rules below
-    default_examples = 40
-    default_rules = 8
+    default_examples = 10
+    default_rules = 10
 
     @rule(target=Bundle("names"), pod=strategies.pending_pods())
     def create(self, pod):
@@ -45,5 +41,7 @@ class ScoresAndPreemption(KubeMachine):
     default_examples = 2
 
 
-TestScheduler = Scheduler.TestCase
+for topic in ("requests", "taints", "selectors", "affinities", "spreads", "ports"):
+    machine = type(topic.title(), (Scheduler,), {"clusters": strategies.empty_clusters(topic)})
+    globals()[f"TestZ3{topic.title()}"] = machine.TestCase
 TestScoresAndPreemption = ScoresAndPreemption.TestCase

@@ -62,7 +62,9 @@ def test_the_api_server_accepts_each_drawn_pod(drawn):
 def test_ignored_taints_shrink_to_one_pod():
     module = "wavetank.model.scheduler.filters"
     mistake = SourceEdit(module, "filter_taint_toleration", "info.node.spec.taints", "()")
-    machine = seed(1)(type("Seeded", (Scheduler,), {}))
+    machine = seed(1)(
+        type("Seeded", (Scheduler,), {"clusters": strategies.empty_clusters("taints")})
+    )
     with apply_edits([mistake]), pytest.raises(AssertionError, match="does not fit") as caught:
         run_machine_test(machine, settings(machine.TestCase.settings, database=None))
     assert [each.rule for each in caught.value.wavetank_trace.machine.calls] == ["create"]

@@ -7,6 +7,7 @@ The nodes and all pods of one test case therefore share a topic.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from attrs import frozen
 from hypothesis import strategies as st
@@ -27,6 +28,7 @@ from wavetank.search.generation.placement import (
     TOLERATION_RULES,
     with_placement_rule,
 )
+from wavetank.search.generation.strategies import validate_names
 
 
 @frozen
@@ -51,8 +53,8 @@ _TOPICS = {
     "requests": _Topic(
         ("a", "a", "ab"),
         ("", "", "small", "large", "one pod", "gpu", "gpu"),
-        (*RESOURCE_RULES, "memory", "memory", "memory"),
-        cpu=("", "", "500m", "1", "2"),
+        (*RESOURCE_RULES, *("memory",) * 5),
+        cpu=("", "", "", "500m", "1", "2"),
     ),
     "taints": _Topic(
         ("a", "a", "ab"),
@@ -76,19 +78,43 @@ _TOPICS = {
     ),
     "ports": _Topic(("a", "a", "ab"), ("",), (*HOST_PORT_RULES, "port", "port")),
 }
-_SHARED_TOPIC = st.shared(st.sampled_from(list(_TOPICS)), key="wavetank scheduling topic")
+_TOPIC_OF_CASE = st.shared(st.builds(lambda: list[_Topic]()), key="wavetank scheduling topic")
 
 _SECOND_RULES = ("",) * 15 + ("on n1", "zone a", "tolerates", "memory", "away db")
 """Rules that a pod of any topic may also have."""
 
 
-@st.composite
-def empty_clusters(draw: st.DrawFn) -> KubeConfig:
+def empty_clusters(*topics: str) -> st.SearchStrategy[KubeConfig]:
     """Return a strategy for a scheduler and nodes with zones, labels, taints and capacities.
 
-    It has no faults or user operations, unless the machine names some.
+    The nodes, and the ``pending_pods`` of the same test case, are about one of ``topics``:
+    ``requests``, ``taints``, ``selectors``, ``affinities``, ``spreads`` or ``ports``; by default,
+    any. One test for each topic finds more, because Hypothesis mostly varies its first few cases.
+    The cluster has no faults or user operations, unless the machine names some.
     """
-    topic = _TOPICS[draw(_SHARED_TOPIC)]
+    return _empty_cluster(validate_names("topic", topics, _TOPICS))
+
+
+def pending_pods() -> st.SearchStrategy[Manifest]:
+    """Return a strategy for manifests of pods that compete for the nodes of ``empty_clusters``.
+
+    They have requests, tolerations, node selectors, affinities, topology spread or host ports. The
+    name says what a pod has, as in ``web-spread-zone-1``, and pods of one name are equal.
+    """
+    return _pending_pod()
+
+
+def _draw_topic(draw: st.DrawFn, names: Sequence[str]) -> _Topic:
+    """Return the topic of the test case. The first call chooses it."""
+    chosen = draw(_TOPIC_OF_CASE)
+    if not chosen:
+        chosen.append(_TOPICS[draw(st.sampled_from(names))])
+    return chosen[0]
+
+
+@st.composite
+def _empty_cluster(draw: st.DrawFn, topics: Sequence[str]) -> KubeConfig:
+    topic = _draw_topic(draw, topics)
     draft = ClusterDraft(faults={}, settings={"user_operations": ()})
     for node in numbered_nodes(draw(st.sampled_from(topic.zones)), pods=110):
         trait = draw(st.sampled_from(topic.traits))
@@ -97,13 +123,8 @@ def empty_clusters(draw: st.DrawFn) -> KubeConfig:
 
 
 @st.composite
-def pending_pods(draw: st.DrawFn) -> Manifest:
-    """Return a strategy for manifests of pods that compete for the nodes of ``empty_clusters``.
-
-    They have requests, tolerations, node selectors, affinities, topology spread or host ports. The
-    name says what a pod has, as in ``web-spread-zone-1``, and pods of one name are equal.
-    """
-    topic = _TOPICS[draw(_SHARED_TOPIC)]
+def _pending_pod(draw: st.DrawFn) -> Manifest:
+    topic = _draw_topic(draw, list(_TOPICS))
     labels = draw(st.sampled_from(topic.labels))
     cpu = draw(st.sampled_from(topic.cpu))
     usable = [each for each in topic.rules if not each.endswith(_NEED_OTHER_OBJECTS)]

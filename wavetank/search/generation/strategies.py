@@ -85,9 +85,7 @@ def workloads(*kinds: str) -> st.SearchStrategy[Objects]:
 
     The kinds are Deployment, ReplicaSet, StatefulSet, DaemonSet, Job and CronJob; by default, any.
     """
-    names = [
-        _WORKLOAD_SUBJECTS[kind] for kind in _validate_names("kind", kinds, _WORKLOAD_SUBJECTS)
-    ]
+    names = [_WORKLOAD_SUBJECTS[kind] for kind in validate_names("kind", kinds, _WORKLOAD_SUBJECTS)]
 
     def build(choices: Choices, draft: ClusterDraft) -> None:
         all_subjects()[choices.pick("kind", *names)](choices, draft)
@@ -152,7 +150,7 @@ def api_servers() -> st.SearchStrategy[int]:
 def generated_clusters(*subjects: str) -> st.SearchStrategy[GeneratedCluster]:
     """Return a strategy for clusters with their recipes. The API server may reject a few."""
     chosen = {
-        name: all_subjects()[name] for name in _validate_names("subject", subjects, all_subjects())
+        name: all_subjects()[name] for name in validate_names("subject", subjects, all_subjects())
     }
 
     @st.composite
@@ -170,7 +168,7 @@ def generated_clusters(*subjects: str) -> st.SearchStrategy[GeneratedCluster]:
 _default_workloads, _default_nodes = workloads, nodes
 
 
-def _validate_names(noun: str, names: Sequence[str], known: Iterable[str]) -> Sequence[str]:
+def validate_names(noun: str, names: Sequence[str], known: Iterable[str]) -> Sequence[str]:
     """Return ``names``, or all known ones if there are none. Raises ``InvalidArgument``."""
     known = list(known)
     for name in names:
