@@ -168,8 +168,9 @@ class _SceneReplay:
             verb, body = _verb_and_body(running.request)
             if (verb, key.rpartition("/")[2]) not in self.store.held:
                 code, data = self.store.ask(verb, kind, key, body)
+                reason = "Conflict" if code == 409 else ""
                 answer = requests.Response(
-                    code, "", "", *((None, 0) if data is None else _decode_store_response(data))
+                    code, reason, "", *((None, 0) if data is None else _decode_store_response(data))
                 )
                 self.process = resume_with_response(
                     self.process, ProcessEnvironment(self._view), number, answer
