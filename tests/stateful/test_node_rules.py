@@ -98,6 +98,7 @@ def test_pods_that_share_a_host_do_not_answer_for_each_other(start, machine, bro
     )
     assert len({each.status.pod_ip for each in cluster.state.objects("Pod")}) == 1
     assert not cluster.state.failing_requests(broken)
+    assert cluster.converge()
     cluster.run_for(101)
     assert cluster.state.failing_requests(broken)
     assert not cluster.state.failing_requests(healthy)
