@@ -47,6 +47,7 @@ exec "$@"
 _FLEXVOLUME_DRIVER_SCRIPT = """#!/bin/sh
 case $1 in
   init) echo '{"status": "Success", "capabilities": {"attach": true}}' ;;
+  isattached) echo '{"status": "Success", "attached": true}' ;;
   getvolumename) echo '{"status": "Not supported"}' ;;
   *) echo '{"status": "Success", "device": "/dev/null"}' ;;
 esac
