@@ -518,7 +518,7 @@ def _count_failure(process: Process, key: Hashable, view: View) -> Process:
     if queue.period_flag:
         period = view.flag(queue.period_flag)
         queue = evolve(queue, base_milliseconds=1000 * period, max_seconds=period)
-    retry = next_retry(queue, key, last.failures if last else 0, view.now)
+    retry = next_retry(queue, key, last, view.now)
     due = min((retry.due, *(when for when, each in process.later if each == key)))
     others = (each for each in process.retries if each is not last)
     return evolve(process, retries=(*others, evolve(retry, due=due)))

@@ -4,13 +4,14 @@ The rate limiters are client-go's ``ItemExponentialFailureRateLimiter``, with th
 controller's constructor in ``pkg/controller``. The workers are the defaults of
 kube-controller-manager's ``--concurrent-*-syncs``, and of the CSI sidecars' ``--worker-threads``.
 
-Delays are rounded to seconds. A ReplicaSet whose pods are rejected is therefore retried seven times
-at once, and then 1, 2, 5, 10, 20, 40, 81, 163, 327 and 655 seconds after the first failure.
+Time passes in whole seconds. A ReplicaSet whose pods are rejected is therefore retried six times at
+once, and then 1, 2, 3, 6, 11, 21, 41, 82, 164, 328 and 656 seconds after the first failure.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable
+from math import ceil
 
 from wavetank.model.client.flags import BINDER_PERIOD_FLAG
 from wavetank.model.semantic_types import Moment, ProcessName
@@ -104,9 +105,24 @@ def work_queue_of(process: ProcessName) -> WorkQueue | None:
     return WORK_QUEUES.get(process.partition("#")[0])
 
 
-def next_retry(queue: WorkQueue, key: Hashable, failures: int, now: Moment) -> Retry:
-    """Return the back-off of a key that fails now, after that many earlier ``failures``."""
+def next_retry(queue: WorkQueue, key: Hashable, last: Retry | None, now: Moment) -> Retry:
+    """Return the back-off of a key that fails now, after its ``last`` one.
+
+    An event in the instant of the first failure stands for one of the immediate retries.
+    """
+    failures = last.failures if last else 0
+    if last and now < last.due and _retry_time(queue, failures) == 1:
+        return last
     if queue.drops_keys and failures >= MAX_RETRIES:
         return Retry(key, 0, now + INFORMER_RESYNC_SECONDS)
-    delay = min(round(queue.base_milliseconds * 2**failures / 1000), queue.max_seconds)
+    delay = min(_retry_time(queue, failures + 1) - _retry_time(queue, failures), queue.max_seconds)
     return Retry(key, min(failures + 1, MAX_COUNTED_FAILURES), now + delay)
+
+
+def _retry_time(queue: WorkQueue, retries: int) -> int:
+    """Return the seconds from the first failure to the n-th retry, if no limit applies.
+
+    It is rounded up, so that the retry after 10.2 s still follows a repair after 10 s.
+    """
+    seconds: float = queue.base_milliseconds * (2**retries - 1) / 1000
+    return ceil(seconds) if seconds >= 0.5 else 0

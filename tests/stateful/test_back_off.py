@@ -99,7 +99,7 @@ def test_a_failed_wait_names_the_back_off_and_the_past_rejection(start):
         assert cluster.run_until(lambda state: len(state.ready_pods("web")) == 2, within=60)
 
     cause, _ = explain(cluster, "wait", wait)
-    assert "a retry would succeed, but is not due for 87 s" in cause
+    assert "a retry would succeed, but is not due for 88 s" in cause
     assert "the API server rejected a new Pod" in cause
 
 

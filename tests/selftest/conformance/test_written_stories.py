@@ -26,7 +26,7 @@ stories:
     [
         ("set(1) | size(3)", [1, 3]),
         ("HOLD Pod; set(1) | size(3) | FREE Pod", [1, 1, 3]),
-        ("REFUSE Pod create after=2; set(3) | ALLOW Pod create; size(4)", [2, 4]),
+        ("REFUSE Pod create after=2; set(3) | ALLOW Pod create", [2, 3]),
     ],
 )
 def test_events_are_held_and_requests_refused(tmp_path: Path, story: str, pods: list[int]) -> None:
