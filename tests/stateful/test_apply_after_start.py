@@ -64,6 +64,13 @@ def test_apply_and_patch_agree_on_a_secrets_values(start):
     assert not any(each in repr((run.config, run.actions)) for each in ("d-value", encoded))
 
 
+def test_a_nodes_lease_is_left_to_its_kubelet(start):
+    cluster = start(
+        manifest("Lease", "n1", "coordination.k8s.io/v1", {"namespace": "kube-node-lease"})
+    )
+    assert read(cluster, "Lease", "kube-node-lease/n1")["spec"]["holderIdentity"] == "n1"
+
+
 def test_a_duplicate_is_no_rejection(start):
     cluster = start()
     with pytest.raises(BadInput, match="duplicate"), cluster.kubectl.expect_rejection():

@@ -28,6 +28,7 @@ from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.account import is_plain_default_account
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
@@ -161,6 +162,8 @@ def _without_owners(obj: Any) -> Any:
 def is_initial_object(obj: Any) -> bool:
     """Return whether the object belongs in the initial state, and is not created by the cluster."""
     if obj.kind == "Node" or is_plain_default_account(obj):
+        return False
+    if obj.kind == "Lease" and obj.metadata.namespace == NODE_LEASE_NAMESPACE:
         return False
     if obj.kind in CLUSTER_MANAGED_KINDS:  # unless it is written by hand
         return not (obj.metadata.uid or obj.metadata.owner_references)

@@ -17,7 +17,8 @@ def restarter_of(kind: str, name: str, source: Any, readers: Iterable[Any]) -> s
     ``source`` is the changed object of this kind and name, or None if it is gone.
     """
     marks = {} if source is None else source.metadata.annotations
-    typed, exclusion = f"{kind.lower()}.{_RELOADER}", f"{kind.lower()}s.exclude.{_RELOADER}"
+    typed = f"{kind.lower()}.{_RELOADER}"
+    exclusion = f"{kind.lower()}s.exclude.{_RELOADER}"
     switches = [f"{_RELOADER}/auto", f"{typed}/auto"]
     switches += [f"{_RELOADER}/search"] if marks.get(f"{_RELOADER}/match") == "true" else []
     for each in readers:
