@@ -27,7 +27,8 @@ INTRODUCTION = f"""\
 
 This page says which behaviours from the conformance list of Kubernetes 1.36 a plain test gets.
 **It is not a certification.** No upstream test runs: each behaviour is restated as a short test of
-the simulated cluster, and those tests have not run on a real one.
+the simulated cluster. Most of those tests also
+[pass on a real one](../measurements.md#plain-tests-on-a-real-cluster).
 
 Of the list's 446 entries, {APPLICABLE_ENTRIES} concern a cluster's behaviour. The others need a
 real container, or test only the API's verbs and protocol. That selection and the results are
