@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.ghosts import ghost, with_qualified_name
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.kubelet.pod_dependencies import (
     find_stale_mounts,
@@ -114,11 +114,25 @@ def reads_may_be_outdated(
     return outdated and not event.process.startswith(KUBELET_PREFIX)
 
 
+@with_qualified_name
+@ghost("kube", start=lambda plane: False, sees=(ReconcileBegan,), by=(KUBELET_PREFIX,))
+def sync_began_in_mount_back_off(
+    previous: bool, before: ControlPlane, event: ReconcileBegan, after: ControlPlane
+) -> bool:
+    """Whether the latest sync of a kubelet began too early to retry its pod's failed mount."""
+    back_offs = event.memory.back_offs
+    if not back_offs:
+        return False
+    sandboxes = before.machines[event.process.removeprefix(KUBELET_PREFIX)].pods.values()
+    mounts = (back_offs.get(f"{each.uid} mount") for each in sandboxes if each.key == event.key)
+    return any(last and event.view.now < last.since + last.seconds for last in mounts)
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: ConfigMaps; Secrets; Images",
     sees=(ReconcileRan,),
-    ghosts=(last_kubelet_sync, reads_may_be_outdated),
+    ghosts=(last_kubelet_sync, reads_may_be_outdated, sync_began_in_mount_back_off),
     by=(KUBELET_PREFIX,),
 )
 def kubelet_sync_starts_container_with_dependencies(
@@ -128,16 +142,17 @@ def kubelet_sync_starts_container_with_dependencies(
     observed: tuple[ReconcileRan, ...],
     look: SyncStart,
     outdated: bool,
+    is_backing_off: bool,
 ) -> Iterator[str]:
     """A pod sync does not leave the next container waiting if everything that it needs exists."""
-    for sync in () if outdated else completed_pod_syncs(after, observed, look):
+    for sync in () if outdated or is_backing_off else completed_pod_syncs(after, observed, look):
         unfinished = (
             run
             for run in sync.runs
             if not has_started(run) and (run.state != "ended" or should_start(sync.pod, run))
         )
         run = next(unfinished, None)
-        if run is None or not run.held_up_by or sync.now < sync.back_off_end("mount"):
+        if run is None or not run.held_up_by:
             continue
         container = container_of(sync.pod, run.name)
         if (

@@ -90,7 +90,8 @@ def _explain(
     plane: ControlPlane, what: str, rejected: Any, response: Response, workload: str, trigger: Any
 ) -> Cause:
     """``what`` the server does has a verb. ``rejected`` is the request's object, or None."""
-    message, start = str(response.message), f"the API server {what}"
+    message = str(response.message)
+    start = f"the API server {what}"
     obj, field, why = (
         find_webhook(plane, message, rejected)
         or _find_quota(plane, message, rejected)
