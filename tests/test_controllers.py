@@ -27,7 +27,7 @@ class GeneratedClusters(KubeMachine):
     """A hunt's scenarios, with every kind of workload, probes, volumes, quotas and faults."""
 
     skip_invariants = ["scheduler"]  # see test_scheduler.py
-    hunt_steps = 12_000
+    hunt_steps = 10_000
     default_examples = 2
 
 

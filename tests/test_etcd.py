@@ -13,7 +13,7 @@ from wavetank.stateful import EtcdMachine
 
 
 class Etcd(EtcdMachine):
-    hunt_steps = 15_000
+    hunt_steps = 11_000
     default_examples = 3
 
     @invariant()

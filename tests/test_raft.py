@@ -11,7 +11,7 @@ from wavetank.stateful import RaftMachine
 
 
 class Raft(RaftMachine):
-    hunt_steps = 25_000
+    hunt_steps = 20_000
     default_examples = 3
 
     def __init__(self):

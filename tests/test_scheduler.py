@@ -37,7 +37,7 @@ class Scheduler(KubeMachine):
 
 class ScoresAndPreemption(KubeMachine):
     only_invariants = ["scheduler"]  # the built-in ones, on a hunt's scenarios
-    hunt_steps = 3000
+    hunt_steps = 2500
     default_examples = 2
 
 

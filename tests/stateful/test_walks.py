@@ -87,13 +87,18 @@ def test_a_pass_of_etcd_names_alarms_and_lease_expiry_as_off():
 
 def test_a_walk_obeys_faults_and_start_converged_in_every_configuration():
     @invariant()
-    def is_calm(self):
+    def all_run_after_an_election(self):
         nodes = list(map(self.state.node, self.state.ids))
         assert all(nodes)
         assert any(each.term for each in nodes)
 
-    calm = machine(is_calm=is_calm, faults={}, start_converged=True, vary_config=True)
-    summary = summary_of(calm)
+    fault_free = machine(
+        all_run_after_an_election=all_run_after_an_election,
+        faults={},
+        start_converged=True,
+        vary_config=True,
+    )
+    summary = summary_of(fault_free)
     assert "configurations" in summary
     assert "off for your invariants" not in summary
 

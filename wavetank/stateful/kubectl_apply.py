@@ -216,7 +216,9 @@ def grant_apply(
             () if name in versions else (obj,),
             written_manifests=known if written is None else known.set(name, written),
         )
-        is_new = not versions or (name not in versions and needs_more_informers(obj))
+        # The first pod has started all that a further one needs.
+        is_known = versions or (obj.kind == "Pod" and any(e.kind == "Pod" for e in config.edits))
+        is_new = not is_known or (name not in versions and needs_more_informers(obj))
         return with_parts_for_edits(granted, is_new=is_new, coming=coming)
 
     return execution.with_raised_limit((manifest, batch), grant), Apply(name)
