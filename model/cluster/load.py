@@ -46,9 +46,6 @@ DEFAULT_CONTAINER_ANNOTATION = "kubectl.kubernetes.io/default-container"
 LOADED_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds of workload that can have a load."""
 
-MAX_DELAY_SECONDS = 60
-"""The most seconds by which overload delays a response."""
-
 
 class _Demand(NamedTuple):
     """A pod's share and capacity on a node with enough CPU, and its ``weight`` there."""
@@ -91,7 +88,7 @@ def response_delay(shortage: CpuShortage | None) -> int:
     """Return the seconds that overload adds to a pod's response time."""
     if shortage is None:
         return 0
-    return min(-(-2 * shortage.share // shortage.capacity), MAX_DELAY_SECONDS)
+    return -(-2 * shortage.share // shortage.capacity)
 
 
 def shortage_for_requests(plane: ControlPlane, sandbox: Sandbox) -> CpuShortage | None:

@@ -8,7 +8,8 @@ not unmount within six minutes, the volume is force-detached, even if something 
 (``maxWaitForUnmount``). A node with the out-of-service taint is not waited for.
 
 A deleted Node keeps the volumes that it last reported as mounted (``nodeDelete``). Their six
-minutes begin when its pods are gone. A restart of the controller frees them.
+minutes begin when its pods are gone. A restart of the controller frees them, because it learns of
+mounts only from Nodes (``inUseVolumes`` in cache/actual_state_of_world.go).
 
 The real controller keeps its own record of attachments (``ActualStateOfWorld``), which is not
 subject to cache lag. This model instead reads the nodes from the API server before it attaches.

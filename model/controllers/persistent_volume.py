@@ -194,8 +194,8 @@ def build_provisioned_volume(
     """Return the volume that the provisioner of the StorageClass ``of`` creates for a claim.
 
     If ``node`` is given, node affinity pins the volume to that node's zone, or a local one to the
-    node. A ReadWriteMany file system is served over the network, so only ``allowedTopologies``
-    gives it a zone.
+    node. Any other ReadWriteMany file system is served over the network, so only
+    ``allowedTopologies`` gives it a zone.
     """
     name = f"pvc-{claim.metadata.uid}"
     rest = {
@@ -205,7 +205,8 @@ def build_provisioned_volume(
     }
     rest["volumeMode"] = claim.spec.rest.get("volumeMode", "Filesystem")
     is_shared = "ReadWriteMany" in access_modes_of(claim) and rest["volumeMode"] == "Filesystem"
-    if (not is_shared or of.rest.get("allowedTopologies")) and (term := _topology_term(of, node)):
+    is_pinned = not is_shared or of.rest.get("allowedTopologies") or provisions_local_volumes(of)
+    if is_pinned and (term := _topology_term(of, node)):
         rest["nodeAffinity"] = freeze({"required": {"nodeSelectorTerms": [term]}})
     spec = PersistentVolumeSpec(
         FrozenMap({"storage": requested_storage_bytes(claim)}),

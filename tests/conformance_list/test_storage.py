@@ -19,7 +19,9 @@ def test_399_persistent_volume_and_claim_lifecycle(cluster):
     }
     uids = set()
     for state in ("patched", "updated"):
-        cluster.apply(*(manifest(kind, "data", spec=common | specs[kind]) for kind in specs))
+        cluster.apply(
+            *(manifest(kind, "data", spec=common | specs[kind]) for kind in reversed(specs))
+        )
         cluster.run_for(20)
         for kind in specs:
             cluster.patch(f"{kind}/data", labels_patch(state=state))

@@ -3,6 +3,7 @@
 # ruff: noqa: F811
 
 import pytest
+from attrs import evolve
 
 from tests.checks import small_inputs as small
 from tests.stateful.test_node_rules import app, start  # noqa: F401
@@ -99,6 +100,50 @@ def test_a_burst_of_pods(start, is_met, monkeypatch):
     monkeypatch.setattr(model_differences, "MAX_PODS_AT_ONCE", 2)
     patch = {"spec": {"replicas": 4 if is_met else 3}}
     assert ("20 a second" in warnings_after(start(workload()), "deploy/db", patch)) is is_met
+
+
+def test_a_burst_of_deletions(start, is_met, monkeypatch):
+    monkeypatch.setattr(model_differences, "MAX_PODS_AT_ONCE", 1)
+    patch = {"spec": {"replicas": 0 if is_met else 1}}
+    found = warnings_after(start(workload(replicas=2)), "deploy/db", patch)
+    assert ("20 a second" in found) is is_met
+
+
+def test_a_compacted_write(start, is_met, monkeypatch):
+    monkeypatch.setattr(model_differences, "MAX_PODS_AT_ONCE", 1 if is_met else 2)
+    cluster = start(workload())
+    before = cluster.state
+    cluster.kubectl.scale("db", 3)
+    cluster.run_for(10)
+    store = cluster.state.store
+    for revision in (before.store.revision + 1, store.revision):
+        compacted = evolve(cluster.state, store=store.compact(revision))
+        assert any(differences_met(before, compacted)) is is_met
+
+
+@pytest.mark.parametrize("limit", ["MAX_ADDRESSES", "MAX_CLUSTER_IPS"])
+def test_a_size_above_a_real_limit(start, is_met, limit, monkeypatch):
+    monkeypatch.setattr(model_differences, limit, 0 if is_met else 2)
+    cluster = start(*app("db"))
+    subsets = [{"addresses": [{"ip": "10.1.0.1"}]}]
+    metadata = {"name": "outside"}
+    assert cluster.kubectl.apply(
+        {"apiVersion": "v1", "kind": "Endpoints", "metadata": metadata, "subsets": subsets}
+    )
+    assert any(differences_met(cluster.state, cluster.state)) is is_met
+
+
+def test_lost_readiness_with_a_success_threshold(start, is_met):
+    probe = {"httpGet": {"port": 80}, "successThreshold": 3 if is_met else 1}
+    cluster = start(*app("db", containers=[{"name": "a", "image": "a:1", "readinessProbe": probe}]))
+    cluster.inject("lose_readiness")
+    cluster.run_for(5)
+    cluster.heal()
+    cluster.run_for(2)
+    assert cluster.state.ready_pods("db")
+    gaps = {}
+    note_gaps(cluster._wavetank, gaps)
+    assert any("successThreshold" in each for each in gaps.values()) is is_met
 
 
 def test_a_burst_of_retries(start, is_met, monkeypatch):

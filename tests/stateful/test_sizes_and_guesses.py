@@ -9,11 +9,14 @@ from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.model.api.volume_binding import LOCAL_STORAGE
+from wavetank.model.cluster.load import response_delay
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
+from wavetank.model.cluster.traffic import traffic_round_actions
+from wavetank.model.machines.machine import CpuShortage
 from wavetank.report.viewer.session import empty_trace
 from wavetank.search.walks.corpus import corpus_key, corpus_sequences, encode_actions
-from wavetank.stateful import KubeMachine
+from wavetank.stateful import KubeMachine, NetworkMachine
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.options.trace_defaults import defaults_of_trace
 
@@ -26,8 +29,8 @@ def service(name, **selector):
     return made("Service", name, spec={"selector": selector, "ports": [{"port": 80}]})
 
 
-def claim(class_name):
-    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+def claim(class_name, mode="ReadWriteOnce"):
+    spec = {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}}
     return made("PersistentVolumeClaim", "data", spec=spec | {"storageClassName": class_name})
 
 
@@ -140,6 +143,7 @@ def test_given_nodes_are_not_enlarged(tmp_path):
     [
         ([claim("fast"), storage_class("rancher.io/local-path")], False),
         ([claim("local-path")], False),
+        ([claim("fast", "ReadWriteMany"), storage_class("microk8s.io/hostpath")], False),
         ([claim("fast"), storage_class("ebs.csi.aws.com")], True),
     ],
 )
@@ -212,3 +216,42 @@ def test_a_corpus_from_the_small_window_is_still_used():
     key = corpus_key(model, with_present_rules(KubeConfig()))
     corpus = {key: {"target": [encode_actions(model, actions)]}}
     assert list(corpus_sequences(corpus, model, as_default_cluster(KubeConfig()))) == [actions]
+
+
+@pytest.mark.parametrize(
+    ("size", "claims", "warns"), [(1, "a", False), (0.5, "a", True), (1, "ab", True)]
+)
+def test_only_a_claim_without_a_volume_needs_its_class(
+    tank_simulation, tmp_path, recwarn, size, claims, warns
+):
+    spec = {
+        "accessModes": ["ReadWriteOnce"],
+        "capacity": {"storage": f"{size}Gi"},
+        "csi": {"driver": "example.com", "volumeHandle": "a"},
+        "storageClassName": "manual",
+    }
+    objects = [claim("manual") | {"metadata": {"name": name}} for name in claims]
+    cluster = tank_simulation(write(tmp_path, node("n1"), workload("web")))
+    objects.append(made("PersistentVolume", "data", spec=spec))
+    assert cluster.kubectl.apply(write(tmp_path, *objects))
+    assert any("StorageClass manual" in str(each.message) for each in recwarn) is warns
+
+
+@pytest.mark.parametrize(("kind", "warns"), [("ReplicaSet", True), ("Deployment", False)])
+def test_a_later_stateful_set_warns_of_a_taken_name(
+    tank_simulation, tmp_path, recwarn, kind, warns
+):
+    cluster = tank_simulation(write(tmp_path, workload("web") | {"kind": kind}))
+    assert cluster.kubectl.apply(workload("web", 2) | {"kind": "StatefulSet"})
+    assert any("would be random" in str(each.message) for each in recwarn) is warns
+
+
+def test_no_probe_timeout_outlasts_every_overload():
+    assert response_delay(CpuShortage(10_000, 1, 10_000, 100)) == 200
+
+
+def test_a_round_of_traffic_comes_from_every_node(tank_simulation, tmp_path):
+    names = {f"n{number}" for number in range(1, 6)}
+    path = write(tmp_path, *map(node, sorted(names)), workload("web"), service("web", app="web"))
+    cluster = tank_simulation(path, machine=NetworkMachine)
+    assert {each.node for each in traffic_round_actions(cluster.state)} == names

@@ -13,10 +13,14 @@ from wavetank.manifests.inventory.placeholders import (
     template_class_names,
 )
 from wavetank.manifests.inventory.workloads import pod_selector_of
-from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.api.selectors import matches
-from wavetank.model.api.untyped_fields import enumerate_list_field
-from wavetank.model.api.volume_binding import storage_class_name_of
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
+from wavetank.model.api.volume_binding import (
+    PLACEHOLDER_PROVISIONER,
+    find_matching_volumes,
+    storage_class_name_of,
+)
 from wavetank.model.apiserver.admission.config import POLICY_KIND, default_cluster_admission
 from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE
 from wavetank.model.apiserver.service_allocation import allocated_node_ports
@@ -38,7 +42,11 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
             (*plane.config.objects, *(plane.config.running or ()))
         )
     assumed.update(_assumed_classes(plane, written))
-    for cause in (*describe_unpinned_classes(written), *_describe_shared_hashes(plane, written)):
+    for cause in (
+        *describe_unpinned_classes(written),
+        *_describe_shared_hashes(plane, written),
+        *_describe_taken_names(plane, written),
+    ):
         warn_of_assumption(execution, cause)
     for kind, key in sorted(assumed):
         warn_of_assumption(
@@ -66,10 +74,26 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
 
 def _assumed_classes(plane: ControlPlane, written: Sequence[Any]) -> Iterator[tuple[str, str]]:
     """Yield the kind and name of each assumed StorageClass that no initial object names."""
-    for name in _class_names(written):
+    for name in _class_names(list(_without_static_storage(plane, written))):
         is_assumed = is_placeholder(plane.stored_object("StorageClass", name))
         if is_assumed and name not in _class_names(plane.config.objects):
             yield "StorageClass", name
+
+
+def _without_static_storage(plane: ControlPlane, written: Sequence[Any]) -> Iterator[Any]:
+    """Leave out volumes, and a matching claim for each of the user's. They need no class."""
+    volumes = [
+        e
+        for e in plane.stored_objects("PersistentVolume")
+        if nested_object(e.spec.rest, "csi").get("driver") != PLACEHOLDER_PROVISIONER
+    ]
+    for each in written:
+        is_claim = each.kind == "PersistentVolumeClaim"
+        stored = is_claim and plane.stored_object(each.kind, key_of(each))
+        if stored and (found := find_matching_volumes(stored, None, volumes, None)):
+            volumes.remove(found[0])
+        elif each.kind != "PersistentVolume":
+            yield each
 
 
 def _class_names(objects: Sequence[Any]) -> set[str]:
@@ -99,6 +123,19 @@ def _describe_shared_hashes(plane: ControlPlane, written: Sequence[Any]) -> Iter
                 f"{obj.kind} {key_of(obj)} selects the ReplicaSets {' and '.join(names)}, which "
                 f"share a {POD_TEMPLATE_HASH_LABEL} only in the model; select another label"
             )
+
+
+def _describe_taken_names(plane: ControlPlane, written: Sequence[Any]) -> Iterator[str]:
+    """Yield a warning for each StatefulSet whose pod names another workload has generated."""
+    for obj in (each for each in written if each.kind == "StatefulSet"):
+        for pod in plane.stored_objects("Pod"):
+            stem, _, suffix = key_of(pod).rpartition("-")
+            owner = controller_of(pod)
+            if stem == key_of(obj) and suffix.isdigit() and owner and owner.kind != obj.kind:
+                yield (
+                    f"StatefulSet {stem} may need the name of pod {key_of(pod)}, which in "
+                    f"Kubernetes would be random; rename it or {owner.kind} {owner.name}"
+                )
 
 
 def _unusual_node_ports(objects: Sequence[Any]) -> set[int]:

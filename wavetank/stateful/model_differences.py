@@ -6,61 +6,121 @@ etcd's history when the run is over, so they add nothing to a step.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from wavetank.model.api.batch import CronJob
 from wavetank.model.api.controller_revision import ControllerRevision
-from wavetank.model.api.meta import condition, controller_of, key_of
+from wavetank.model.api.meta import condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import MIRROR_ANNOTATION, Pod, is_terminal
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
+from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.containers import LoseReadiness
 from wavetank.model.controllers.replica_set import REPLICA_FAILURE
 from wavetank.model.controllers.stateful_set.controller import resolve_max_unavailable
 from wavetank.model.controllers.topology_hints import has_automatic_hints
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.static_pods import find_static_pod
+from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.services.proxy import slice_service_key
 
 MAX_PODS_AT_ONCE = 130
-"""The pods that a real controller creates in 5 s: a burst of 30, then 20 a second."""
+"""The pods that a real controller creates or deletes in 5 s: a burst of 30, then 20 a second."""
 
 MAX_REJECTED_AT_ONCE = 15
 """The keys that a real work queue retries ten times in 5 s: a burst of 100, then ten a second."""
 
+MAX_ADDRESSES = 1000
+"""``maxCapacity`` in pkg/controller/endpoint/endpoints_controller.go."""
 
-def differences_met(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
-    """Yield a warning for each difference that the writes between two states have met."""
-    bursts: Counter[tuple[str, int]] = Counter()
-    rejections: Counter[int | None] = Counter()
-    for event in end.store.events_after(start.store.revision):
-        obj = event.current.value
-        if event.previous is None:
-            if obj.kind == Pod.kind and (owner := controller_of(obj)):
-                bursts[owner.kind, obj.metadata.creation_timestamp] += 1
-        elif obj.kind == ReplicaSet.kind:
-            before, after = (
-                condition(each.status.conditions, REPLICA_FAILURE)
-                for each in (event.previous.value, obj)
-            )
+MAX_CLUSTER_IPS = 254
+"""The usable addresses of a /24."""
+
+
+def differences_met(
+    start: ControlPlane, end: ControlPlane, actions: Iterable[Action] = ()
+) -> Iterator[str]:
+    """Yield a warning for each difference that a run between two states has met."""
+    writes = list(_writes(start, end))
+    for old, new in writes:
+        if old is not None and (check := _CHECKS_BY_KIND.get(new.kind)):
+            yield from check(end, old, new)
+    yield from _check_rates(writes)
+    yield from _check_sizes(end)
+    yield from _check_lost_readiness(writes, actions)
+
+
+def _writes(start: ControlPlane, end: ControlPlane) -> Iterator[tuple[Any, Any]]:
+    """Yield each written object before and after. Of compacted writes, only the sum is known."""
+    revision = start.store.revision
+    if end.store.compact_revision > revision:
+        for kind in (*_CHECKS_BY_KIND, ReplicaSet.kind):
+            for new in end.stored_objects(kind):
+                if (old := start.stored_object(kind, key_of(new))) != new:
+                    yield old, new
+    for event in end.store.events_after(revision):
+        yield event.previous and event.previous.value, event.current.value
+
+
+def _check_rates(writes: Iterable[tuple[Any, Any]]) -> Iterator[str]:
+    bursts: defaultdict[tuple[object, ...], set[str]] = defaultdict(set)
+    rejections: defaultdict[int | None, set[str]] = defaultdict(set)
+    for old, new in writes:
+        meta = new.metadata
+        if new.kind == Pod.kind and (owner := controller_of(new)):
+            if old is None:
+                bursts["created", owner.kind, meta.creation_timestamp].add(meta.uid)
+            elif is_deleting(new) and not is_deleting(old):
+                bursts["deleted", owner.kind, meta.deletion_timestamp].add(meta.uid)
+        elif new.kind == ReplicaSet.kind and old is not None:
+            before, after = (condition(e.status.conditions, REPLICA_FAILURE) for e in (old, new))
             if before is None and after is not None:
-                rejections[after.last_transition_time] += 1
-        elif check := _CHECKS_BY_KIND.get(obj.kind):
-            yield from check(end, event.previous.value, obj)
-    if max(rejections.values(), default=0) > MAX_REJECTED_AT_ONCE:
+                rejections[after.last_transition_time].add(meta.uid)
+    if any(len(each) > MAX_REJECTED_AT_ONCE for each in rejections.values()):
         yield (
             f"the pods of over {MAX_REJECTED_AT_ONCE} ReplicaSets were rejected at once; a real "
             "controller retries only ten a second, so allow for that in deadlines"
         )
-    if max(bursts.values(), default=0) > MAX_PODS_AT_ONCE:
+    if any(len(each) > MAX_PODS_AT_ONCE for each in bursts.values()):
         yield (
-            f"a controller created over {MAX_PODS_AT_ONCE} pods at once; a real one creates 20 a "
-            "second, so allow for that in deadlines"
+            f"over {MAX_PODS_AT_ONCE} pods were created or deleted at once; a real controller "
+            "handles 20 a second, so allow for that in deadlines"
         )
+
+
+def _check_sizes(plane: ControlPlane) -> Iterator[str]:
+    if len(plane.stored_objects(Service.kind)) > MAX_CLUSTER_IPS:
+        yield (
+            f"the cluster has over {MAX_CLUSTER_IPS} Services; Kubernetes rejects one that gets "
+            "no cluster IP, so check that your Service CIDR is larger than a /24"
+        )
+    for each in plane.stored_objects("Endpoints"):
+        subsets = (subset for _, subset in enumerate_list_field(each.rest, "subsets"))
+        lists = (e.get(name) or () for e in subsets for name in ("addresses", "notReadyAddresses"))
+        if sum(map(len, lists)) > MAX_ADDRESSES:
+            yield (
+                f"Endpoints {key_of(each)} has over {MAX_ADDRESSES} addresses; Kubernetes may "
+                "leave out the rest, so use EndpointSlices"
+            )
+
+
+def _check_lost_readiness(
+    writes: Iterable[tuple[Any, Any]], actions: Iterable[Action]
+) -> Iterator[str]:
+    keys = {each.pod for each in actions if isinstance(each, LoseReadiness)}
+    for pod in (new for _, new in writes if new.kind == Pod.kind and key_of(new) in keys):
+        probes = filter(None, (e.readiness_probe for e in containers_and_sidecars(pod.spec)))
+        if pod.status.ready and any(each.success_threshold > 1 for each in probes):
+            yield (
+                "a pod is ready as soon as lose_readiness ends; a real one must first pass "
+                "successThreshold probes, so allow for that in deadlines"
+            )
 
 
 def _check_pod(plane: ControlPlane, old: Pod, new: Pod) -> Iterator[str]:

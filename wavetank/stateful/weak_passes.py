@@ -87,7 +87,8 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
     if setup.assumptions is not None:
         found += (*_option_gaps(execution, plane), *_load_gaps(plane), *_read_gaps(execution))
         found += _spare_node_gaps(execution, gaps)
-        found += ((e, e) for e in differences_met(control_plane_of(setup.start.state), plane))
+        start = control_plane_of(setup.start.state)
+        found += ((e, e) for e in differences_met(start, plane, execution.run.actions))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
         has_ended &= not execution.own_invariants.has_failed
