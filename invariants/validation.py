@@ -6,16 +6,20 @@ Built-in invariants that yield are not wrapped, to avoid the overhead at every s
 from __future__ import annotations
 
 import dis
+import sys
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import wraps
 from inspect import (
     isasyncgenfunction,
+    isbuiltin,
+    isclass,
     iscode,
     iscoroutinefunction,
     isfunction,
     isgeneratorfunction,
+    ismodule,
     signature,
     unwrap,
 )
@@ -172,13 +176,14 @@ def _may_assert(invariant: Callable[..., Any], arguments: tuple[Any, ...]) -> bo
     """Return False only if neither the invariant nor anything that it can call has an assertion.
 
     One that neither yields nor asserts could never fail. Whatever is no plain function may assert,
-    such as a module or a list of checks, unless ``python -O`` has removed the asserts.
+    such as a user's module or a list, unless ``python -O`` has removed the asserts.
     """
     reached: list[Any] = [invariant, unwrap(invariant)]
     reached += (each for each in arguments if type(each).__module__ != "builtins")
     for value in reached:
         is_plain = isinstance(value, str | int | float | None) or isgeneratorfunction(value)
-        if is_plain or _is_internal(str(getattr(value, "__module__", "")), invariant):
+        module = value.__name__ if ismodule(value) else str(getattr(value, "__module__", ""))
+        if is_plain or _is_internal(module, invariant) or _is_standard_tool(value, module):
             continue
         if not isfunction(value):
             return __debug__
@@ -192,6 +197,13 @@ def _may_assert(invariant: Callable[..., Any], arguments: tuple[Any, ...]) -> bo
                 used.append(value.__globals__.get(each.argval))
         reached += (each for each in used if id(each) not in map(id, reached))
     return False
+
+
+def _is_standard_tool(value: Any, module: str) -> bool:
+    """Return whether it is a part of Python, such as ``Counter``, that calls no check by itself."""
+    is_definition = ismodule(value) or isclass(value) or isbuiltin(value)
+    packages = sys.stdlib_module_names - {"unittest", "importlib", "sys"}
+    return is_definition and module.partition(".")[0] in packages
 
 
 def _instructions(code: CodeType) -> Iterator[dis.Instruction]:

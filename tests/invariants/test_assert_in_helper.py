@@ -1,5 +1,7 @@
 """An invariant's ``assert`` may be in a helper. One that can never fail is still rejected."""
 
+import math
+from collections import Counter
 from functools import partial
 from types import SimpleNamespace
 
@@ -37,6 +39,10 @@ def forgets_assert(count):
     is_even(count)
 
 
+def forgets_assert_and_uses_python(count):
+    math.isclose(Counter([count]).total(), 2)
+
+
 def forgets_yield_from(count):
     messages(count)
 
@@ -61,7 +67,9 @@ def test_a_helpers_assertion_decides(invariant):
     assert list(check(0)) == ["none"]
 
 
-@pytest.mark.parametrize("invariant", [forgets_assert, forgets_yield_from])
+@pytest.mark.parametrize(
+    "invariant", [forgets_assert, forgets_assert_and_uses_python, forgets_yield_from]
+)
 def test_an_invariant_that_ignores_its_helpers_result_is_rejected(invariant):
     with pytest.raises(InvalidInvariantError, match="returns None"):
         list(wrap_with_validation(invariant, has_result=False)(1))
