@@ -92,6 +92,8 @@ def renamed_machines(record: MachineRecord, model: str, check: str) -> list[type
 def _fits(machine: Any, model: str, names: set[str]) -> bool:
     if "<locals>" in machine.__qualname__ or getattr(machine, "model", None) != model:
         return False
+    if "teardown" in names and machine.teardown.__module__ == "hypothesis.stateful":
+        return False  # the inherited one checks nothing
     try:
         return names.issubset(machine.own_names())
     except Exception:  # an invalid machine, which its own test reports
