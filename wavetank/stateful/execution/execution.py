@@ -107,6 +107,7 @@ class Execution(Generic[W]):
         self.setup, self.mode, self.start, self.fair_time = setup, mode, start, fair_time
         self.phase, self._checks = RunPhase.CONSTRUCTING, CheckStatus.STALE
         self.run: Run[W] = Run.resume(setup.start)
+        self.run_before_clean_up = self.run
         self.step_cache = setup.known
         self.step_cache.make_room()
         self.spans: list[EntryActionSpan] = []
@@ -436,6 +437,7 @@ class Execution(Generic[W]):
         if self.phase >= RunPhase.TEARDOWN:
             return
         self.phase, self._checks = RunPhase.CLEANUP, CheckStatus.PAUSED
+        self.run_before_clean_up = self.run
         if self.definitions.has_teardown:  # its steps must not extend the run of a failure
             ended, self.run = self.run, Run.resume(self.run)
             self.run.set_outcome(ended.findings, ended.recovery)

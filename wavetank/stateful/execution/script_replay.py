@@ -5,12 +5,13 @@ Shrinking, saved traces, timelines and the ``tank_simulation`` fixture call rule
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from attrs import evolve
+from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
 
@@ -33,7 +34,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
-from wavetank.stateful.support.strategy_values import sampled_from_values
+from wavetank.stateful.support.strategy_values import choose_example, sampled_from_values
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -177,6 +178,22 @@ def initialize_without_hypothesis(machine: ModelMachine[Any]) -> None:
     with errors_at(type(machine).__name__, InvalidScript):
         for call in _missing_initializers(machine, MachineScript(())):
             call_without_hypothesis(machine, call, {}, {})
+
+
+def simplest_initializers(machine: ModelMachine[Any]) -> Iterator[RuleInvocation]:
+    """Yield a call of each initializer with its simplest arguments, or raise ``InvalidScript``."""
+
+    def first(values: Sequence[Any]) -> Any:
+        if not values:
+            raise InvalidScript("an argument of @initialize needs a running test")
+        return values[0]
+
+    own = machine._wavetank.definitions
+    for name in sorted(own.initializers):
+        strategies = own.rules[name].arguments
+        if type(st.data()) in map(type, strategies.values()):
+            raise InvalidScript(f"@initialize {name} takes st.data()")
+        yield RuleInvocation(name, {key: choose_example(e, first) for key, e in strategies.items()})
 
 
 def _missing_initializers(

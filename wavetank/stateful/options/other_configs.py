@@ -42,9 +42,10 @@ def hunt_steps_of(machine: Any, wanted: settings) -> int:
 
 
 def has_users_invariants(machine: ModelMachine[Any]) -> bool:
-    """Return whether the machine checks an invariant of the user's, as a method or a function."""
+    """Return whether the machine checks a method, a function or a ``teardown`` of the user's."""
+    own = machine._wavetank.definitions
     declared = machine._wavetank.setup.start.checker.invariants
-    return bool(machine._wavetank.definitions.invariants) or any(map(is_user_invariant, declared))
+    return bool(own.invariants) or own.has_teardown or any(map(is_user_invariant, declared))
 
 
 def may_use_other_configs(machine: Any) -> bool:

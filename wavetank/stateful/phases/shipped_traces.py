@@ -10,7 +10,11 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
-from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
+from wavetank.stateful.execution.script_replay import (
+    new_replay_machine,
+    run_script_on_new_machine,
+    simplest_initializers,
+)
 from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.other_configs import describe_features_off
@@ -56,18 +60,22 @@ def _play_all(machine: ModelMachine[Any]) -> MachineFailure | None:
         note = f"shipped traces: none played, and no walk, because the machine replaces {name}"
         totals.notes += (note,)
         return None
+    own = machine._wavetank.definitions
+    if any(own.rules[each].arguments for each in own.initializers):
+        totals.notes += ("only the random runs vary the arguments of @initialize",)
     outcomes: Counter[str] = Counter()
     for steps, is_whole in shipped_runs(setup.start):
-        script = MachineScript(steps, ends=True)
-        instance = new_replay_machine(machine, script)
         try:
-            failure, _ = run_script_on_new_machine(instance, script)
+            script = MachineScript((*simplest_initializers(machine), *steps), ends=True)
+            instance = new_replay_machine(machine, script)
+            failure, skipped = run_script_on_new_machine(instance, script)
         except InvalidScript as error:
             outcomes[f"not played, because {error}"] += 1
             continue
         count_timeline(instance)
         if failure is not None:
             return failure
+        is_whole = is_whole and not skipped
         outcomes["played whole" if is_whole else "without the steps that are impossible here"] += 1
     counts = (f"{count} {outcome}" for outcome, count in sorted(outcomes.items()))
     totals.notes += (f"shipped traces: {'; '.join(counts)}",)

@@ -7,7 +7,9 @@ gives one, so a failure recurs although the example database does not have it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -25,18 +27,22 @@ from wavetank.engine.progress import show_progress
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import InvariantViolation, Kind, is_user_declared
 from wavetank.invariants.plurals import format_count
+from wavetank.model.interface import Action
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk, strategy_mix_of
 from wavetank.stateful.execution.execution import build_violation_error
-from wavetank.stateful.execution.script_replay import rerun_script
-from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
+from wavetank.stateful.execution.script_replay import (
+    new_replay_machine,
+    run_script_on_new_machine,
+    simplest_initializers,
+)
+from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
 from wavetank.stateful.options.other_configs import (
     has_users_invariants,
     hunt_steps_of,
     may_use_other_configs,
     with_faults_of,
 )
-from wavetank.stateful.options.setup import start_run
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.shipped_traces import is_consensus_test, replaced_stepping_rule
 from wavetank.stateful.phases.shrinking import ShrinkSession
@@ -82,19 +88,67 @@ def failure_in_walk(machine: ModelMachine[Any], wanted: settings) -> MachineFail
     if _has_built_in_walk(machine):
         steps *= USERS_SHARE if has_users_invariants(machine) else 0
     setup = machine._wavetank.setup
-    begin = partial(start_run, type(machine), setup.start.checker)
+    instances = _Instances(machine)
     varies = bool(read_option(type(machine), "vary_config"))
-    walk = _walk(machine, setup.start.checker, begin, varies=varies)
-    has_own_checks = bool(machine._wavetank.definitions.invariants)
-    only_own_checks = ShrinkSession(setup.unchecked)
+    walk = _walk(machine, setup.start.checker, instances.begin, varies=varies)
     for run in _limited(machine, walk, steps, "all invariants"):
-        start = machine._wavetank_test.setup_for(run.config).start
-        actions = tuple(run.actions[len(start.actions) :])
-        script = MachineScript(actions, ends=bool(run.findings), start=run.config)
-        fails = run.findings or (has_own_checks and rerun_script(machine, script, only_own_checks))
-        if fails and (failure := rerun_script(machine, script)):
+        if failure := instances.failure_in(run):
             return failure
+    for reason, count in instances.unchecked.items():
+        note = f"not checked: {format_count(count, 'run')} of that walk, because {reason}"
+        totals_of(type(machine), setup).notes += (note,)
     return None
+
+
+class _Instances:
+    """Runs the user's code for a walk. ``unchecked`` counts the runs that it rejects, by reason."""
+
+    def __init__(self, machine: ModelMachine[Any]) -> None:
+        self.unchecked: Counter[str] = Counter()
+        self._machine = machine
+        self._only_own_checks = ShrinkSession(machine._wavetank.setup.unchecked)
+        self._starts: dict[Any, tuple[Any, int]] = {}
+
+    def begin(self, config: Any) -> Run[Any]:
+        """Return the run after ``__init__`` and the initializers, which may take steps."""
+        start = self._machine._wavetank_test.setup_for(config).start
+        with suppress(InvalidScript):  # like a failure, it recurs in ``failure_in``
+            script = self._script(config, ())
+            instance = new_replay_machine(self._machine, script)
+            if run_script_on_new_machine(instance, script)[0] is None:
+                start = Run.resume(instance._wavetank.run_before_clean_up)
+        self._starts[start.config] = config, len(start.actions)  # ``inject`` raises a limit
+        return start
+
+    def failure_in(self, run: Run[Any]) -> MachineFailure | None:
+        """Repeat a run on an instance. ``teardown`` checks those that have a recovery phase."""
+        own = self._machine._wavetank.definitions
+        ends = bool(run.findings) or (own.has_teardown and run.recovery is not None)
+        if not (ends or own.invariants or own.initializers):
+            return None
+        config, first = self._starts[run.config]
+        repeat = partial(self._repeat, config, run.actions[first:], ends)
+        try:
+            if not (run.findings or repeat(self._only_own_checks)):
+                return None
+            if failure := repeat(None):
+                return failure
+            self.unchecked["a failure did not recur on a new instance"] += 1
+        except InvalidScript as error:
+            self.unchecked[str(error)] += 1
+        return None
+
+    def _script(self, config: Any, actions: Sequence[Action], ends: bool = False) -> MachineScript:
+        return MachineScript((*simplest_initializers(self._machine), *actions), ends, config)
+
+    def _repeat(
+        self, config: Any, actions: Sequence[Action], ends: bool, session: ShrinkSession | None
+    ) -> MachineFailure | None:
+        script = self._script(config, actions, ends)
+        instance = new_replay_machine(self._machine, script)
+        if session is not None:
+            session.attach(instance)
+        return run_script_on_new_machine(instance, script)[0]
 
 
 def _has_built_in_walk(machine: ModelMachine[Any]) -> bool:

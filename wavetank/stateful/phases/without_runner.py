@@ -21,7 +21,7 @@ from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.phases.walks import built_in_violation_in_walk, failure_in_walk, has_walks
 from wavetank.stateful.statistics import count_failure
-from wavetank.stateful.support.overhead import exclude_from_deadline
+from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -52,6 +52,7 @@ def walk_if_skipped(machine: ModelMachine[Any]) -> MachineFailure | None:
         with exclude_from_deadline(), reporting_progress(test.machine.__name__):
             violation = built_in_violation_in_walk(machine, wanted)
             test.walk_failure = violation or failure_in_walk(machine, wanted)
+            reset_hypothesis_targets()
         test.has_walked = True
     if isinstance(test.walk_failure, AssertionError):
         count_failure(test.machine)
