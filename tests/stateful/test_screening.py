@@ -31,7 +31,7 @@ RARE = Scenario({"subject": "deployment", "web.replicas": 7}, ("settle",))
 def corpus(monkeypatch):
     """The seeds that machines screen. Their runs draw simple clusters instead of other seeds."""
     seeds = []
-    monkeypatch.setattr(screening, "shuffled_seeds", lambda random: list(seeds))
+    monkeypatch.setattr(screening, "shuffled_seeds", lambda random, _: list(seeds))
     monkeypatch.setattr("wavetank.stateful.options.generated_clusters.shipped_seeds", lambda: PLAIN)
     monkeypatch.setattr("wavetank.stateful.options.generated_clusters.SEED_START_SHARE", 1)
     return seeds

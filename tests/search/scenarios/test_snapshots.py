@@ -54,7 +54,7 @@ def test_a_machines_own_checks_see_no_snapshot():
         return screening.find_failure(1, lambda outcome: outcome.scenario.is_snapshot)
 
     seed = SEEDS["batch/time_to_live"]
-    with patch("wavetank.stateful.options.screening.shuffled_seeds", lambda random: [seed]):
+    with patch("wavetank.stateful.options.screening.shuffled_seeds", lambda random, _: [seed]):
         assert first_snapshot(False) and not first_snapshot(True)
 
 
