@@ -39,8 +39,10 @@ from wavetank.invariants.own.trial_sync import (
 )
 from wavetank.invariants.reference.oracle.deferred_work import deferred_keys
 from wavetank.invariants.topics import Only
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.client.process import Process
@@ -284,6 +286,9 @@ def _is_ready_for_check(plane: ControlPlane, name: ProcessName) -> bool:
 def _waits_without_event(base_name: str, process: Process, view: View, key: Any) -> bool:
     """Return whether the key waits for something that the controller gets no event for."""
     memory, kinds = process.memory, QUEUE_KEY_KINDS[base_name]
+    if base_name in GARBAGE_COLLECTORS and ALL_KINDS_STREAM in view.kinds:
+        obj = view.get(ALL_KINDS_STREAM, f"{key.kind} {key.key}")
+        return obj is None or any(o.kind not in KINDS for o in obj.metadata.owner_references)
     if base_name in GARBAGE_COLLECTORS:
         obj = view.get(key.kind, key.key)
         return obj is None or any(o.kind not in view.kinds for o in obj.metadata.owner_references)
