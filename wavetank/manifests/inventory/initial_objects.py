@@ -211,6 +211,12 @@ SCHEDULING_GATES = "schedulingGates"
 """Removed from pods, because the controllers that would lift them do not run here."""
 
 
+def gated_workloads(objects: tuple[Any, ...]) -> list[str]:
+    """Return the kind and key of each object whose scheduling gates the start removes."""
+    pods = ((each, representative_pod(each)) for each in objects if is_initial_object(each))
+    return [kind_and_key_of(e) for e, pod in pods if pod and pod.spec.rest.get(SCHEDULING_GATES)]
+
+
 def without_uids(obj: Any) -> Any:
     """Remove a dumped object's references by UID to its owner, its claim or itself."""
     if isinstance(obj, Job) and obj.metadata.uid in obj.spec.template.labels.values():

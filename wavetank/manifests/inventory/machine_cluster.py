@@ -17,8 +17,7 @@ from wavetank.manifests.inventory.configuration import (
     load_manifest_model,
 )
 from wavetank.manifests.inventory.initial_objects import (
-    SCHEDULING_GATES,
-    is_initial_object,
+    gated_workloads,
     without_finished_and_hooks,
 )
 from wavetank.manifests.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
@@ -34,7 +33,6 @@ from wavetank.manifests.inventory.unread_objects import (
 )
 from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
-    representative_pod,
     representative_pods,
     resolve_workload_name,
     with_annotation,
@@ -105,11 +103,7 @@ def load_machine_cluster(
     if assumed := ", ".join(classes):
         note = f"not in the manifests, and assumed: {assumed}"
         loaded = evolve(loaded, made_up=(*loaded.made_up, note))
-    pods = (
-        (each, representative_pod(each)) for each in manifests.objects if is_initial_object(each)
-    )
-    gated = [kind_and_key_of(e) for e, pod in pods if pod and pod.spec.rest.get(SCHEDULING_GATES)]
-    if gated:
+    if gated := gated_workloads(manifests.objects):
         note = f"assumed to be lifted at once: the scheduling gates of {', '.join(gated)}"
         loaded = evolve(loaded, made_up=(*loaded.made_up, note))
     record_origins(loaded.config.objects, manifests)

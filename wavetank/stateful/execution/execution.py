@@ -38,6 +38,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.execution.shown_state import show_states
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.execution.unsimulated_use import note_lifted_gates
 from wavetank.stateful.execution.written_secrets import WrittenSecrets
 from wavetank.stateful.options.acknowledged_writes import WriteLedger
 from wavetank.stateful.options.claims import instance_claims
@@ -46,7 +47,7 @@ from wavetank.stateful.options.outage_timer import OutageTimer
 from wavetank.stateful.options.own_invariants import (
     UserInvariantChecker,
 )
-from wavetank.stateful.support.pass_warnings import Gaps
+from wavetank.stateful.support.pass_warnings import Gaps, is_plain_test
 
 if TYPE_CHECKING:
     from wavetank.core.runs.raft_schedule import RaftSchedule
@@ -137,6 +138,8 @@ class Execution(Generic[W]):
         self.steps_before_recovery: int | None = None
         self.unrecovered = ""
         self.gaps: Gaps = {}
+        if is_plain_test(machine):  # a machine's summary says so
+            note_lifted_gates(self.gaps, setup.read_objects)
         self.events = EventLog()
         show_states(self)
         self.has_seen_blocked_drain = False

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.manifests.inventory.further_parts import CONTROLLERS_BY_NAME
+from wavetank.manifests.inventory.initial_objects import gated_workloads
 from wavetank.manifests.unsimulated import (
     STORED_ONLY_KINDS,
     UNCREATED_KINDS,
@@ -28,6 +29,16 @@ _SECRET_VALUES = "the values of Secrets are not simulated, and read as placehold
 def note_write(gaps: Gaps, old: Any, new: Any) -> None:
     """Record a call that has changed the stored object ``old``, or None, to ``new``."""
     for cause in describe_unsimulated_write(old, new):
+        note_gap(gaps, _KEY_PREFIX + cause, cause)
+
+
+def note_lifted_gates(gaps: Gaps, read_objects: tuple[Any, ...]) -> None:
+    """Record the scheduling gates that the start has removed from the manifests' objects."""
+    if gated := ", ".join(gated_workloads(read_objects)):
+        cause = (
+            f"the scheduling gates of {gated} are assumed to be lifted at once; to test a gate, "
+            "leave it out of the initial manifests and add it with kubectl.apply"
+        )
         note_gap(gaps, _KEY_PREFIX + cause, cause)
 
 
