@@ -12,6 +12,8 @@ from typing import Any
 
 from wavetank.model.api.batch import CronJob
 from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import MIRROR_ANNOTATION, Pod, is_terminal
@@ -53,6 +55,7 @@ def differences_met(
             yield from check(end, old, new)
     yield from _check_rates(writes)
     yield from _check_sizes(end)
+    yield from uncollected_orphans(start, end)
     yield from _check_lost_readiness(writes, actions)
 
 
@@ -107,6 +110,28 @@ def _check_sizes(plane: ControlPlane) -> Iterator[str]:
             yield (
                 f"Endpoints {key_of(each)} has over {MAX_ADDRESSES} addresses; Kubernetes may "
                 "leave out the rest, so use EndpointSlices"
+            )
+
+
+def uncollected_orphans(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
+    """Yield a warning for each object without an owner, if the run has defined an owner's kind."""
+    new_kinds = {
+        names
+        for each in end.stored_objects(CustomResourceDefinition.kind)
+        if start.stored_object(each.kind, key_of(each)) is None
+        for names, _ in kinds_from_crd(each)
+    }
+    if not new_kinds:
+        return
+    stored = [each.value for each in end.store.keys.values()]
+    uids = {each.metadata.uid for each in stored}
+    for obj in stored:
+        owners = obj.metadata.owner_references
+        is_orphan = not is_deleting(obj) and uids.isdisjoint(each.uid for each in owners)
+        if is_orphan and any((each.api_version, each.kind) in new_kinds for each in owners):
+            yield (
+                f"{obj.kind} {key_of(obj)} has no owner, so Kubernetes deletes it; the model does "
+                "so only if the owner's CustomResourceDefinition is applied first"
             )
 
 

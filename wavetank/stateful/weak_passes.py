@@ -44,6 +44,7 @@ from wavetank.model.faults import fault_label
 from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.early_recoveries import early_recoveries
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunMode, RunPhase
 from wavetank.stateful.model_differences import differences_met
@@ -90,12 +91,25 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         start = control_plane_of(setup.start.state)
         found += ((e, e) for e in differences_met(start, plane, execution.run.actions))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
+        found += _early_recovery_gaps(execution, plane)
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
         has_ended &= not execution.own_invariants.has_failed
         if has_ended and (setup.claims is not None or is_plain_test(execution.machine)):
             found += (*_operation_gaps(execution, gaps), *_deadline_gaps(execution, plane))
     for key, cause in found:
         note_gap(gaps, key, cause)
+
+
+def _early_recovery_gaps(
+    execution: Execution[Any], plane: ControlPlane
+) -> Iterator[tuple[str, str]]:
+    """Any code that lets time pass can have a deadline, so a plain test or a rule counts as one."""
+    own = execution.definitions
+    timed = (each for each in execution.run.checker.invariants if each.within_seconds is not None)
+    has_deadline = own.deadlines or any(map(is_user_declared, timed))
+    if has_deadline or own.rules or is_plain_test(execution.machine):
+        start = control_plane_of(execution.setup.start.state)
+        yield from ((each, each) for each in early_recoveries(start, plane))
 
 
 def _assertion_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:

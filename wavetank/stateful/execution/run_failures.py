@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from wavetank.core.variants.restrictions import cluster_config
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.stateful.execution.execution import Execution
@@ -15,6 +16,7 @@ from wavetank.stateful.execution.scripts import (
     MachineFailure,
 )
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
+from wavetank.stateful.model_differences import uncollected_orphans
 from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.own_invariants import (
     SubjectsFailed,
@@ -67,6 +69,9 @@ def failure_from(execution: Execution[Any], error: BaseException) -> MachineFail
 def _missing_parts(execution: Execution[Any]) -> Iterator[str]:
     """Yield what the cluster lacks. A machine's summary already names omitted system objects."""
     yield from unsimulated_causes(execution.gaps)
+    if execution.setup.assumptions is not None:
+        start = control_plane_of(execution.setup.start.state)
+        yield from uncollected_orphans(start, control_plane_of(execution.run.state))
     if is_plain_test(execution.machine) and (cluster := cluster_config(execution.run.config)):
         yield from describe_omitted_parts(type(execution.machine), cluster)
 
