@@ -14,13 +14,13 @@ from tests.fidelity.test_retries import (
 )
 from tests.report.explanation.test_outage_chain import explain
 from wavetank import ControlPlaneConfig, KubeConfig
-from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.own.trial_sync import built_in_controller
 from wavetank.model.client.work_queues import WORK_QUEUES
 from wavetank.report.explanation.history import History
 from wavetank.report.explanation.services import explain_service
 from wavetank.report.explanation.workloads import explain_workload
 from wavetank.stateful import FullMachine, KubeMachine
+from wavetank.stateful.statistics import describe_plain_run
 
 __all__ = ["start"]
 
@@ -154,7 +154,7 @@ def test_overlapping_syncs_violate_no_built_in_invariant(start, kind):
         assert cluster.kubectl.apply(workload(kind, name))
     cluster.run_for(30)
     assert all(pods(cluster, name) for name in names)
-    assert OVERLAP_KEY in cluster.current_run.readings.monitors
+    assert "used a second worker" in describe_plain_run("test", cluster)
 
 
 def test_workers_wait_for_a_slow_disk_together(start):

@@ -20,6 +20,7 @@ from wavetank.core.variants.control_plane import describe_routes, describe_timeo
 from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.inside_summary import InsideCoverage
+from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.z3_checks import Z3Check, collect_questions
 from wavetank.invariants.invariant import Kind, is_user_declared
@@ -408,6 +409,11 @@ def count_timeline(machine: ModelMachine[Any]) -> None:
     count_user_code(machine)
 
 
+def _describe_ended_checks(run: Run[Any]) -> Iterator[str]:
+    if OVERLAP_KEY in run.readings.monitors:
+        yield "the reference checks of syncs ended when a controller used a second worker"
+
+
 def count_user_code(machine: ModelMachine[Any]) -> None:
     """Add what the user's rules and invariants did in one instance."""
     execution = machine._wavetank
@@ -419,6 +425,7 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
     start, end = map(cluster_config, (execution.setup.start.config, execution.run.config))
     if start and end and end.assumed_objects != start.assumed_objects:
         totals.notes = tuple(dict.fromkeys((*totals.notes, *describe_assumed_storage(end))))
+    totals.notes += tuple(e for e in _describe_ended_checks(execution.run) if e not in totals.notes)
     if not totals.scripted_images <= totals.used_images:
         totals.used_images |= images_used_by(execution.run)
     totals.timeouts += execution.failed_waits
@@ -528,7 +535,9 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     granted = assumed_to_exist(cluster) if (cluster := cluster_config(run.config)) else ()
     if cluster:
         omitted = describe_omitted_parts(type(machine), cluster)
-        line = "; ".join((line, *describe_assumed_storage(cluster), *omitted))
+        line = "; ".join(
+            (line, *describe_assumed_storage(cluster), *omitted, *_describe_ended_checks(run))
+        )
     return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
 
 

@@ -36,6 +36,7 @@ from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, OPTIONAL_CONTROLL
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ProcessName
 
 UNWATCHED_KIND = "ControllerRevision"
 """A kind whose loss triggers no sync. It is recreated in the next sync, whenever that is."""
@@ -75,7 +76,7 @@ def _is_missed_upstream(
     ``unhandled`` holds the keys with an event that has no handler, or is None if they are unknown.
     """
     if name == "attachdetach-controller":  # a restart forgets the mounts of deleted Nodes
-        return None in plane.processes[name].memory.values()
+        return None in plane.processes[ProcessName(name)].memory.values()
     if name == "disruption-controller":
         return not isinstance(first_write.obj.spec.min_available, int)
     if name == "daemonset-controller":
