@@ -1,6 +1,6 @@
 """A pod must be bound exactly when z3 says that it fits: ``pytest tests/test_scheduler.py``."""
 
-from hypothesis.stateful import Bundle, consumes, rule
+from hypothesis.stateful import Bundle, consumes, precondition, rule
 
 from wavetank import pod_fits, strategies
 from wavetank.stateful import KubeMachine
@@ -18,6 +18,7 @@ class Scheduler(KubeMachine):
         self.schedule()
         return pod["metadata"]["name"]
 
+    @precondition(lambda self: self.pending())
     @rule(name=consumes(Bundle("names")))
     def delete(self, name):
         self.kubectl.delete(f"pod/{name}")

@@ -67,7 +67,7 @@ _TOPICS = {
     "affinities": _Topic(
         ("a", "aa", "ab"),
         ("", "", "pool", "no zone"),
-        (*AFFINITY_RULES, *("away host", "away zone", "near host", "near zone") * 3),
+        (*AFFINITY_RULES, *("", "", "away host", "away zone", "near host", "near zone") * 6),
         labels=_LABELS,
     ),
     "spreads": _Topic(
