@@ -78,10 +78,11 @@ def rounds_to_converge(plane: ControlPlane) -> int:
 
 
 def _rounds_for_forced_detaches(plane: ControlPlane) -> int:
-    """Return the rounds for which the Nodes that a pool is about to delete may hold volumes."""
-    if not plane.node_operations or not plane.objects("PersistentVolume"):
+    """Return the rounds for which Nodes that are deleted, or about to be, may hold volumes."""
+    if not plane.objects("PersistentVolume"):
         return 0
-    return len(plane.node_operations) * BASE_ROUNDS
+    has_deleted_node = any(plane.object("Node", each) is None for each in plane.nodes)
+    return (len(plane.node_operations) + has_deleted_node) * BASE_ROUNDS
 
 
 def rounds_for_boots(plane: ControlPlane) -> int:
