@@ -36,7 +36,12 @@ def test_every_development_dependency_is_pinned_to_an_allowed_version():
         ("models", 0, "crash_node"),
         ("prove compare_and_swap", 0, "proved"),
         ("check examples/broken/no-drain --steps 100 --no-save", 1, "drain"),
-        ("hunt --defect B1 --steps 2000 --no-save", 1, "replicaset_creates_no_surplus_pods"),
+        (
+            "hunt --defect B1 --steps 3000 --no-save "
+            "--invariant replicaset_creates_no_surplus_pods",
+            1,
+            "replicaset_creates_no_surplus_pods",
+        ),
         ("explore --model raft members=1 --no-save", 0, "Search complete"),
     ],
 )

@@ -143,6 +143,8 @@ def test_a_failure_that_does_not_repeat_is_flaky_and_keeps_its_trace(run):
     calls = []
 
     class Once(RaftMachine):
+        take_steps = None  # so that the first run is a random one, and no shipped trace
+
         @initialize()
         def begin(self):
             calls.append(self)

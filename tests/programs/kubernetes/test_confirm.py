@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
+from attrs import evolve
 
 from tests.support.paths import ROOT
 from tests.support.real_programs import require_control_plane
@@ -120,6 +121,15 @@ def test_hunt_says_that_its_last_pass_was_cut_short_and_confirm_finishes_it(
     assert "may not be minimal (time limit reached while shrinking)" in capsys.readouterr().out
     (trace,) = map(read_trace, (tmp_path / "traces").iterdir())
     assert is_cut_short(trace)
+    confirm_steps = module._confirm_steps
+
+    def miss_the_long_trace(tried, *arguments):
+        """Whether a real program follows it depends on the steps that the hunt has found."""
+        result = confirm_steps(tried, *arguments)
+        missed = evolve(result, verdict=ConfirmationVerdict.NOT_REPRODUCED)
+        return missed if tried is trace else result
+
+    monkeypatch.setattr(module, "_confirm_steps", miss_the_long_trace)
     result = confirm(trace, find_release(require_control_plane()), repeats=1)
     assert result.verdict is ConfirmationVerdict.CONFIRMED
     assert "the trace was first shrunk" in result.reason
