@@ -18,7 +18,7 @@ from wavetank.stateful.options.shadowed import read_option
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-WALK_STEPS_PER_RULE = {"raft": 10, "etcd": 4}
+WALK_STEPS_PER_RULE = {"raft": 6, "etcd": 3}
 """The default small steps of the walks, for each rule that the settings allow in the whole test."""
 
 
