@@ -117,7 +117,7 @@ def test_fields_omitted_from_the_cache_key_change_no_verdict():
         for state in (run.state, with_one_pod_per_node(run.state)):
             whole = Manifests(tuple(obj for kind in KINDS for obj in state.objects(kind)))
             demand = PodDemand(whole, whole.of_kind("Node"))
-            for question in (Question(), LOSE_ONE):
+            for question in (Question(), LOSE_ONE) if demand.nodes else (Question(),):
                 expected = decide_placement(demand, question, start_deadline(HANG_SECONDS)).verdict
                 assert place(state, question).verdict == expected
                 verdicts.add(expected)

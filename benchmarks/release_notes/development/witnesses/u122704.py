@@ -14,7 +14,7 @@ def harm() -> str | None:
     )
     run.rounds(3)
     binder = run.plane.processes[BINDER]
-    if binder.queue or binder.later:
+    if binder.queue or binder.retries:
         return (
             "the volume controller keeps trying to give the default class to a claim "
             "that wants none"

@@ -7,6 +7,7 @@ from attrs import evolve
 
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
+from wavetank.model.cluster.clock import PassTime
 
 pytestmark = pytest.mark.slow
 
@@ -18,10 +19,20 @@ SKIPPED_STEPS = {
 }
 """The steps that a correction of the model has made impossible."""
 
+RETRY_STEPS = {
+    "kube-a_failed_pod_is_made_again_later-48139b0d": 8,
+    "kube-a_job_counts_each_pod_once-e011f396": 61,
+}
+"""The step at which the Job controller retries, which needs a second of back-off before it."""
+
 
 @pytest.mark.parametrize("path", ALARMS, ids=lambda path: path.stem)
 def test_regression_trace_holds(path: Path) -> None:
-    result = replay(evolve(read_trace(path), verdict="held", digests=()))
+    trace = read_trace(path)
+    actions = list(trace.actions)
+    if step := RETRY_STEPS.get(path.stem):
+        actions.insert(step - 1, PassTime(1))
+    result = replay(evolve(trace, actions=tuple(actions), verdict="held", digests=()))
     assert (result.outcome, result.skipped) == ("holds", SKIPPED_STEPS.get(path.stem, ())), (
         result.why
     )
