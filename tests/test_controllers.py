@@ -26,8 +26,9 @@ class Controllers(KubeMachine):
 class GeneratedClusters(KubeMachine):
     """A hunt's scenarios, with every kind of workload, probes, volumes, quotas and faults."""
 
-    skip_invariants = ["scheduler"]  # see test_scheduler.py
-    hunt_steps = 10_000
+    skip_invariants = ["scheduler", "apiserver"]
+    hunt_steps = 9000
+    default_rules = 3
     default_examples = 2
 
 

@@ -39,6 +39,7 @@ class Scheduler(KubeMachine):
 class ScoresAndPreemption(KubeMachine):
     only_invariants = ["scheduler"]  # the built-in ones, on a hunt's scenarios
     hunt_steps = 2500
+    default_rules = 3
     default_examples = 2
 
 

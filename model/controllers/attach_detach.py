@@ -9,7 +9,7 @@ not unmount within six minutes, the volume is force-detached, even if something 
 
 A deleted Node keeps the volumes that it last reported as mounted (``nodeDelete``). Their six
 minutes begin when its pods are gone. A restart of the controller frees them, because it learns of
-mounts only from Nodes (``inUseVolumes`` in cache/actual_state_of_world.go).
+mounts only from Nodes (``inUseVolumes`` in its cache package).
 
 The real controller keeps its own record of attachments (``ActualStateOfWorld``), which is not
 subject to cache lag. This model instead reads the nodes from the API server before it attaches.

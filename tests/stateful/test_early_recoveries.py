@@ -1,4 +1,4 @@
-"""A test is told where its run was quicker than a real one, or skipped a step."""
+"""A test is warned where its run was quicker than a real one, or skipped a step."""
 
 # ruff: noqa: F811
 
