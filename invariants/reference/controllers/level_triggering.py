@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.batch.recreated_jobs import jobs_replaced_during_relist
 from wavetank.invariants.kube.oracle.daemon_sets import may_have_missed_node_update
 from wavetank.invariants.kube.oracle.endpoints import managing_service_key
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -111,6 +112,7 @@ def _is_missed_upstream(
         keys_with_unhandled_events,
         deferred_keys,
         pod_was_adopted,
+        jobs_replaced_during_relist,
     ),
 )
 def idle_controller_writes_nothing_on_restart(
@@ -122,6 +124,7 @@ def idle_controller_writes_nothing_on_restart(
     excuses: ExcusedKeys | None = None,
     deferred: MissedKeys = frozenset(),
     adopted: ExcusedSubjects = False,
+    replaced_jobs: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """An idle controller would make no write if it restarted.
 
@@ -150,10 +153,12 @@ def idle_controller_writes_nothing_on_restart(
                     continue
                 if controller.name == "job-controller" and may_overlook_finalizer(before, adopted):
                     continue
-                if controller.name == "statefulset-controller" and unseen:
-                    owner = controller_of(change.obj)
-                    if change.uid in unseen or (owner is not None and owner.uid in unseen):
-                        continue
+                owner = controller_of(change.obj)
+                if controller.name == "job-controller" and owner and owner.uid in replaced_jobs:
+                    continue  # anomaly T20
+                is_unseen = change.uid in unseen or (owner is not None and owner.uid in unseen)
+                if controller.name == "statefulset-controller" and is_unseen:
+                    continue
                 write = f"{change.kind} {change.key} {change.verb}"
                 yield (
                     f"{controller.name} is idle but has unfinished "
