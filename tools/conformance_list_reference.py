@@ -15,7 +15,7 @@ from cli_reference import ROOT, table, write_pages
 APPLICABLE_ENTRIES = 174
 
 MEANINGS = {
-    "agrees": "The test asserts what Kubernetes does, and passes without a warning.",
+    "agrees": "The test asserts what Kubernetes does, and passes. At most an early restart warns.",
     "warns": "wavetank may differ, and the test gets a warning or an error that says so.",
     "cannot be expressed": "A plain test has no way to do or to observe it.",
 }
