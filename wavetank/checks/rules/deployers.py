@@ -202,7 +202,7 @@ def _complete_objects(environment: Environment) -> Iterable[Document]:
     flux_roots = {e.owner for e in releases if e.owner and e.owner.get("kind") == "Kustomization"}
 
     def is_unused_base(release: Release) -> bool:
-        """Where Flux applies the other directories, nobody applies a base by hand."""
+        """If Flux applies the other directories, a base that it leaves out is not applied."""
         return release.is_undeployed_base and bool(flux_roots - set(release.deployers))
 
     return {

@@ -186,7 +186,7 @@ def _walk(
 def _limited(
     machine: ModelMachine[Any], walk: MultiConfigWalk[Any], steps: float, checked: str
 ) -> Iterator[Run[Any]]:
-    """Yield runs for so many small steps, some with a recovery phase. Add them to the summary."""
+    """Yield runs for ``steps`` small steps, some with a recovery phase, and count them."""
     setup = machine._wavetank.setup
     recovery_share = strategy_mix_of(setup.start.model).recovery_share
     runs = iter(walk)
