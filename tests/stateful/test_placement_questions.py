@@ -13,7 +13,8 @@ from wavetank.engine.placement import _decide_placement_of_objects
 from wavetank.invariants.feasibility import z3_checks
 from wavetank.invariants.feasibility.deciders import exact
 from wavetank.stateful import FullMachine, KubeMachine
-from wavetank.stateful.statistics import count_user_code, describe_plain_run
+from wavetank.stateful.plain_summary import describe_plain_run
+from wavetank.stateful.statistics import count_user_code
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Fit. nothing")]
 

@@ -43,10 +43,11 @@ from wavetank.stateful.options.placement_questions import watching_placements
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.options.shadowed import is_shadowed, read_option
+from wavetank.stateful.pass_summary import describe_gaps
+from wavetank.stateful.plain_summary import describe_plain_run
 from wavetank.stateful.statistics import (
     NothingTested,
     count_user_code,
-    describe_plain_run,
     totals_of,
 )
 from wavetank.stateful.support.pass_warnings import (
@@ -153,7 +154,7 @@ class SimulationFactory(ExitStack):
             totals = totals_of(type(machine), execution.setup)
             # A test that plays its own steps often asserts that an object is gone.
             totals.queries = {k: v for k, v in totals.queries.items() if "labels=" in v[0]}
-            causes_of(type(machine)).update(totals.describe_gaps())
+            causes_of(type(machine)).update(describe_gaps(totals))
             if scripted := read_option(type(machine), "behaviours"):
                 warn_of_unused_behaviours(self._title, scripted, images_used_by(execution.run))
             show_pass_warnings(type(machine))

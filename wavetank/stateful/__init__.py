@@ -24,8 +24,9 @@ lists the phases of a test. Each line imports only from those below it:
 - ``runner.py``: set-up, stored failures, timelines, random runs, shrinking and the report.
 - ``phases/``: one file for each of those, and their variants without the runner or with real
   components.
-- ``traces/``, ``statistics.py``: the trace of a failure, and the summary of a pass.
-- ``inside_summary.py``: the lines of that summary about faults inside rules.
+- ``plain_summary.py``: the summary of a plain test.
+- ``traces/``, ``statistics.py``: the trace of a failure, and the counts of what runs covered.
+- ``pass_summary.py``, ``inside_summary.py``: the summary of a pass, and its lines on rules.
 - ``weak_passes.py``: what a test has declared, and what had no effect in its runs.
 - ``execution/``: one run of one instance. Every step goes through ``execution.py``.
 - ``options/``: what a class declares, and the initial states that follow from it.

@@ -1,9 +1,9 @@
-"""What the runs of a machine covered, for the summary of a pass, and whether that was anything."""
+"""Counts what the runs of a machine covered, and decides whether that was anything."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -12,52 +12,43 @@ from attrs import define, evolve, field
 from wavetank.core.proofs.refinement import (
     RefinementCoverage,
     count_run_coverage,
-    format_refinement_coverage,
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
-from wavetank.core.variants.control_plane import describe_routes, describe_timeouts
 from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.inside_summary import InsideCoverage
-from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.z3_checks import Z3Check, collect_questions
 from wavetank.invariants.invariant import Kind, is_user_declared
-from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
-from wavetank.manifests.inventory.placeholders import assumed_to_exist
-from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.faults import fault_rule_label
-from wavetank.search.assumptions.assumptions import LUCKIEST
-from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.stateful.execution.call_outcomes import KubectlCallStats
-from wavetank.stateful.execution.determinism import UNREPEATABLE
 from wavetank.stateful.execution.scripts import RuleInvocation
-from wavetank.stateful.inside_summary import describe_inside_rules, missed_lines
-from wavetank.stateful.options.accepted_findings import describe_accepted
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
 from wavetank.stateful.options.claims import describe_unchecked_claim, unchecked_claims
-from wavetank.stateful.options.cluster_source import NO_MANIFESTS, describe_cluster_source
+from wavetank.stateful.options.cluster_source import describe_cluster_source
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import (
     QueryMatches,
     add_matches,
     collect_matches,
-    describe_unmatched,
 )
 from wavetank.stateful.options.machine_setup import MachineSetup
-from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.placement_questions import (
-    NO_QUESTIONS,
     confirms_with_z3,
-    describe_questions,
 )
 from wavetank.stateful.options.request_claims import is_request_claim, services_of_claims
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.options.shadowed import read_option
-from wavetank.stateful.options.subjects import NO_PODS, Selection, format_names
+from wavetank.stateful.options.subjects import Selection
+from wavetank.stateful.pass_summary import (
+    describe_ended_checks,
+    describe_gaps,
+    describe_totals,
+    describe_unvaried,
+)
 from wavetank.stateful.support.pass_warnings import (
     Gaps,
     causes_of,
@@ -65,14 +56,11 @@ from wavetank.stateful.support.pass_warnings import (
     restart_causes,
     show_pass_warnings,
 )
-from wavetank.stateful.weak_passes import NAMED, PREVENTED, note_gaps
+from wavetank.stateful.weak_passes import NAMED, note_gaps
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
     from wavetank.stateful.base import ModelMachine
-
-MAX_LISTED = 4
-"""Most built-in coverage targets, and most rejections, that a summary lists."""
 
 _SUMMED_FIELDS = (
     "reached",
@@ -88,11 +76,6 @@ _SUMMED_FIELDS = (
     "warnings",
 )
 """The sets and counters that each process starts empty, and that are added up afterwards."""
-
-_MODEL_NOT_CHECKED = (
-    "the built-in invariants of wavetank's model were not checked; "
-    "set check_model = True or pass --tank-check-model"
-)
 
 
 class NothingTested(BadInput, AssertionError):
@@ -220,87 +203,7 @@ class MachineTotals(Coverage):
 
     def describe(self, *, is_verbose: bool = False) -> list[str]:
         """Return the summary line, and then the details and notes."""
-        scenarios = f"{format_count(self.scenarios, 'scenario')}, " if self.scenarios else ""
-        line = (
-            f"{self.machine} ({self.model}): {format_count(self.runs, 'run')}, {scenarios}"
-            f"{format_count(self.steps, 'step')}, "
-            f"{format_count(self.invariants, 'invariant')} checked"
-        )
-        if self.targets or not self.defers_built_ins:
-            line += f", coverage {len(self.reached)} of {len(self.targets)} targets"
-        details = (
-            *self._details(is_verbose),
-            *self.notes,
-            *format_refinement_coverage(self.refinement),
-        )
-        return [line, *(f"  {each}" for each in (self.notes if self.has_failed else details))]
-
-    def _details(self, is_verbose: bool) -> Iterator[str]:
-        for name, selection in self.selections.items():
-            yield from selection.describe(name, is_verbose)
-        yield from describe_accepted(self.accepted)
-        has_all = is_verbose or self.scope is None
-        if self.scope is not None:
-            has_built_ins = not self.defers_built_ins
-            yield from self.scope.describe(self.runs, self.drawn_runs, has_built_ins=has_built_ins)
-        if has_all:
-            yield from self._describe_search()
-        called = {name: each for name, each in self.rule_options.items() if self.calls[name]}
-        yield from describe_inside_rules(
-            self.inside,
-            called,
-            has_faults=self.has_faults,
-            has_request_faults=self.has_request_faults,
-            has_operations=self.has_operations,
-            unrepeatable=[name for name in called if UNREPEATABLE + name in self.gaps],
-        )
-        yield from (text for key, text in self.gaps.items() if text and key.startswith(PREVENTED))
-        yield from describe_questions(self.placement_questions)
-        yield from self.reduction
-        yield from (f"margin: {each}" for each in self.margins)
-        if self.sampled:
-            yield f"timelines tried only some arguments of: {', '.join(sorted(self.sampled))}"
-        if only_random := [name for name in self.unplayed if self.calls[name]]:
-            yield f"called only in random runs: {', '.join(only_random)}"
-        for message, count in self.requests.rejected.most_common(MAX_LISTED):
-            yield f"rejected {format_count(count, 'time')}: {message}"
-        if self.requests.unchanged and not self.requests.accepted:
-            yield "no kubectl call changed anything"
-        if self.timeouts:
-            yield f"timed out and returned False: {_format_counts(self.timeouts)}"
-        if self.unevaluated:
-            yield f"never checked, because of a precondition: {', '.join(sorted(self.unevaluated))}"
-        for query in describe_unmatched(self.queries)[:MAX_LISTED]:
-            yield f"never matched an object: {query}"
-        missed = sorted(self.targets - self.reached, key=lambda n: (n not in self.own_targets, n))
-        if missed:
-            limit = len(missed) if is_verbose else max(len(self.own_targets), MAX_LISTED)
-            yield f"targets missed: {join_first(missed, limit)}"
-        if self.unrecovered:
-            example = self.unrecovered.most_common(1)[0][0]
-            yield (
-                f"not converged at the end of {format_count(self.unrecovered.total(), 'run')}, "
-                f"which Kubernetes allows there; for example, {example}"
-            )
-        yield from _describe_unmodelled(self.requests.unmodelled)
-        if self.defers_built_ins and has_all:
-            yield _MODEL_NOT_CHECKED
-        if self.cluster and (has_all or NO_MANIFESTS in self.cluster):
-            yield f"cluster: {self.cluster}"
-
-    def _describe_search(self) -> Iterator[str]:
-        if self.timelines is not None:
-            more = "" if self.timelines.is_complete else "; a higher max_examples tries more"
-            yield f"timelines: {self.timelines.describe()}{more}"
-        yield from self.assumptions
-        yield from self.lineage
-        if self.climbed:
-            yield f"nearest to a failure: {format_count(self.climbed, 'variation')} of timelines"
-        if self.calls:
-            yield f"rules called: {_format_counts(self.calls)}"
-        yield f"faults injected: {_format_counts(dict(self.faults.most_common())) or 'none'}"
-        if self.operations:
-            yield f"user operations: {_format_counts(dict(self.operations.most_common()))}"
+        return describe_totals(self, is_verbose=is_verbose)
 
     def raise_if_nothing_tested(self) -> None:
         """Raise :class:`NothingTested` if the runs could not have found a violation."""
@@ -312,7 +215,7 @@ class MachineTotals(Coverage):
                 self.has_failed = True
                 raise NothingTested(f"{self.machine}: {claim}")
             self.has_searched = False  # the warnings are given once
-            self.warnings.update(self.describe_gaps())
+            self.warnings.update(describe_gaps(self))
         if self.used_images and not self.has_failed:
             scripted, self.scripted_images = self.scripted_images, set()
             warn_of_unused_behaviours(self.machine, scripted, self.used_images)
@@ -321,26 +224,6 @@ class MachineTotals(Coverage):
         if names := ", ".join(sorted(self.unevaluated - self.inherited_invariants)):
             return f"{names} was never checked, because its precondition never held"
         return describe_unchecked_claim()
-
-    def describe_gaps(self) -> Iterator[str]:
-        """Yield what the test has declared, and what had no effect in any of its runs."""
-        yield from (e for key, e in self.gaps.items() if e and not key.startswith(PREVENTED))
-        for name in self.unevaluated:
-            yield f"{name} was never checked, because its precondition never held"
-        for query in describe_unmatched(self.queries)[:MAX_LISTED]:
-            yield f"{query} never matched an object; check its labels, namespace and name"
-        for name, options in self.rule_options.items():
-            missed = missed_lines(self.inside, name)
-            if missed and options.is_procedure and UNREPEATABLE + name not in self.gaps:
-                yield f"the search reached its limit before it tried {missed}; raise max_examples"
-        if self.confirms_with_z3 and not self.placement_questions:
-            yield NO_QUESTIONS
-        for name, selection in self.selections.items():
-            if keys := selection.unchecked.get(NO_PODS):
-                yield f"{name} skips Services that select no pods: {format_names(keys)}"
-        for name in (name for name, count in self.calls.items() if not count):
-            if self.timelines is not None:
-                yield f"the rule {name} was never called; check its precondition and Bundles"
 
     def _why_nothing_tested(self) -> str:
         requests, is_undisturbed = self.requests, not self.faults and not self.operations
@@ -360,14 +243,6 @@ class MachineTotals(Coverage):
         if not self.invariants and not self.has_assertions:
             return "it checks no invariant; add one, or widen only_invariants"
         return ""
-
-
-def _describe_unmodelled(found: Iterable[Unmodelled]) -> Iterator[str]:
-    return map(": ".join, describe_unmodelled(found, "succeed at once, or after hook_takes"))
-
-
-def _format_counts(counts: dict[str, int]) -> str:
-    return ", ".join(f"{name} {n:,}" if n else f"{name} never" for name, n in counts.items())
 
 
 _totals: dict[type[Any], MachineTotals] = {}
@@ -409,11 +284,6 @@ def count_timeline(machine: ModelMachine[Any]) -> None:
     count_user_code(machine)
 
 
-def _describe_ended_checks(run: Run[Any]) -> Iterator[str]:
-    if OVERLAP_KEY in run.readings.monitors:
-        yield "the reference checks of syncs ended when a controller used a second worker"
-
-
 def count_user_code(machine: ModelMachine[Any]) -> None:
     """Add what the user's rules and invariants did in one instance."""
     execution = machine._wavetank
@@ -425,7 +295,7 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
     start, end = map(cluster_config, (execution.setup.start.config, execution.run.config))
     if start and end and end.assumed_objects != start.assumed_objects:
         totals.notes = tuple(dict.fromkeys((*totals.notes, *describe_assumed_storage(end))))
-    totals.notes += tuple(e for e in _describe_ended_checks(execution.run) if e not in totals.notes)
+    totals.notes += tuple(e for e in describe_ended_checks(execution.run) if e not in totals.notes)
     if not totals.scripted_images <= totals.used_images:
         totals.used_images |= images_used_by(execution.run)
     totals.timeouts += execution.failed_waits
@@ -437,10 +307,10 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
     totals.unevaluated -= execution.own_invariants.evaluated
     totals.has_searched |= machine._wavetank_test.is_searching
     note_gaps(execution, totals.gaps)
-    totals.accepted.update(_acceptances_of(machine))
+    totals.accepted.update(acceptances_of(machine))
 
 
-def _acceptances_of(machine: ModelMachine[Any]) -> Iterator[tuple[str, str]]:
+def acceptances_of(machine: ModelMachine[Any]) -> Iterator[tuple[str, str]]:
     """Yield what one run adds to ``MachineTotals.accepted``."""
     execution, selections = machine._wavetank, machine._wavetank_test.selections
     if (outages := execution.outages) is None or not outages.accepted.entries:
@@ -478,7 +348,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             scripted_images={*read_option(machine, "behaviours", ())},
             has_assertions=own.has_assertions,
             is_real=bool(getattr(setup.start.config, "real_components", ())),
-            assumptions=_unvaried_assumptions(setup),
+            assumptions=describe_unvaried(setup),
             cluster=describe_cluster_source(machine, setup),
             confirms_with_z3=confirms_with_z3(machine),
             rule_options=own.rule_options,
@@ -502,43 +372,6 @@ def restart_counts(machine: Any, setup: MachineSetup) -> MachineTotals:
     _totals[machine] = totals_of(machine, setup).without_counts()
     _totals[machine].warnings = restart_causes(machine)
     return _totals[machine]
-
-
-def _unvaried_assumptions(setup: MachineSetup) -> tuple[str, ...]:
-    """Return what a cluster's test assumes, unless its timelines vary that."""
-    if setup.generates is not None:
-        return ("neither durations nor placement were varied, since that needs a fixed cluster",)
-    if setup.assumptions is None:
-        return ()
-    durations = setup.assumptions.describe_durations(LUCKIEST) or "as declared"
-    usual = setup.assumptions.leaders.usual
-    leaders = f"; {describe_leaders(usual)}" if usual else ""
-    return (f"neither durations nor placement were varied: {durations}{leaders}",)
-
-
-def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
-    """Return the summary line of a plain test that has passed: its one run, and its assumptions."""
-    setup, run = machine._wavetank.setup, machine._wavetank.run
-    steps = format_count(len(run.actions) - len(setup.start.actions), "step")
-    assumed = ["one placement"]
-    if (schedule := machine._wavetank.raft_schedule) is not None:
-        assumed = [f"an election timeout of 1 s ({schedule.ticks_per_second} ticks)"]
-    if setup.assumptions is not None:
-        assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
-    if getattr(cluster_config(run.config), "control_plane", None):
-        assumed += [describe_timeouts(run.config), *describe_routes(run.config)]
-    line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
-    unmodelled = setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled
-    accepted = describe_accepted({*_acceptances_of(machine)})
-    questions = describe_questions(totals_of(type(machine), setup).placement_questions)
-    line = "; ".join((line, *accepted, *questions, *_describe_unmodelled(unmodelled)))
-    granted = assumed_to_exist(cluster) if (cluster := cluster_config(run.config)) else ()
-    if cluster:
-        omitted = describe_omitted_parts(type(machine), cluster)
-        line = "; ".join(
-            (line, *describe_assumed_storage(cluster), *omitted, *_describe_ended_checks(run))
-        )
-    return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
 
 
 def _count_coverage(

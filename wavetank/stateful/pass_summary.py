@@ -1,0 +1,178 @@
+"""Words the summary and the warnings of a machine's pass, from what ``statistics.py`` counts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.proofs.refinement import (
+    format_refinement_coverage,
+)
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import OVERLAP_KEY
+from wavetank.invariants.plurals import format_count, join_first
+from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
+from wavetank.search.assumptions.assumptions import LUCKIEST
+from wavetank.search.assumptions.leaders import describe_leaders
+from wavetank.stateful.execution.determinism import UNREPEATABLE
+from wavetank.stateful.inside_summary import describe_inside_rules, missed_lines
+from wavetank.stateful.options.accepted_findings import describe_accepted
+from wavetank.stateful.options.cluster_source import NO_MANIFESTS
+from wavetank.stateful.options.filters import (
+    describe_unmatched,
+)
+from wavetank.stateful.options.machine_setup import MachineSetup
+from wavetank.stateful.options.placement_questions import (
+    NO_QUESTIONS,
+    describe_questions,
+)
+from wavetank.stateful.options.subjects import NO_PODS, format_names
+from wavetank.stateful.weak_passes import PREVENTED
+
+if TYPE_CHECKING:
+    from wavetank.stateful.statistics import MachineTotals
+
+MAX_LISTED = 4
+"""Most built-in coverage targets, and most rejections, that a summary lists."""
+
+_MODEL_NOT_CHECKED = (
+    "the built-in invariants of wavetank's model were not checked; "
+    "set check_model = True or pass --tank-check-model"
+)
+
+
+def describe_totals(totals: MachineTotals, *, is_verbose: bool = False) -> list[str]:
+    """Return the summary line, and then the details and notes."""
+    scenarios = f"{format_count(totals.scenarios, 'scenario')}, " if totals.scenarios else ""
+    line = (
+        f"{totals.machine} ({totals.model}): {format_count(totals.runs, 'run')}, {scenarios}"
+        f"{format_count(totals.steps, 'step')}, "
+        f"{format_count(totals.invariants, 'invariant')} checked"
+    )
+    if totals.targets or not totals.defers_built_ins:
+        line += f", coverage {len(totals.reached)} of {len(totals.targets)} targets"
+    details = (
+        *_details(totals, is_verbose),
+        *totals.notes,
+        *format_refinement_coverage(totals.refinement),
+    )
+    return [line, *(f"  {each}" for each in (totals.notes if totals.has_failed else details))]
+
+
+def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
+    for name, selection in totals.selections.items():
+        yield from selection.describe(name, is_verbose)
+    yield from describe_accepted(totals.accepted)
+    has_all = is_verbose or totals.scope is None
+    if totals.scope is not None:
+        has_built_ins = not totals.defers_built_ins
+        yield from totals.scope.describe(
+            totals.runs, totals.drawn_runs, has_built_ins=has_built_ins
+        )
+    if has_all:
+        yield from _describe_search(totals)
+    called = {name: each for name, each in totals.rule_options.items() if totals.calls[name]}
+    yield from describe_inside_rules(
+        totals.inside,
+        called,
+        has_faults=totals.has_faults,
+        has_request_faults=totals.has_request_faults,
+        has_operations=totals.has_operations,
+        unrepeatable=[name for name in called if UNREPEATABLE + name in totals.gaps],
+    )
+    yield from (text for key, text in totals.gaps.items() if text and key.startswith(PREVENTED))
+    yield from describe_questions(totals.placement_questions)
+    yield from totals.reduction
+    yield from (f"margin: {each}" for each in totals.margins)
+    if totals.sampled:
+        yield f"timelines tried only some arguments of: {', '.join(sorted(totals.sampled))}"
+    if only_random := [name for name in totals.unplayed if totals.calls[name]]:
+        yield f"called only in random runs: {', '.join(only_random)}"
+    for message, count in totals.requests.rejected.most_common(MAX_LISTED):
+        yield f"rejected {format_count(count, 'time')}: {message}"
+    if totals.requests.unchanged and not totals.requests.accepted:
+        yield "no kubectl call changed anything"
+    if totals.timeouts:
+        yield f"timed out and returned False: {_format_counts(totals.timeouts)}"
+    if totals.unevaluated:
+        yield f"never checked, because of a precondition: {', '.join(sorted(totals.unevaluated))}"
+    for query in describe_unmatched(totals.queries)[:MAX_LISTED]:
+        yield f"never matched an object: {query}"
+    missed = sorted(totals.targets - totals.reached, key=lambda n: (n not in totals.own_targets, n))
+    if missed:
+        limit = len(missed) if is_verbose else max(len(totals.own_targets), MAX_LISTED)
+        yield f"targets missed: {join_first(missed, limit)}"
+    if totals.unrecovered:
+        example = totals.unrecovered.most_common(1)[0][0]
+        yield (
+            f"not converged at the end of {format_count(totals.unrecovered.total(), 'run')}, "
+            f"which Kubernetes allows there; for example, {example}"
+        )
+    yield from describe_ignored(totals.requests.unmodelled)
+    if totals.defers_built_ins and has_all:
+        yield _MODEL_NOT_CHECKED
+    if totals.cluster and (has_all or NO_MANIFESTS in totals.cluster):
+        yield f"cluster: {totals.cluster}"
+
+
+def _describe_search(totals: MachineTotals) -> Iterator[str]:
+    if totals.timelines is not None:
+        more = "" if totals.timelines.is_complete else "; a higher max_examples tries more"
+        yield f"timelines: {totals.timelines.describe()}{more}"
+    yield from totals.assumptions
+    yield from totals.lineage
+    if totals.climbed:
+        yield f"nearest to a failure: {format_count(totals.climbed, 'variation')} of timelines"
+    if totals.calls:
+        yield f"rules called: {_format_counts(totals.calls)}"
+    yield f"faults injected: {_format_counts(dict(totals.faults.most_common())) or 'none'}"
+    if totals.operations:
+        yield f"user operations: {_format_counts(dict(totals.operations.most_common()))}"
+
+
+def describe_gaps(totals: MachineTotals) -> Iterator[str]:
+    """Yield what the test has declared, and what had no effect in any of its runs."""
+    yield from (e for key, e in totals.gaps.items() if e and not key.startswith(PREVENTED))
+    for name in totals.unevaluated:
+        yield f"{name} was never checked, because its precondition never held"
+    for query in describe_unmatched(totals.queries)[:MAX_LISTED]:
+        yield f"{query} never matched an object; check its labels, namespace and name"
+    for name, options in totals.rule_options.items():
+        missed = missed_lines(totals.inside, name)
+        if missed and options.is_procedure and UNREPEATABLE + name not in totals.gaps:
+            yield f"the search reached its limit before it tried {missed}; raise max_examples"
+    if totals.confirms_with_z3 and not totals.placement_questions:
+        yield NO_QUESTIONS
+    for name, selection in totals.selections.items():
+        if keys := selection.unchecked.get(NO_PODS):
+            yield f"{name} skips Services that select no pods: {format_names(keys)}"
+    for name in (name for name, count in totals.calls.items() if not count):
+        if totals.timelines is not None:
+            yield f"the rule {name} was never called; check its precondition and Bundles"
+
+
+def describe_ignored(found: Iterable[Unmodelled]) -> Iterator[str]:
+    """Yield the lines on what the manifests declare and the model ignores."""
+    return map(": ".join, describe_unmodelled(found, "succeed at once, or after hook_takes"))
+
+
+def _format_counts(counts: dict[str, int]) -> str:
+    return ", ".join(f"{name} {n:,}" if n else f"{name} never" for name, n in counts.items())
+
+
+def describe_ended_checks(run: Run[Any]) -> Iterator[str]:
+    """Yield a line if some invariants were not checked to the end of the run."""
+    if OVERLAP_KEY in run.readings.monitors:
+        yield "the reference checks of syncs ended when a controller used a second worker"
+
+
+def describe_unvaried(setup: MachineSetup) -> tuple[str, ...]:
+    """Return what a cluster's test assumes, unless its timelines vary that."""
+    if setup.generates is not None:
+        return ("neither durations nor placement were varied, since that needs a fixed cluster",)
+    if setup.assumptions is None:
+        return ()
+    durations = setup.assumptions.describe_durations(LUCKIEST) or "as declared"
+    usual = setup.assumptions.leaders.usual
+    leaders = f"; {describe_leaders(usual)}" if usual else ""
+    return (f"neither durations nor placement were varied: {durations}{leaders}",)

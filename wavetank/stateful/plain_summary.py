@@ -1,0 +1,52 @@
+"""Words the summary of a plain test that has passed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.variants.control_plane import describe_routes, describe_timeouts
+from wavetank.core.variants.restrictions import cluster_config
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.manifests.inventory.placeholders import assumed_to_exist
+from wavetank.search.assumptions.assumptions import LUCKIEST
+from wavetank.stateful.options.accepted_findings import describe_accepted
+from wavetank.stateful.options.named_parts import describe_omitted_parts
+from wavetank.stateful.options.placement_questions import (
+    describe_questions,
+)
+from wavetank.stateful.options.subjects import format_names
+from wavetank.stateful.pass_summary import (
+    describe_ended_checks,
+    describe_ignored,
+)
+from wavetank.stateful.statistics import acceptances_of, totals_of
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+
+def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
+    """Return the summary line of a plain test that has passed: its one run, and its assumptions."""
+    setup = machine._wavetank.setup
+    run = machine._wavetank.run
+    steps = format_count(len(run.actions) - len(setup.start.actions), "step")
+    assumed = ["one placement"]
+    if (schedule := machine._wavetank.raft_schedule) is not None:
+        assumed = [f"an election timeout of 1 s ({schedule.ticks_per_second} ticks)"]
+    if setup.assumptions is not None:
+        assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
+    if getattr(cluster_config(run.config), "control_plane", None):
+        assumed += [describe_timeouts(run.config), *describe_routes(run.config)]
+    line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
+    unmodelled = setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled
+    accepted = describe_accepted({*acceptances_of(machine)})
+    questions = describe_questions(totals_of(type(machine), setup).placement_questions)
+    line = "; ".join((line, *accepted, *questions, *describe_ignored(unmodelled)))
+    granted = assumed_to_exist(cluster) if (cluster := cluster_config(run.config)) else ()
+    if cluster:
+        omitted = describe_omitted_parts(type(machine), cluster)
+        line = "; ".join(
+            (line, *describe_assumed_storage(cluster), *omitted, *describe_ended_checks(run))
+        )
+    return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
