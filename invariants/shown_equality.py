@@ -41,15 +41,6 @@ def _original_of(obj: Any) -> Any:
     return _originals[id(obj)][1] if id(obj) in _originals else obj
 
 
-def _has_shown_version(obj: Any) -> bool:
-    """Two versions of an object differ, even if the second restores its contents."""
-    return (
-        id(obj) in _originals
-        and hasattr(obj, "metadata")
-        and "resourceVersion" in obj.metadata.rest
-    )
-
-
 def _compare_originals(cls: Any) -> None:
     """Wrap the methods of a kind. Their results for stored objects stay the same."""
     if cls in _wrapped_kinds:
@@ -60,8 +51,6 @@ def _compare_originals(cls: Any) -> None:
     def is_equal(self: Any, other: Any) -> Any:
         result = has_equal_fields(self, other)
         if result is False and (id(self) in _originals or id(other) in _originals):
-            if _has_shown_version(self) and _has_shown_version(other):
-                return False
             return has_equal_fields(_original_of(self), _original_of(other))
         return result
 

@@ -99,7 +99,7 @@ def plain_fields(cls: type) -> list[PlainField] | None:
             return None
         if field.default is attrs.NOTHING and fields and fields[-1].default is not attrs.NOTHING:
             return None
-        fields.append(field)
+        (trailing if _is_trailing(field) else fields).append(field)
     return fields + trailing
 
 
@@ -169,6 +169,8 @@ def _set_state(self: Any, state: dict[str, Any]) -> None:
     for each in self.__attrs_attrs__:
         if each.name in state:
             object.__setattr__(self, each.name, state[each.name])
+        elif each.default is not attrs.NOTHING:  # the field is newer than the pickle
+            object.__setattr__(self, each.name, each.default)
     if hasattr(type(self), CACHED_HASH_SLOT):
         object.__setattr__(self, CACHED_HASH_SLOT, None)
 

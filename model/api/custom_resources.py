@@ -15,7 +15,7 @@ from wavetank.model.api.json_mapping import (
     freeze,
     json_field,
 )
-from wavetank.model.api.meta import ApiObject, ObjectMeta, UntypedStruct
+from wavetank.model.api.meta import ApiObject, ObjectMeta, UntypedStruct, with_resource_version
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -36,6 +36,8 @@ class CustomResource(ApiStruct):
     spec: Any = FrozenMap()
     status: Any = FrozenMap()
     api_version: str = ""
+
+    _at_revision = with_resource_version
 
     @property
     def kind(self) -> str:

@@ -15,7 +15,7 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import ABSENT, NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.kind_table import KINDS, Kind
 from wavetank.model.api.kinds import find_kind, kind_by_name
-from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.meta import KubeObject, with_resource_version
 from wavetank.model.evolve import evolve
 
 CustomKindTable = Mapping[tuple[str, str], Kind]
@@ -85,6 +85,8 @@ def decode_object(
         if api_version != "":
             body["apiVersion"] = row.api_version if api_version is ABSENT else api_version
     obj = decode(row.cls, body)
+    if version := obj.metadata.resource_version:
+        obj = with_resource_version(obj, version)
     overrides = {}
     if api_version is ABSENT or (row.cls is not CustomResource and api_version != row.api_version):
         overrides["apiVersion"] = api_version
@@ -122,8 +124,10 @@ def prepare_for_storage(obj: Any) -> Any:
     """
     rest = _without_keys(obj.rest, _TYPE_META_FIELDS)
     metadata_rest = _without_keys(obj.metadata.rest, _UNSTORED_METADATA_FIELDS)
-    if rest is not obj.rest or metadata_rest is not obj.metadata.rest:
-        obj = evolve(obj, rest=rest, metadata=evolve(obj.metadata, rest=metadata_rest))
+    has_version = bool(obj.metadata.resource_version)
+    if has_version or rest is not obj.rest or metadata_rest is not obj.metadata.rest:
+        metadata = evolve(obj.metadata, rest=metadata_rest, resource_version="")
+        obj = evolve(obj, rest=rest, metadata=metadata)
     return kind_by_name(obj.kind).defaults(obj)
 
 

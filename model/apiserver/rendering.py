@@ -119,6 +119,7 @@ def render_object(
     if isinstance(obj, Lease | Node | Pod):
         add_derived_fields(data)
     metadata = data["metadata"]
+    metadata.pop("resourceVersion", None)
     if resource_version:
         metadata["resourceVersion"] = str(resource_version)
     if obj.kind == "Namespace" and not obj.spec.finalizers:

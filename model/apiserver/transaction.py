@@ -10,6 +10,7 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.kinds import store_key_of
+from wavetank.model.api.meta import with_resource_version
 from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
 from wavetank.model.apiserver.requests import RemovedResponse, Response
 from wavetank.model.etcd.requests import (
@@ -108,6 +109,9 @@ def txn_success_response(
     if prepared.verb == "deleted" and terms.in_full:
         is_last = prepared.by_update or not terms.release.tells_removal
         version = prepared.txn.compares[0].value if is_last else result.revision
-        return RemovedResponse(obj=prepared.obj, resource_version=version)
+        return RemovedResponse(
+            obj=with_resource_version(prepared.obj, version), resource_version=version
+        )
     code = 201 if prepared.verb == "created" else 200
-    return Response(code, obj=prepared.obj, resource_version=result.revision)
+    obj = with_resource_version(prepared.obj, result.revision)
+    return Response(code, obj=obj, resource_version=result.revision)

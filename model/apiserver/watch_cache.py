@@ -21,7 +21,7 @@ from attrs import field
 
 from wavetank.model.api.config import ROOT_CA_CONFIG_MAP
 from wavetank.model.api.kinds import kind_by_name
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import key_of, with_resource_version
 from wavetank.model.api.node import Node
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.requests import KeyValue
@@ -227,6 +227,8 @@ def apply_etcd_event(cache: WatchCache, event: Event, capacity: int) -> WatchCac
     obj = event.current.value
     key, version = key_of(obj), event.revision
     deleted = event.kind == "delete"
+    if deleted:
+        obj = with_resource_version(obj, version)
     objects: FrozenMap[str, CachedObject] = cache.objects.get(obj.kind, NO_OBJECTS)
     before: CachedObject | None = objects.get(key)
     objects = objects.discard(key) if deleted else objects.set(key, CachedObject(obj, version))

@@ -19,7 +19,7 @@ from typing import Any
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kinds import kind_by_name, owner_of, store_key_of
-from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
+from wavetank.model.api.meta import ObjectMeta, controller_of, key_of, with_resource_version
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -76,7 +76,8 @@ def import_running_cluster(
 
     ``cast`` is the registry from which the controllers to run are selected.
     """
-    keyed = ((store_key_of(obj), obj) for obj in (*config.nodes, *(config.running or ())))
+    imported = (*config.nodes, *(config.running or ()))
+    keyed = ((store_key_of(obj), with_resource_version(obj, REVISION)) for obj in imported)
     keys = FrozenMap({key: KeyValue(key, obj, REVISION, REVISION, 1) for key, obj in keyed})
     store = Store(REVISION, keys, compact_revision=REVISION)
     server = start_api_server(ApiServer(SERVER), store)

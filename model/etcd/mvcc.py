@@ -357,7 +357,10 @@ class _WriteTxn:
         existing = self.keys.get(key)
         previous = previous_key_value(self.before.history, self.keys, key)
         revision = main_revision_of_write(self.revision, len(self.events))
-        written = next_key_value(previous, key, request.value, revision)
+        value = request.value
+        if hasattr(value, "_at_revision"):  # an API object carries its resourceVersion
+            value = value._at_revision(revision)
+        written = next_key_value(previous, key, value, revision)
         if existing is not None and request.ignore_value:
             written = evolve(written, value=existing.value)
         lease = existing.lease if existing is not None and request.ignore_lease else request.lease

@@ -26,6 +26,7 @@ FieldPath = tuple[str, ...]
 _SERVER_SET_PATHS: tuple[FieldPath, ...] = (
     ("metadata", "generation"),
     ("metadata", "managedFields"),
+    ("metadata", "resourceVersion"),
     ("metadata", "annotations", "deprecated.daemonset.template.generation"),
 )
 

@@ -91,6 +91,7 @@ def _changes_to_unowned_fields(
     fields = [
         (e.key, getattr(before, e.name), getattr(after, e.name))
         for e in field_codecs(before.__class__)
+        if e.key != "resourceVersion"
     ]
     # ``rest`` holds the API fields that the model has no attribute for.
     if before.rest is not after.rest:

@@ -28,7 +28,7 @@ VALUES = {
         ("pod.volumes", "use .spec.rest.get('volumes')"),
         ("pod.spec.hostNetwrk", """did you mean 'rest.get("hostNetwork")'"""),
         ("web.spec.template.spec.containers[0].env", "use .rest.get('env')"),
-        ("pod.metadata.resourceVersion", "view.resource_version(obj)"),
+        ("pod.metadata.resourceVersion", "did you mean 'resource_version'"),
         ("pod.zzz", "its fields are: metadata, spec, status, rest"),
         ("site.spec.replica_count", "use ['replicaCount']"),
         ("web.metadata.labels.app", "use ['app']"),

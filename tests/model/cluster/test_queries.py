@@ -224,7 +224,7 @@ def test_a_name_without_a_namespace():
     plane = converged_cluster()
     web = plane.get(Deployment, "web")
     first, second = (with_metadata(web, name="api", namespace=each, uid=each) for each in "ab")
-    assert with_objects(plane, first).get(Deployment, "api") is first
+    assert with_objects(plane, first).get(Deployment, "api") == first
     with pytest.raises(QueryError, match="Deployment a/api and Deployment b/api; add namespace="):
         with_objects(plane, first, second).pods_of("api")
     twin = with_metadata(web, namespace="a", uid="a")

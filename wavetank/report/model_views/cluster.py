@@ -38,9 +38,7 @@ def changed_objects(before: ControlPlane | None, plane: ControlPlane) -> dict[st
         if new is None and old is not None:
             changed[object_name(old.value)] = None
         elif new is not None and new != old:
-            manifest = manifest_of(new.value)
-            metadata = {**manifest["metadata"], "resourceVersion": str(new.mod_revision)}
-            changed[object_name(new.value)] = {**manifest, "metadata": metadata}
+            changed[object_name(new.value)] = manifest_of(new.value)
     return changed
 
 

@@ -112,6 +112,7 @@ def describe_changes(before: Any, after: Any) -> str:
             "[" in each[0],
         ),
     )
+    changes = [each for each in changes if each[0] != "metadata.resourceVersion"]
     major = [each for each in changes if not each[0].endswith(_BOOKKEEPING_FIELDS)] or changes
     major = [each for each in major if "containerStatuses" not in each[0]] or major
     parts = [

@@ -20,6 +20,7 @@ import attrs
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.frozen_list import FrozenList
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.explore.space import ReductionFailed
 
 K = TypeVar("K", bound=Hashable)
@@ -56,7 +57,7 @@ class Fingerprinter:
         cached = self._hash_cache.get(id(value))
         if cached is not None:
             return cached[1]
-        kind = value.__class__
+        kind = FrozenMap if isinstance(value, FrozenMap) else value.__class__
         parts = [
             repr(part) if part.__class__ in _PRIMITIVE_TYPES else self._hash_of(part)
             for part in _parts_getter(kind)(value)
