@@ -185,6 +185,7 @@ if TYPE_CHECKING:
     from wavetank.model.api.meta import is_deleting as is_deleting
     from wavetank.model.api.pod import is_active as is_active
     from wavetank.model.api.meta import condition as condition
+    from wavetank.model.api.condition_status import is_condition_true as is_condition_true
     from wavetank.model.api.meta import controller_of as controller_of
     from wavetank.model.api.kinds import owner_of as owner_of
     from wavetank.model.api.selectors import matches as matches

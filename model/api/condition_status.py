@@ -1,8 +1,21 @@
 """The status of a condition, as a test reads it."""
 
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from wavetank.model.api.meta import Condition
+
+
+def is_condition_true(conditions: Iterable[Condition], type: str) -> bool:
+    """Return whether the condition of this type is present, and its status is "True"."""
+    return any(each.type == type and each.status == "True" for each in conditions)
+
 
 class ConditionStatus(str):
-    """The status of a condition as text. Only "True" is true, so that ``assert`` can test it."""
+    """The status of a condition as text. Its truth value is deprecated: only "True" is true."""
 
     __slots__ = ()
 

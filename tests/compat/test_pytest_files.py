@@ -74,7 +74,8 @@ def test_a_lookup_or_a_variable_guards_any_field_of_a_condition(read):
 
 
 def test_a_guard_makes_no_other_condition_true():
-    assert not (BY_TYPE.get("Synced") and BY_TYPE.get("Ready") and BY_TYPE["Ready"].message)
+    with pytest.warns(FutureWarning, match="taken as false"):
+        assert not (BY_TYPE.get("Synced") and BY_TYPE.get("Ready") and BY_TYPE["Ready"].message)
 
 
 @pytest.mark.parametrize(

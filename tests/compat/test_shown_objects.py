@@ -173,6 +173,7 @@ def test_a_guard_still_tests_the_presence_of_a_condition(status_of):
         assert status_of(UNAVAILABLE) == "False"
 
 
+@pytest.mark.filterwarnings("ignore:the truth value of a condition")
 def test_a_false_condition_is_false_where_its_reason_only_explains_that():
     found = UNAVAILABLE
     assert (found or found.reason) == "NoPods"
@@ -181,6 +182,7 @@ def test_a_false_condition_is_false_where_its_reason_only_explains_that():
         assert found, found.reason
 
 
+@pytest.mark.filterwarnings("ignore:the truth value of a condition")
 def test_a_failure_that_quotes_the_condition_is_no_guard():
     def status_of(found):
         if not found:

@@ -14,11 +14,11 @@ from wavetank.model.interface import Component, Transition
 pytestmark = pytest.mark.slow
 
 INVARIANTS = """
-from wavetank import always, condition
+from wavetank import always, is_condition_true
 
 @always("kube", reads=lambda state: state.objects("Pod"))
 def containers_are_never_ready(pods):
-    assert not any(condition(each.status.conditions, "ContainersReady") for each in pods)
+    assert not any(is_condition_true(each.status.conditions, "ContainersReady") for each in pods)
 
 @always("kube")
 def reads_what_is_missing(state):
@@ -73,7 +73,7 @@ def test_a_machine_shows_them_too_and_warns_of_unsimulated_kinds(tmp_path):
 
 
 OBSERVERS = """
-from wavetank import ApiEvent, FrozenMap, always, condition, ghost, history, transition
+from wavetank import ApiEvent, FrozenMap, always, ghost, history, is_condition_true, transition
 from wavetank import Answered, Asked, Notified, encode_object, key_of
 from wavetank.invariants.topics import Only
 
@@ -117,11 +117,11 @@ def clients_match_writes(state, seen, pods):
     return state
 
 def containers_ready(event):
-    return condition(event.obj.status.conditions, "ContainersReady")
+    return is_condition_true(event.obj.status.conditions, "ContainersReady")
 
 @history("kube", start=0, only=Only(where=containers_ready), **POD_WRITES)
 def no_write_has_ready_containers(state, event):
-    assert containers_ready(event).status != "True"
+    assert not containers_ready(event)
     return state
 """
 

@@ -59,7 +59,7 @@ def test_pods_and_nodes_have_the_fields_that_a_kubelet_reports(start, machine):
     node = cluster.state.get("Node", pod.spec.node_name)
     assert before.objects("Pod") == (pod,)
     assert len(pod.status.conditions) == 5
-    assert all(pod.status.conditions)
+    assert {each.status for each in pod.status.conditions} == {"True"}
     assert pod.status.rest["hostIP"] == node.status.rest["addresses"][0]["address"]
     assert pod.status.container_statuses[0].rest["resources"]["requests"]["cpu"] == "100m"
     assert condition(node.status.conditions, "MemoryPressure").status == "False"
@@ -73,12 +73,12 @@ def test_false_conditions_are_falsy(start):
     cluster.run_for(2)
     (pod,) = cluster.state.pods_of("web")
     (scheduled,) = pod.status.conditions
-    assert not scheduled
-    assert not scheduled.status
     assert {scheduled.status == each for each in (False, "False")} == {True}
     assert type(encode_object(pod)["status"]["conditions"][0]["status"]) is str
     (allowed,) = cluster.state.get("PodDisruptionBudget", "web").status.rest["conditions"]
-    assert not allowed["status"]
+    for each in (scheduled, scheduled.status, allowed["status"]):
+        with pytest.warns(FutureWarning, match="truth value of a condition"):
+            assert not each
 
 
 def test_events_are_those_up_to_the_state_that_is_queried(start):

@@ -5,7 +5,7 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import run_test
 from tests.stateful.traffic_apps import app, manifest, write
-from wavetank import condition, encode_object
+from wavetank import encode_object, is_condition_true
 from wavetank.model.api.batch import JobSpec, PodFailurePolicy
 from wavetank.model.cluster.config import batch_job
 from wavetank.stateful import FullMachine, KubeMachine, WeakPassWarning, procedure
@@ -87,7 +87,7 @@ def test_a_job_can_ignore_a_drain(tank_simulation, tmp_path):
     cluster.run_for(10)
     cluster.kubectl.drain(cluster.state.pods_of("report")[0].spec.node_name)
     cluster.run_for(120)
-    assert condition(cluster.state.get("Job", "report").status.conditions, "Complete")
+    assert is_condition_true(cluster.state.get("Job", "report").status.conditions, "Complete")
 
 
 def test_a_job_built_in_python_needs_no_replacement_policy_for_its_failure_policy(start):

@@ -2,13 +2,13 @@
 
 Up to 0.7.0 every ``Condition`` was true, so programs tested its presence in this way. A false
 condition is now false, except as the guard of code that reads one of its fields.
+
+Never extend this: a new kind of guard would change the result of a program of 0.8.0.
 """
 
 from __future__ import annotations
 
 import ast
-import sys
-import warnings
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from types import CodeType, FrameType
@@ -22,22 +22,10 @@ _RAISING_FUNCTIONS = ("fail", "xfail", "skip", "skipTest", "exit", "reject")
 """Those of pytest, unittest, sys and Hypothesis that never return."""
 
 
-def is_true_or_guard(self: Any) -> bool:
-    """Return the truth value of a condition in the calling code."""
-    caller = sys._getframe(1)
-    if self.status or caller.f_globals.get("__name__", "").startswith("wavetank."):
-        return bool(self.status)
-    for guard in _guards_at(caller.f_code, caller.f_code.co_filename, caller.f_lineno):
-        if _refers_to(guard, self, caller):
-            name = ast.unparse(guard)
-            warnings.warn(
-                f"`{name}` is taken as a test of presence, although its status is {self.status}; "
-                f"write `{name} is not None`, or `{name}.status` to test that it is true",
-                FutureWarning,
-                stacklevel=2,
-            )
-            return True
-    return False
+def is_guard(condition: Any, caller: FrameType) -> bool:
+    """Return whether the caller tests a condition before it reads one of its fields."""
+    guards = _guards_at(caller.f_code, caller.f_code.co_filename, caller.f_lineno)
+    return any(_refers_to(guard, condition, caller) for guard in guards)
 
 
 def _refers_to(guard: ast.expr, condition: Any, caller: FrameType) -> bool:

@@ -5,6 +5,8 @@ import pytest
 from wavetank.model.api.meta import Condition
 from wavetank.model.api.node import NodeStatus
 
+pytestmark = pytest.mark.filterwarnings("ignore:the truth value of a condition")
+
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])
 def test_readiness_compares_as_text_and_is_true_only_if_ready(status):

@@ -47,7 +47,8 @@ class Cluster:
         pod = self.pod(name)
         pending = condition(pod.status.conditions, "PodResizePending")
         allocated = pod.status.container_statuses[0].rest["allocatedResources"]["cpu"]
-        return pending and pending.reason, allocated, pod_requests(pod)["cpu"]
+        reason = None if pending is None else pending.reason
+        return reason, allocated, pod_requests(pod)["cpu"]
 
     @property
     def violations(self):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from attrs import evolve
 
+from wavetank import is_condition_true
 from wavetank.core.defects.kube.f11_cascade import HIGH, full_cluster_config
 from wavetank.core.variants.kube import deployment_with_priority
 from wavetank.model.api.meta import condition, is_deleting, key_of
@@ -87,4 +88,4 @@ def test_terminating_victim_is_marked_only_as_of_1_34(flags, is_marked) -> None:
     )
     pods = pods_by_name(plane)
     assert pods["db-1-1"].status.nominated_node_name == "n1"
-    assert bool(condition(pods["web-1-1"].status.conditions, "DisruptionTarget")) == is_marked
+    assert is_condition_true(pods["web-1-1"].status.conditions, "DisruptionTarget") == is_marked

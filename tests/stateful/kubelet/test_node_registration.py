@@ -15,4 +15,4 @@ def test_a_deleted_node_loses_its_pods_and_returns_with_a_restart(tank_simulatio
         assert cluster.inject("crash_process", "kubelet-n1")
         cluster.heal()
         cluster.run_for(10)
-        assert cluster.state.get("Node", "n1").status.ready
+        assert cluster.state.get("Node", "n1").status.ready == "True"

@@ -11,6 +11,10 @@ class BadInput(Exception):
     """Invalid user input. The message names the file, line or field, and says what is expected."""
 
 
+class WeakPassWarning(UserWarning):
+    """A test has passed, but a part of it had no effect or was not checked. The text says which."""
+
+
 @contextmanager
 def errors_at(where: str, *kinds: type[BaseException], advice: str = "") -> Iterator[None]:
     """Raise an error of these ``kinds`` from the block as ``BadInput``: ``where: reason; advice``.

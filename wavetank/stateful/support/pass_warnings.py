@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, TypeAlias
 from weakref import WeakKeyDictionary
 
+from wavetank.core.support.errors import WeakPassWarning as WeakPassWarning
 from wavetank.core.support.imported_files import file_of_module
 from wavetank.stateful.support.user_source import class_definition, is_result_used, users_frame
 
@@ -19,10 +20,6 @@ PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
 
 Gaps: TypeAlias = dict[str, str]
 """For each thing that a test has declared or called, why it has had no effect, or "" if it has."""
-
-
-class WeakPassWarning(UserWarning):
-    """A test has passed, but a part of it had no effect or was not checked. The text says which."""
 
 
 _causes: WeakKeyDictionary[type[Any], set[str]] = WeakKeyDictionary()
