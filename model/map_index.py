@@ -41,6 +41,13 @@ class MapIndex(Generic[V]):
         self._last[:] = [(entries, index)]
         return found
 
+    def terms(self, entries: FrozenMap[str, V]) -> frozenset[Any]:
+        """Return the terms that any of the entries has."""
+        index = self._take(entries)
+        found = frozenset(index)
+        self._last[:] = [(entries, index)]
+        return found
+
     def _take(self, entries: FrozenMap[str, V]) -> _KeysByTerm:
         """Take the index out and update it, so that no interrupt or thread sees half an update."""
         try:

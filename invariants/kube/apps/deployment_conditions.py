@@ -18,12 +18,12 @@ from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
     is_fully_rolled_out,
     is_stuck_scaling,
-    owned_replica_sets,
+    stored_replica_sets,
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.statements import stuck
 from wavetank.model.api.meta import Condition, key_of
-from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
+from wavetank.model.api.workloads import Deployment, DeploymentStatus
 from wavetank.model.cluster.cluster import ControlPlane
 
 CREATED, CREATE_FAILED = "NewReplicaSetCreated", "ReplicaSetCreateError"
@@ -67,7 +67,7 @@ def deployment_completes_or_reports_deadline_exceeded(
             or is_fully_rolled_out(deployment)
         ):
             continue
-        replica_sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
+        replica_sets = stored_replica_sets(plane, deployment)
         if condition.reason == CREATE_FAILED and not any(
             has_current_template(rs, deployment) for rs in replica_sets
         ):

@@ -25,9 +25,10 @@ from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healt
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready
 from wavetank.invariants.kube.oracle.rollouts import (
     computed_max_replicas,
+    deployments_affected_by,
     has_current_template,
     is_stuck_scaling,
-    owned_replica_sets,
+    stored_replica_sets,
 )
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
@@ -64,7 +65,7 @@ def deployment_rollout_completes(
     for deployment in objects_synced_by(plane, DEPLOYMENT_CONTROLLER, Deployment.kind, asleep):
         if deployment.spec.paused or not completes_within_limit(deployment, plane):
             continue
-        owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
+        owned = stored_replica_sets(plane, deployment)
         # Anomaly B20: scaled to the size of its only active ReplicaSet, it never rolls out again.
         if is_stuck_scaling(deployment, owned):
             continue
@@ -130,9 +131,11 @@ def _is_blocked_by_finalizer(
     )
 
 
-def _deployments_stuck_scaling(plane: ControlPlane) -> list[Deployment]:
-    replica_sets = plane.objects(ReplicaSet.kind)
-    return [each for each in plane.objects(Deployment.kind) if is_stuck_scaling(each, replica_sets)]
+def _deployments_stuck_scaling(
+    plane: ControlPlane, write: ApiEvent | None = None
+) -> list[Deployment]:
+    among = deployments_affected_by(plane, write) if write else plane.objects(Deployment.kind)
+    return [each for each in among if is_stuck_scaling(each, stored_replica_sets(plane, each))]
 
 
 def _may_change_replicas(event: ApiEvent) -> bool:
@@ -150,7 +153,7 @@ def deployment_was_resized_with_nothing_to_scale(
     before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Deployment gets the size of its only active ReplicaSet, or a Recreate one has several."""
-    return map(key_of, _deployments_stuck_scaling(after))
+    return map(key_of, _deployments_stuck_scaling(after, event))
 
 
 @eventually(
@@ -167,7 +170,7 @@ def deployment_rollout_resumes_after_scaling(plane: ControlPlane) -> Iterator[st
     for deployment in _deployments_stuck_scaling(plane):
         if deployment.spec.paused or is_deleting(deployment):
             continue
-        for rs in owned_replica_sets(deployment, plane.objects(ReplicaSet.kind)):
+        for rs in stored_replica_sets(plane, deployment):
             if rs.spec.replicas and not has_current_template(rs, deployment):
                 yield with_subject(
                     key_of(deployment),

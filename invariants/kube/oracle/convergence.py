@@ -23,8 +23,10 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.machines.behaviour import Durations
+from wavetank.model.map_index import MapIndex
 
 SECONDS_PER_ROUND = 10
 """Seconds that pass in one round of the fair schedule. See :mod:`model.cluster.recovery`."""
@@ -115,27 +117,40 @@ def rounds_for_slow_containers(plane: ControlPlane) -> int:
     config = plane.config
     if not config.scripts_containers:
         return 0
-    deployments, sets = plane.objects(Deployment.kind), plane.objects(StatefulSet.kind)
-    replicas = [each.spec.replicas for each in deployments]
-    replicas += [2 * each.spec.replicas for each in sets]
-    owners = (*deployments, *sets, *plane.objects(DaemonSet.kind))
-    samples = [pod_like(each.spec.template.spec, each) for each in owners]
-    samples += plane.objects("Pod")
+    slowest, index = _container_times(config)
+    least = (len(plane.nodes), slowest.startup, slowest.shutdown, 0)
+    columns = zip(least, *index.terms(plane.store.keys), strict=True)
+    pods, start, stop, init_containers = map(max, columns)
+    if creation := max((each.creation for each in config.durations.values()), default=0):
+        # Each start in a pod waits for the next round.
+        start += creation + (1 + init_containers) * SECONDS_PER_ROUND
+    rounds: int = (1 + pods) * (start + stop) // SECONDS_PER_ROUND
+    return rounds
+
+
+@memoize_last_call
+def _container_times(config: KubeConfig) -> tuple[Durations, MapIndex[KeyValue]]:
+    """Return the slowest durations, and an index of what each pod or workload takes with them.
+
+    A term is (pods to replace, seconds to start, seconds to stop, init containers).
+    """
     slowest = Durations(
         startup=max((each.startup for each in config.durations.values()), default=0),
         shutdown=max((each.shutdown for each in config.durations.values()), default=0),
         obeys_probe_delays=any(each.obeys_probe_delays for each in config.durations.values()),
     )
-    start = max((slowest.startup, *(_seconds_to_start(config, each, slowest) for each in samples)))
-    stop = max(
-        (slowest.shutdown, *(longest_stop_seconds(config, each, slowest) for each in samples))
-    )
-    if creation := max((each.creation for each in config.durations.values()), default=0):
-        # Each start in a pod waits for the next round.
-        starts = 1 + max((len(each.spec.init_containers) for each in samples), default=0)
-        start += creation + starts * SECONDS_PER_ROUND
-    pods: int = max((len(plane.nodes), *replicas))
-    return (1 + pods) * (start + stop) // SECONDS_PER_ROUND
+
+    def times(stored: KeyValue) -> tuple[tuple[int, ...], ...]:
+        obj = stored.value
+        if not isinstance(obj, Pod | Deployment | StatefulSet | DaemonSet):
+            return ()
+        pod = obj if isinstance(obj, Pod) else pod_like(obj.spec.template.spec, obj)
+        pods = getattr(obj.spec, "replicas", 0) * (2 if isinstance(obj, StatefulSet) else 1)
+        start = _seconds_to_start(config, pod, slowest)
+        stop = longest_stop_seconds(config, pod, slowest)
+        return ((pods, start, stop, len(pod.spec.init_containers)),)
+
+    return slowest, MapIndex(times)
 
 
 def _seconds_to_start(config: KubeConfig, pod: Pod, durations: Durations) -> int:

@@ -7,10 +7,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from wavetank.invariants.kube.oracle.lookups import (
+    stored_controlled_by,
+    stored_with_uid,
+)
 from wavetank.invariants.kube.oracle.ownership import has_controller_uid, selected_dependents
+from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.client.view import View
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.values import frozen
@@ -77,6 +84,18 @@ def owned_replica_sets(deployment: Deployment, sets: Iterable[ReplicaSet]) -> li
     """Return the Deployment's ReplicaSets, oldest first, including those being deleted."""
     owned = [rs for rs in sets if is_owned_by_deployment(rs, deployment)]
     return sorted(owned, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
+
+
+def stored_replica_sets(plane: ControlPlane, owner: Deployment) -> list[ReplicaSet]:
+    """Return the Deployment's stored ReplicaSets, oldest first."""
+    return owned_replica_sets(owner, stored_controlled_by(plane, ReplicaSet.kind, owner))
+
+
+def deployments_affected_by(plane: ControlPlane, write: ApiEvent) -> list[Deployment]:
+    """Return the written Deployment, or those that control a ReplicaSet before or after a write."""
+    owners = (controller_of(each) for each in (write.before, write.obj) if each is not None)
+    uids = (owner.uid for owner in owners if owner is not None)
+    return stored_with_uid(plane, Deployment.kind, write.obj.metadata.uid, *uids)
 
 
 def retained_replica_sets(view: View, owner: Deployment) -> list[ReplicaSet]:

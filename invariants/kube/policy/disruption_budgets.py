@@ -19,9 +19,11 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.disruption_budgets import (
     count_healthy,
     desired_healthy,
-    pods_covered_by,
 )
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
+)
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored_keys
@@ -106,7 +108,7 @@ def _find_stale_budget_statuses(plane: ControlPlane, keys: set[str]) -> Iterator
     for budget in plane.objects(PodDisruptionBudget.kind):
         if is_deleting(budget) or key_of(budget) not in keys:
             continue
-        pods = pods_covered_by(budget, plane.objects(Pod.kind))
+        pods = pods_selected_by(plane, budget)
         if not isinstance(budget.spec.min_available, int) and not _all_owned_by_replica_sets(
             plane, pods
         ):

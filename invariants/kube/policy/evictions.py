@@ -13,7 +13,9 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
+from wavetank.invariants.kube.oracle.lookups import (
+    stored_selecting,
+)
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import is_in_flight, requests_in_flight
 from wavetank.invariants.kube.oracle.state import was_request_rejected_by_fault, was_response_lost
@@ -33,7 +35,7 @@ FREE, CHARGED, DENIED = "allowed without a charge", "charged to its budget", "de
 
 
 def _budgets_of(plane: ControlPlane, pod: Pod) -> list[PodDisruptionBudget]:
-    return [b for b in plane.objects(PodDisruptionBudget.kind) if pods_covered_by(b, (pod,))]
+    return stored_selecting(plane, PodDisruptionBudget.kind, pod)
 
 
 def _expected_eviction_outcome(plane: ControlPlane, pod: Pod) -> tuple[str, str]:

@@ -22,8 +22,8 @@ from wavetank.invariants.kube.oracle.revisions import revision_data
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
     is_rollout_complete,
-    owned_replica_sets,
     retained_replica_sets,
+    stored_replica_sets,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.deployment_syncs import revision_number
@@ -71,7 +71,7 @@ def current_template_has_highest_revision(
 
 
 def _check_replica_set_history(plane: ControlPlane, deployment: Deployment) -> Iterator[str]:
-    sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
+    sets = stored_replica_sets(plane, deployment)
     new = [rs for rs in sets if has_current_template(rs, deployment)]
     for rs in new[:1]:
         for other in sets:

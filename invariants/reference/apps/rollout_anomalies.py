@@ -21,6 +21,10 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
+    stored_selecting,
+)
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
     REPLICA_SET_CONTROLLER,
@@ -29,15 +33,16 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.rollouts import (
+    deployments_affected_by,
     is_scaling_event,
     owned_replica_sets,
     rollout_bounds,
+    stored_replica_sets,
 )
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, must_be_scheduled
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
-from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import stuck
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
@@ -52,20 +57,17 @@ from wavetank.model.interface import Action
 
 
 def _selected_pods(plane: ControlPlane, owner: Any) -> list[Pod]:
-    pods = (pod for pod in plane.objects(Pod.kind) if not is_terminal(pod))
-    return [pod for pod in pods if selector_matches(owner.spec.selector, pod.metadata.labels)]
+    return [pod for pod in pods_selected_by(plane, owner) if not is_terminal(pod)]
 
 
 def _ready_after_scaling(plane: ControlPlane, rs: ReplicaSet) -> int:
     """Return how many ready pods the ReplicaSet has once it reaches its desired size."""
-    ready = {
-        uid
-        for machine in plane.machines.values()
-        for uid, each in machine.pods.items()
-        if each.ready
-    }
-    pods = (pod for pod in _selected_pods(plane, rs) if is_controlled_by(pod, rs))
-    return min(rs.spec.replicas, sum(pod.metadata.uid in ready for pod in pods))
+    sandboxes = (
+        plane.machines[pod.spec.node_name].pods.get(pod.metadata.uid)
+        for pod in _selected_pods(plane, rs)
+        if is_controlled_by(pod, rs) and pod.spec.node_name in plane.machines
+    )
+    return min(rs.spec.replicas, sum(each.ready for each in sandboxes if each is not None))
 
 
 def _deployment_being_rolled(plane: ControlPlane, write: ApiEvent) -> Deployment | None:
@@ -75,11 +77,11 @@ def _deployment_being_rolled(plane: ControlPlane, write: ApiEvent) -> Deployment
     if write.obj.spec.replicas >= write.before.spec.replicas:
         return None
     owner = next(
-        (d for d in plane.objects(Deployment.kind) if is_controlled_by(write.obj, d)), None
+        (d for d in deployments_affected_by(plane, write) if is_controlled_by(write.obj, d)), None
     )
     if owner is None or owner.spec.paused:
         return None
-    sets = owned_replica_sets(owner, plane.objects(ReplicaSet.kind))
+    sets = stored_replica_sets(plane, owner)
     return None if any(is_scaling_event(rs, owner) for rs in sets) else owner
 
 
@@ -97,8 +99,8 @@ def scales_down_from_a_stale_cache(
         return True
     if selects_cached_orphan(views[0], owner, ReplicaSet):
         return True  # the sync has adopted them since, and also counts their pods
-    cached = owned_replica_sets(owner, views[0].list(ReplicaSet))
-    stored = owned_replica_sets(owner, before.objects(ReplicaSet.kind))
+    cached = owned_replica_sets(owner, views[0].managed_by(ReplicaSet, owner.metadata.uid))
+    stored = stored_replica_sets(before, owner)
     return [
         (rs.spec, rs.status.available_replicas, is_scaling_event(rs, owner)) for rs in cached
     ] != [(rs.spec, _ready_after_scaling(before, rs), False) for rs in stored]
@@ -120,7 +122,7 @@ def deployment_ready_pods_respect_max_unavailable(
         owner = _deployment_being_rolled(before, write)
         if owner is None:
             continue
-        sets = owned_replica_sets(owner, before.objects(ReplicaSet.kind))
+        sets = stored_replica_sets(before, owner)
         scaled = [write.obj if key_of(rs) == write.key else rs for rs in sets]
         ready_before, ready_after = (
             sum(_ready_after_scaling(before, rs) for rs in group) for group in (sets, scaled)
@@ -135,7 +137,7 @@ def deployment_ready_pods_respect_max_unavailable(
 
 def _exceeds_surge(plane: ControlPlane, owner: Deployment) -> bool:
     """Return whether the Deployment's ReplicaSets ask for more pods than maxSurge allows."""
-    sets = owned_replica_sets(owner, plane.objects(ReplicaSet.kind))
+    sets = stored_replica_sets(plane, owner)
     return sum(rs.spec.replicas for rs in sets) > rollout_bounds(owner).most
 
 
@@ -148,25 +150,28 @@ def _is_scaling_on_fresh_state(before: ControlPlane, write: ApiEvent, owner: Dep
         return False
     cached, stored = (
         [rs.spec for rs in owned_replica_sets(owner, sets)]
-        for sets in (view.list(ReplicaSet), before.objects(ReplicaSet.kind))
+        for sets in (
+            view.managed_by(ReplicaSet, owner.metadata.uid),
+            stored_replica_sets(before, owner),
+        )
     )
     cached_owner = view.get(Deployment, key_of(owner))
     return cached == stored and cached_owner is not None and cached_owner.spec == owner.spec
 
 
-def _deployments_over_surge(plane: ControlPlane) -> Iterator[tuple[Deployment, list[Pod]]]:
-    """Yield each Deployment with pods of several revisions and too many in all, and those pods."""
-    count = len(plane.objects(Pod.kind))
-    for each in plane.objects(Deployment.kind):
-        if count > each.spec.replicas and count > (max_pods := rollout_bounds(each).most):
-            pods = _selected_pods(plane, each)
-            if len(pods) > max_pods and len(set(map(controller_of, pods))) > 1:
-                yield each, pods
+def _deployments_over_surge(
+    plane: ControlPlane, pod: Pod
+) -> Iterator[tuple[Deployment, list[Pod]]]:
+    """Yield each Deployment of this pod with too many pods of several revisions, and those pods."""
+    for each in stored_selecting(plane, Deployment.kind, pod):
+        pods = _selected_pods(plane, each)
+        if len(pods) > rollout_bounds(each).most and len(set(map(controller_of, pods))) > 1:
+            yield each, pods
 
 
 def _has_uncounted_pods(plane: ControlPlane, owner: Deployment, pods: list[Pod]) -> bool:
     """Return whether a pod is terminating, foreign, or beyond its ReplicaSet's replicas."""
-    sets = owned_replica_sets(owner, plane.objects(ReplicaSet.kind))
+    sets = stored_replica_sets(plane, owner)
     live = [pod for pod in pods if not is_deleting(pod)]
     counted = (min(rs.spec.replicas, sum(is_controlled_by(p, rs) for p in live)) for rs in sets)
     return sum(counted) < len(pods)
@@ -190,14 +195,14 @@ def deployment_surge_has_uncounted_pods(
     if seen.kind == Pod.kind:
         return seen.verb == "created" and [
             each.metadata.uid
-            for each, pods in _deployments_over_surge(after)
+            for each, pods in _deployments_over_surge(after, seen.obj)
             if _has_uncounted_pods(after, each, pods)
         ]
     if isinstance(seen.request, UpdateStatus):
         return False
     return [
         each.metadata.uid
-        for each in after.objects(Deployment.kind)
+        for each in deployments_affected_by(after, seen)
         if _exceeds_surge(after, each) and not _is_scaling_on_fresh_state(before, seen, each)
     ]
 
@@ -219,7 +224,7 @@ def deployment_max_surge_includes_terminating_pods(
     Kubernetes does not count terminating pods in a rolling update.
     """
     for event in observed:
-        for each, pods in _deployments_over_surge(after) if event.verb == "created" else ():
+        for each, pods in _deployments_over_surge(after, event.obj):
             max_pods = rollout_bounds(each).most
             yield with_subject(
                 each.metadata.uid,

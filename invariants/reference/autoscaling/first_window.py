@@ -57,6 +57,8 @@ def first_stabilization_windows(
     A window begins when the controller is first sent the autoscaler, also after a restart. It is
     dropped if the controller is sent another spec.
     """
+    if not windows and before.informers.get(HPA_KIND) is after.informers.get(HPA_KIND):
+        return windows
     updated = {}
     for stored in after.objects(HPA_KIND):
         old_scaler = last_delivered(before, HPA_CONTROLLER, HPA_KIND, key_of(stored))

@@ -34,9 +34,12 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Request, Update
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.semantic_types import ProcessName
@@ -78,7 +81,10 @@ def kubelet_synced_pod_matches_stored_pod(
         process = before.processes[ProcessName(KUBELET_PREFIX + node)]
         if not process.up or not process.memory.has_begun:
             continue
-        for key, cached in before.informers[f"Pod@{node}"][process.name].objects.items():
+        cache = before.informers[f"Pod@{node}"][process.name].objects
+        if _is_at_rest(before.config, machine, cache):
+            continue
+        for key, cached in cache.items():
             stored, pod = before.store.keys.get(store_key(Pod.kind, key)), cached.obj
             if not stored or stored.mod_revision != cached.resource_version:
                 continue
@@ -87,7 +93,9 @@ def kubelet_synced_pod_matches_stored_pod(
                 uid in in_doubt and _next_sync_time(process, key)
             ):
                 continue
-            for error in _find_pod_errors(before, machine, pod, _next_sync_time(process, key)):
+            for error in _find_pod_errors(
+                before.config, machine, pod, _next_sync_time(process, key)
+            ):
                 yield f"{process.name} has no pending sync of pod {key}, but {error}"
         for sandbox in (
             () if _is_queued_or_syncing(process, HEARTBEAT_KEY) else machine.pods.values()
@@ -102,6 +110,19 @@ def kubelet_synced_pod_matches_stored_pod(
                 yield f"{process.name} has seen the removal of pod {sandbox.key}, but still runs it"
 
 
+@memoize_recent_calls(1024)
+def _is_at_rest(config: KubeConfig, machine: Machine, cache: InformerCache) -> bool:
+    """Return whether a node agrees with its kubelet's cache, whichever syncs are pending."""
+    pods = [cached.obj for cached in cache.values()]
+    if any(is_deleting(pod) or any(_find_pod_errors(config, machine, pod, None)) for pod in pods):
+        return False
+    uids = {pod.metadata.uid for pod in pods}
+    return all(
+        each.uid in uids or each.state == "stopped" or is_static_pod(machine, each.key)
+        for each in machine.pods.values()
+    )
+
+
 def _is_stopping_after_removal(sandbox: Sandbox, next_sync: int | None) -> bool:
     """Return whether a removed pod is synced after a second for its hook and two for SIGTERM."""
     if sandbox.removed_at is None or next_sync is None:
@@ -110,7 +131,7 @@ def _is_stopping_after_removal(sandbox: Sandbox, next_sync: int | None) -> bool:
 
 
 def _find_pod_errors(
-    plane: ControlPlane, machine: Machine, pod: Pod, next_sync: int | None
+    config: KubeConfig, machine: Machine, pod: Pod, next_sync: int | None
 ) -> Iterator[str]:
     """Yield each disagreement between a stored pod and its containers on the node."""
     sandbox = sandbox_of(machine, pod)
@@ -134,7 +155,7 @@ def _find_pod_errors(
         yield from _find_termination_errors(pod, sandbox, next_sync)
         # ``is_known``: one of its containers has a scripted behaviour or is blocked from starting.
         if not (is_deleting(pod) and sandbox.is_known):
-            yield from find_pod_status_errors(pod, sandbox, plane.config.granted)
+            yield from find_pod_status_errors(pod, sandbox, config.granted)
         elif is_ready(pod) and any(_readiness_probe_failures(pod, sandbox, next_sync)):
             yield "the pod is reported as ready, although its readiness probe fails"
 

@@ -13,7 +13,9 @@ from typing import Any
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.disruption_budgets import (
     DELETION_TIMEOUT,
-    pods_covered_by,
+)
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
 )
 from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.policy.disruption_budgets import (
@@ -85,7 +87,7 @@ def _is_fail_safe_status(budget: PodDisruptionBudget, cached: PodDisruptionBudge
 def _find_sync_error(budget: PodDisruptionBudget, cached: PodDisruptionBudget, view: View) -> str:
     """Return what is wrong with a status that was computed from ``cached``, or ""."""
     status, evicted = budget.status, cached.status.disrupted_pods
-    pods = pods_covered_by(budget, view.list(Pod, budget.metadata.namespace))
+    pods = pods_selected_by(view, budget)
     remaining = {pod.metadata.name for pod in pods if not is_deleting(pod)}
     pending = {
         name: evicted_at
@@ -121,12 +123,11 @@ def _workload_replica_counts(
 ) -> dict[str, int | None] | None:
     """Return each workload's replica count (None if unknown), or None if two reads disagreed."""
     namespace = budget.metadata.namespace
-    replica_sets = {rs.metadata.uid: rs for rs in view.list(ReplicaSet, namespace)}
     sizes: dict[str, int | None] = {}
-    for owner in filter(
-        None, map(controller_of, pods_covered_by(budget, view.list(Pod, namespace)))
-    ):
-        rs = replica_sets.get(owner.uid)
+    for owner in filter(None, map(controller_of, pods_selected_by(view, budget))):
+        rs = view.get(ReplicaSet, f"{namespace}/{owner.name}")
+        if rs is not None and rs.metadata.uid != owner.uid:
+            rs = None
         top_owner = owner if rs is None else controller_of(rs)
         if rs is not None and (top_owner is None or top_owner.kind != "Deployment"):
             sizes[owner.uid] = rs.spec.replicas
@@ -216,7 +217,7 @@ def evicted_pod_is_not_cached(
     budget = event.view.get(PodDisruptionBudget, str(event.key))
     if budget is None or not budget.status.disrupted_pods:
         return False
-    pods = pods_covered_by(budget, event.view.list(Pod, budget.metadata.namespace))
+    pods = pods_selected_by(event.view, budget)
     cached = {pod.metadata.name for pod in pods if not is_deleting(pod)}
     entries = budget.status.disrupted_pods.items()
     return [
@@ -295,7 +296,7 @@ def pdb_resyncs_when_disrupted_pod_entry_expires(
             evicted = budget.status.disrupted_pods
             times_left = (
                 evicted[pod.metadata.name] + DELETION_TIMEOUT - seen.view.now
-                for pod in pods_covered_by(budget, seen.view.list(Pod))
+                for pod in pods_selected_by(seen.view, budget)
                 if pod.metadata.name in evicted and not is_deleting(pod)
             )
             if soonest := min((each for each in times_left if each > 0), default=0):

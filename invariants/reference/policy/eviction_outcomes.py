@@ -14,7 +14,10 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     DELETION_TIMEOUT,
     count_healthy,
     desired_healthy,
-    pods_covered_by,
+)
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
+    stored_selecting,
 )
 from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_healthy
@@ -45,9 +48,8 @@ def _healthy_pod_evictions(
 ) -> Iterator[tuple[ApiEvent, PodDisruptionBudget]]:
     """Yield the last write of each eviction of a healthy pod, with each budget that selects it."""
     for event in {each.key: each for each in observed if _evicts_healthy_pod(each)}.values():
-        for budget in plane.objects(PodDisruptionBudget.kind):
-            if pods_covered_by(budget, (event.before,)):
-                yield event, budget
+        for budget in stored_selecting(plane, PodDisruptionBudget.kind, event.before):
+            yield event, budget
 
 
 def _budget_relevant_fields(pod: Pod | None) -> object:
@@ -131,7 +133,7 @@ def pdb_counts_in_flight_evictions(
 def _initially_overstated_namespaces(plane: ControlPlane) -> Iterator[str]:
     """Yield the namespace of each budget that starts with more disruptions than it can spare."""
     for budget in plane.objects(PodDisruptionBudget.kind):
-        status, pods = budget.status, pods_covered_by(budget, plane.objects(Pod.kind))
+        status, pods = budget.status, pods_selected_by(plane, budget)
         spare = count_healthy(pods, {}, 0) - desired_healthy(budget, status.expected_pods)
         if status.disruptions_allowed > max(0, spare):
             yield budget.metadata.namespace
@@ -158,13 +160,13 @@ def _overstates_a_budget(before: ControlPlane, event: ApiEvent, after: ControlPl
         return True
     if new.desired_healthy > old.desired_healthy and _evictions_in_flight(before, after):
         return True
-    stored = pods_covered_by(event.obj, after.objects(Pod.kind))
+    stored = pods_selected_by(after, event.obj)
     healthy = {pod.metadata.uid for pod in stored if is_healthy(pod)}
     return any(
         is_healthy(pod)
         and pod.metadata.uid not in healthy
         and pod.metadata.name not in new.disrupted_pods
-        for pod in pods_covered_by(event.obj, view.list(Pod))
+        for pod in pods_selected_by(view, event.obj)
     )
 
 
@@ -178,9 +180,8 @@ def pdb_status_became_stale(
     eviction in flight is overtaken.
     """
     if event.kind == Pod.kind:
-        is_stale = _loses_a_healthy_pod(event) and any(
-            pods_covered_by(each, (event.before,))
-            for each in after.objects(PodDisruptionBudget.kind)
+        is_stale = _loses_a_healthy_pod(event) and bool(
+            stored_selecting(after, PodDisruptionBudget.kind, event.before)
         )
     else:
         is_stale = _overstates_a_budget(before, event, after)
@@ -202,7 +203,7 @@ def eviction_leaves_pdb_minimum_ready(
 ) -> Iterator[str]:
     """After an eviction, at least as many pods are ready as the PodDisruptionBudget requires."""
     for event, budget in _healthy_pod_evictions(after, observed):
-        healthy = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, event.at)
+        healthy = count_healthy(pods_selected_by(after, budget), {}, event.at)
         required = desired_healthy(budget, budget.status.expected_pods)
         if healthy < required:
             yield with_subject(

@@ -8,10 +8,13 @@ of Kubernetes once anything but a binding has caused a skew.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Hashable, Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, history
+from wavetank.invariants.kube.oracle.lookups import (
+    selected_pods,
+)
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.plurals import format_count
@@ -32,25 +35,55 @@ from wavetank.model.client.observed import Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.map_index import MapIndex
 
 NamespacedSpread = tuple[str, TopologySpreadConstraint]
 """A spread constraint and the namespace whose pods it counts."""
 
 
-def _violated_spreads(plane: ControlPlane) -> dict[NamespacedSpread, dict[str, int]]:
-    """Return the number of pods in each domain, for each constraint whose maxSkew is exceeded."""
-    pods, violated = plane.objects(Pod.kind), {}
-    spreads = ((p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints)
-    for namespace, spread in dict.fromkeys(spreads):
+def _spreads_of(obj: object) -> tuple[NamespacedSpread, ...]:
+    if not isinstance(obj, Pod):
+        return ()
+    return tuple((obj.metadata.namespace, each) for each in obj.spec.topology_spread_constraints)
+
+
+def _controller_if_active(entry: KeyValue) -> tuple[Hashable, ...]:
+    pod = entry.value
+    return (controller_of(pod),) if isinstance(pod, Pod) and is_active(pod) else ()
+
+
+_SPREADS: MapIndex[KeyValue] = MapIndex(lambda entry: _spreads_of(entry.value))
+_ACTIVE_CONTROLLERS = MapIndex(_controller_if_active)
+
+
+def _can_affect(event: ApiEvent, spread: TopologySpreadConstraint) -> bool:
+    """Return whether a node is written, or a pod that has the constraint or counts towards it."""
+    return event.kind != Pod.kind or any(
+        spread in pod.spec.topology_spread_constraints
+        or selector_matches(spread.label_selector, pod.metadata.labels)
+        for pod in (event.before or event.obj, event.obj)
+    )
+
+
+def _violated_spreads(
+    plane: ControlPlane, event: ApiEvent | None = None
+) -> dict[NamespacedSpread, dict[str, int]]:
+    """Return the number of pods in each domain, for each constraint whose maxSkew is exceeded.
+
+    With ``event``, only the constraints that it can affect are read. The result has no order.
+    """
+    violated = {}
+    for namespace, spread in _SPREADS.terms(plane.store.keys):
+        if event is not None and not _can_affect(event, spread):
+            continue
         nodes = plane.objects(Node.kind)
         domain_of = {n.metadata.name: n.metadata.labels.get(spread.topology_key) for n in nodes}
         per_domain = Counter(
             domain_of.get(pod.spec.node_name)
-            for pod in pods
+            for pod in selected_pods(plane, namespace, spread.label_selector)
             if is_active(pod)
-            and pod.metadata.namespace == namespace
-            and selector_matches(spread.label_selector, pod.metadata.labels)
         )
         pod_counts = {each: per_domain[each] for each in domain_of.values() if each is not None}
         if pod_counts and max(pod_counts.values()) - min(pod_counts.values()) > spread.max_skew:
@@ -101,9 +134,9 @@ def max_skew_exceeded_outside_scheduler(
     """
     if isinstance(event, Asked):
         return node_facts(event.view.list(Node)) != node_facts(before.objects(Node.kind))
-    if _leaves_counts_unchanged(event) or not (violated := _violated_spreads(after)):
+    if _leaves_counts_unchanged(event) or not (violated := _violated_spreads(after, event)):
         return False
-    new = violated.keys() - _violated_spreads(before).keys()
+    new = violated.keys() - _violated_spreads(before, event).keys()
     return bool(new) and not (
         is_binding_on_fresh_state(before, event)
         and all(_has_hard_constraint(before, event.obj, spread) for _, spread in new)
@@ -129,6 +162,8 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
 
     That is the case once a Deployment has exactly its replicas and no node is cordoned.
     """
+    if len(_ACTIVE_CONTROLLERS.terms(plane.store.keys)) > 1:
+        return
     # A second ReplicaSet shows that there has been a rollout.
     if (len(plane.objects("ReplicaSet")) > 1) != is_rolled_out:
         return
@@ -139,10 +174,11 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
     if len({node.metadata.creation_timestamp for node in nodes}) > 1:
         return  # not rebalancing onto a new node is a separate matter
     wanted = sum(each.spec.replicas for each in plane.objects("Deployment"))
-    if len(pods) != wanted or len(set(map(controller_of, pods))) > 1:
+    if len(pods) != wanted:
         return
-    for (_, spread), pod_counts in _violated_spreads(plane).items():
-        if any(spread in pod.spec.topology_spread_constraints for pod in pods):
+    violated = _violated_spreads(plane)
+    for namespace, spread in dict.fromkeys(each for pod in pods for each in _spreads_of(pod)):
+        if pod_counts := violated.get((namespace, spread)):
             description = ", ".join(
                 f"{format_count(number, 'pod')} in {name}" for name, number in pod_counts.items()
             )
