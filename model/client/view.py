@@ -16,6 +16,7 @@ from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name, sugges
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.queries import Queries, qualified_key
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.client.flags import FLAG_DEFAULTS
 from wavetank.model.client.index import InformerCache
@@ -46,6 +47,9 @@ class SharedPod:
     autoscalers: int
 
 
+NamespacedSelectors = tuple[tuple[str, LabelSelector], ...]
+
+
 @frozen
 class View(Queries):
     """A snapshot of one process's informer caches. Only the watched kinds can be queried.
@@ -55,6 +59,7 @@ class View(Queries):
     - ``flags``: the command-line flags that differ from their defaults.
     - ``cpu_capacities``: for an autoscaler, the millicores that each overloaded pod can use.
     - ``shared_pods``: for an autoscaler, the pods that the autoscaler of another workload selects.
+    - ``hash_selectors``: for the Deployment controller, those that may tell two hashes apart.
     - ``template_hashes``, ``feature_gates``, ``long_hash_digits``: those of the configuration.
     """
 
@@ -71,6 +76,7 @@ class View(Queries):
     )
     long_hash_digits: int = field(default=0, repr=False, metadata={"digest": False})
     shared_pods: FrozenMap[Uid, SharedPod] = field(default=FrozenMap(), repr=False)
+    hash_selectors: NamespacedSelectors = field(default=(), repr=False, metadata={"digest": False})
 
     def flag(self, name: str) -> int:
         """Return the value of a command-line flag, or its default if it is not set."""

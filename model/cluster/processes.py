@@ -22,6 +22,7 @@ from wavetank.model.client.process import (
     with_program_fields,
 )
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
+from wavetank.model.cluster.hash_selectors import hash_selectors
 from wavetank.model.cluster.informers import disconnect_informer, relist
 from wavetank.model.cluster.load import cpu_capacities
 from wavetank.model.cluster.probe_needs import with_needs_of_new_containers
@@ -49,6 +50,8 @@ def process_environment(plane: ControlPlane, controller: Controller) -> ProcessE
         view = evolve(view, cpu_capacities=cpu_capacities(plane))
     if "HorizontalPodAutoscaler" in controller.kinds and "Pod" in controller.kinds:
         view = evolve(view, shared_pods=shared_pods(plane, view))
+    if plane.config.long_hash_digits and controller.name.startswith("deployment-controller"):
+        view = evolve(view, hash_selectors=hash_selectors(plane))
     return ProcessEnvironment(view, machine, synced, tracks)
 
 

@@ -10,7 +10,6 @@ Where a selector would confuse two templates because of that, the hash is a long
 from __future__ import annotations
 
 from collections.abc import Mapping
-from itertools import permutations
 from typing import Any
 
 from wavetank.model.api.codec import encode
@@ -19,7 +18,7 @@ from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.label_keys import selectors_with_label_key
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of, with_annotation
 from wavetank.model.api.pod import PodTemplate
-from wavetank.model.api.selectors import matches
+from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Create, Get, List, Response
 from wavetank.model.client.effects import Effect, Reconciled, requeue_after_error, try_again
@@ -160,29 +159,48 @@ def create_new_replica_set(
 
 
 def _rival_hashes(view: View, deployment: Deployment) -> set[str | None]:
-    """Return the hashes of other workloads that the scheduler compares with this Deployment's."""
+    """Return the hashes of other workloads that a selector compares with this Deployment's."""
     if not view.long_hash_digits:
         return set()
     own = deployment.spec.template
+    selectors = [
+        selector
+        for namespace, selector in view.hash_selectors
+        if namespace == deployment.metadata.namespace and matches(selector, own.labels)
+    ]
     hashes: set[str | None] = {
         template_hash(each.spec.template, each.status.collision_count, view.template_hashes)
         for each in view.list(Deployment)
-        if _is_rival(deployment, each) and each.spec.template != own
+        if _is_rival(deployment, each, selectors) and each.spec.template != own
     }
     for rs in view.list(ReplicaSet):
-        if _is_rival(deployment, rs) and controller_of(rs) != owner_of(deployment):
+        if _is_rival(deployment, rs, selectors) and controller_of(rs) != owner_of(deployment):
             hashes.add(rs.spec.template.labels.get(POD_TEMPLATE_HASH_LABEL))
     return hashes
 
 
-def _is_rival(deployment: Deployment, other: Deployment | ReplicaSet) -> bool:
-    """Return whether the pods of either workload compare their hash with that of the other's."""
+def _is_rival(
+    deployment: Deployment, other: Deployment | ReplicaSet, selectors: list[LabelSelector]
+) -> bool:
+    """Return whether the hashes of two workloads can be compared.
+
+    That is done by the pods of either, or by one of the ``selectors`` that match the Deployment.
+    """
     is_nearby = deployment.metadata.namespace == other.metadata.namespace
-    return any(
-        matches(selector, selected.labels)
-        for selecting, selected in permutations((deployment.spec.template, other.spec.template))
-        for selector in selectors_with_label_key(selecting.spec, POD_TEMPLATE_HASH_LABEL, is_nearby)
-    )
+    ours = deployment.spec.template
+    theirs = other.spec.template
+    for selector in selectors:
+        if is_nearby and matches(selector, theirs.labels):
+            return True
+    return _compares_hash(ours, theirs, is_nearby) or _compares_hash(theirs, ours, is_nearby)
+
+
+def _compares_hash(selecting: PodTemplate, selected: PodTemplate, is_nearby: bool) -> bool:
+    spec = selecting.spec
+    if not (spec.affinity or spec.topology_spread_constraints):
+        return False
+    selectors = selectors_with_label_key(spec, POD_TEMPLATE_HASH_LABEL, is_nearby)
+    return any(matches(each, selected.labels) for each in selectors)
 
 
 def _long_hashes(view: View, template: PodTemplate) -> dict[str, str]:

@@ -58,6 +58,28 @@ def test_a_hash_selects_no_pods_of_later_workloads(tank_simulation, tmp_path):
     assert cluster.run_until(lambda state: all(map(state.ready_pods, "bcdef")), within=40)
 
 
+def test_a_service_that_switches_by_hash_selects_one_workload(tank_simulation, tmp_path):
+    service = made("Service", "web", spec={"selector": {"app": "web"}, "ports": [{"port": 80}]})
+    cluster = tank_simulation(write(tmp_path, node("n1"), service, *map(workload, "abc")))
+    for pod in cluster.state.objects("Pod"):
+        selector = {HASH: pod.metadata.labels[HASH]}
+        assert cluster.kubectl.patch("service/web", {"spec": {"selector": selector}})
+        cluster.run_for(3)
+        assert len(cluster.state.ready_endpoints("web")) == 1
+
+
+def test_a_budget_that_selects_a_hash_covers_no_later_workload(tank_simulation, tmp_path):
+    cluster = tank_simulation(write(tmp_path, node("n1"), workload("a")))
+    [pod] = cluster.state.pods_of("a")
+    same = {"key": HASH, "operator": "In", "values": [pod.metadata.labels[HASH]]}
+    spec = {"minAvailable": 1, "selector": {"matchExpressions": [same]}}
+    assert cluster.kubectl.apply(made("PodDisruptionBudget", "a", "policy/v1", spec=spec))
+    for name in "bcdef":
+        assert cluster.kubectl.apply(workload(name))
+    assert cluster.run_until(lambda state: all(map(state.ready_pods, "bcdef")), within=40)
+    assert cluster.state.get("PodDisruptionBudget", "a").status.expected_pods == 1
+
+
 def test_three_stateful_sets_have_three_revision_hashes(tank_simulation, tmp_path):
     sets = [workload(name, kind="StatefulSet") for name in "abc"]
     pods = tank_simulation(write(tmp_path, node("n1"), *sets)).state.objects("Pod")

@@ -25,7 +25,9 @@ from wavetank.model.apiserver.admission.config import POLICY_KIND, default_clust
 from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE
 from wavetank.model.apiserver.service_allocation import allocated_node_ports
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.hash_selectors import selects_by_hash
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
+from wavetank.model.grouping import group_pairs
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
 
@@ -110,18 +112,19 @@ def _describe_shared_hashes(plane: ControlPlane, written: Sequence[Any]) -> Iter
     """Yield a warning for each selector that pins a short hash which several ReplicaSets have."""
     for obj in (each for each in written if each.kind in ("Service", "PodDisruptionBudget")):
         selector = pod_selector_of(obj)
-        if selector is None or POD_TEMPLATE_HASH_LABEL not in selector.match_labels:
+        if not selects_by_hash(selector):
             continue
-        names = [
-            each.metadata.name
+        names_by_hash = group_pairs(
+            (each.spec.template.labels.get(POD_TEMPLATE_HASH_LABEL), each.metadata.name)
             for each in plane.stored_objects("ReplicaSet")
             if each.metadata.namespace == obj.metadata.namespace
             and matches(selector, each.spec.template.labels)
-        ]
-        if len(names) > 1:
+        )
+        for names in (each for each in names_by_hash.values() if len(each) > 1):
             yield (
                 f"{obj.kind} {key_of(obj)} selects the ReplicaSets {' and '.join(names)}, which "
-                f"share a {POD_TEMPLATE_HASH_LABEL} only in the model; select another label"
+                f"share a {POD_TEMPLATE_HASH_LABEL} only in the model; add a Service that "
+                "selects both to the manifests, or select another label"
             )
 
 
