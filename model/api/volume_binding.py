@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.affinity import label_selector_in_field
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.selectors import (
     NodeSelectorTerm,
@@ -65,6 +65,13 @@ def storage_class_of(
         return next((each for each in classes if each.metadata.name == name), None)
     defaults = filter(is_default_class, classes)
     return max(defaults, key=lambda each: each.metadata.creation_timestamp, default=None)
+
+
+def class_of_volume(volume: PersistentVolume, classes: Iterable[StorageClass]) -> StorageClass:
+    """Return the StorageClass that the volume names, or else an assumed one of that name."""
+    name = storage_class_name_of(volume) or ""
+    assumed = StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER)
+    return next((each for each in classes if each.metadata.name == name), assumed)
 
 
 def is_default_class(of: StorageClass) -> bool:

@@ -7,6 +7,7 @@ provisioned volume has the size that the claim requests.
 With ``WaitForFirstConsumer``, a claim stays unbound until the scheduler selects a node for a pod
 that uses it (or, if the scheduler ignores claims, until such a pod has a node). The volume is then
 provisioned in that node's zone, unless it is a shared file system. A local one stays on the node.
+A local volume that was bound without a node is assumed to be on the node of its first pod.
 
 The controller runs in served clusters, and when the initial state has a StorageClass or a
 PersistentVolume. Otherwise claims are not managed here.
@@ -28,12 +29,15 @@ from wavetank.model.api.storage import (
     StorageClass,
     VolumeStatus,
 )
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, pod_claim_keys
 from wavetank.model.api.volume_binding import (
     NO_PROVISIONER,
+    PLACEHOLDER_PROVISIONER,
     SELECTED_NODE_ANNOTATION,
     access_modes_of,
     claim_ref_of,
+    class_of_volume,
     find_matching_volumes,
     provisions_local_volumes,
     requested_storage_bytes,
@@ -70,6 +74,10 @@ def reconcile(view: View, key: str) -> Reconciling:
     if claim is None:
         return None
     if claim.status.phase == BOUND:
+        if pinned := _volume_on_consumer_node(view, claim):
+            updated: Response = yield view.update(pinned)
+            if not updated.ok:
+                return try_again(updated.reason)
         return (yield from _restore_bind_annotation(view, claim))
     storage_class = storage_class_of(claim, view.list(StorageClass))
     named = claim.spec.rest.get("volumeName")
@@ -122,6 +130,26 @@ def reconcile(view: View, key: str) -> Reconciling:
         if response.ok
         else try_again(response.reason)
     )
+
+
+def _volume_on_consumer_node(view: View, claim: PersistentVolumeClaim) -> PersistentVolume | None:
+    """Return the claim's volume pinned to its pod's node, if it is local and has no node yet.
+
+    Only a provisioned or assumed volume is pinned. One that the user wrote stays as it is.
+    """
+    volume = view.get(PersistentVolume, claim.spec.rest.get("volumeName", ""))
+    if volume is None or "nodeAffinity" in volume.spec.rest:
+        return None
+    is_assumed = nested_object(volume.spec.rest, "csi").get("driver") == PLACEHOLDER_PROVISIONER
+    if not is_assumed and volume.metadata.name != f"pvc-{claim.metadata.uid}":
+        return None
+    of = class_of_volume(volume, view.list(StorageClass))
+    if not provisions_local_volumes(of):
+        return None
+    if not (term := _topology_term(of, view.get(Node, _selected_node(view, claim)))):
+        return None
+    rest = volume.spec.rest.set("nodeAffinity", _node_affinity(term))
+    return evolve(volume, spec=evolve(volume.spec, rest=rest))
 
 
 def _restore_bind_annotation(view: View, claim: PersistentVolumeClaim) -> Reconciling:
@@ -207,7 +235,7 @@ def build_provisioned_volume(
     is_shared = "ReadWriteMany" in access_modes_of(claim) and rest["volumeMode"] == "Filesystem"
     is_pinned = not is_shared or of.rest.get("allowedTopologies") or provisions_local_volumes(of)
     if is_pinned and (term := _topology_term(of, node)):
-        rest["nodeAffinity"] = freeze({"required": {"nodeSelectorTerms": [term]}})
+        rest["nodeAffinity"] = _node_affinity(term)
     spec = PersistentVolumeSpec(
         FrozenMap({"storage": requested_storage_bytes(claim)}),
         of.metadata.name,
@@ -218,6 +246,10 @@ def build_provisioned_volume(
     return with_claim_ref(
         PersistentVolume(ObjectMeta(name, "", annotations=annotations), spec), claim
     )
+
+
+def _node_affinity(term: dict[str, Any]) -> Any:
+    return freeze({"required": {"nodeSelectorTerms": [term]}})
 
 
 def _topology_term(of: StorageClass, node: Node | None) -> dict[str, Any]:
@@ -256,9 +288,12 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
             key_of(e) for e in view.list(PersistentVolume) if claim_ref_of(e)[0] == event.key
         )
         return (event.key, *claimed_volumes)
-    unbound = (key_of(e) for e in view.list(PersistentVolumeClaim) if e.status.phase != BOUND)
     if event.kind == PersistentVolume.kind:
-        return (event.key, *(key for key in unbound if key == claim_ref_of(event.obj)[0]))
+        key = claim_ref_of(event.obj)[0]
+        claim = view.get(PersistentVolumeClaim, key)
+        has_work = claim and (claim.status.phase != BOUND or _volume_on_consumer_node(view, claim))
+        return (event.key, key) if has_work else (event.key,)
+    unbound = (key_of(e) for e in view.list(PersistentVolumeClaim) if e.status.phase != BOUND)
     return tuple(unbound) if event.kind == StorageClass.kind and event.type != "ADDED" else ()
 
 

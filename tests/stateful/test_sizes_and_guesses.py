@@ -29,8 +29,8 @@ def service(name, **selector):
     return made("Service", name, spec={"selector": selector, "ports": [{"port": 80}]})
 
 
-def claim(class_name, mode="ReadWriteOnce"):
-    spec = {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}}
+def claim(class_name, mode="ReadWriteOnce", **spec):
+    spec |= {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}}
     return made("PersistentVolumeClaim", "data", spec=spec | {"storageClassName": class_name})
 
 
@@ -144,9 +144,14 @@ def test_given_nodes_are_not_enlarged(tmp_path):
         ([claim("fast"), storage_class("rancher.io/local-path")], False),
         ([claim("local-path")], False),
         ([claim("fast", "ReadWriteMany"), storage_class("microk8s.io/hostpath")], False),
+        ([claim("fast"), storage_class("topolvm.io", "Immediate")], False),
+        ([claim("local-path", volumeName="assumed")], False),
+        ([claim("fast", volumeName="assumed"), storage_class("topolvm.io")], False),
+        ([claim("gp3", volumeName="assumed")], True),
         ([claim("fast"), storage_class("ebs.csi.aws.com")], True),
     ],
 )
+@pytest.mark.filterwarnings("ignore:.*seems to have local disks")
 def test_a_local_volume_stays_on_its_node(tank_simulation, tmp_path, storage, moves):
     path = write(tmp_path, node("n1"), node("n2"), database(), *storage)
     cluster = tank_simulation(path, check_model=True)

@@ -44,6 +44,7 @@ OWNED_FIELDS: dict[str, tuple[str, ...]] = {
     "persistentvolume-binder": ("status.phase",),
     "persistentvolume-binder-controller": (
         *("status", "spec.claimRef", "spec.volumeName", "spec.storageClassName"),
+        "spec.nodeAffinity",  # as the provisioner of local volumes
         "metadata.annotations.pv.kubernetes.io/bind-completed",
     ),
     "persistentvolume-protection-controller": ("metadata.finalizers.kubernetes.io/pv-protection",),

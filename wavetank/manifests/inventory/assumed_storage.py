@@ -51,6 +51,7 @@ from wavetank.model.api.volume_attachment import (
 )
 from wavetank.model.api.volume_binding import (
     access_modes_of,
+    class_of_volume,
     find_matching_volumes,
     is_default_class,
     provisions_local_volumes,
@@ -195,6 +196,7 @@ def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:
     objects: tuple[Any, ...] = (*config.assumed_objects, *config.objects)
     placeholders = list(filter(is_placeholder, objects))
     implied = {each.spec.rest["volumeName"] for each in placeholders if each.kind == _CLAIM}
+    classes = [each for each in objects if isinstance(each, StorageClass)]
     names_by_note: dict[str, list[str]] = {}
     for obj in placeholders:
         is_attached = obj.kind != _CLAIM and NO_ATTACH_ANNOTATION not in obj.metadata.annotations
@@ -205,7 +207,8 @@ def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:
             name = "the default StorageClass" if is_default_class(obj) else name
             binding = "Immediate binding, any access mode"
         note = f"{binding}, not zonal; {use}"
-        if isinstance(obj, StorageClass) and waits_for_first_consumer(obj):
+        of = class_of_volume(obj, classes) if isinstance(obj, PersistentVolume) else obj
+        if isinstance(of, StorageClass) and provisions_local_volumes(of):
             note = "local disks: a volume stays on the node of its first pod"
         if obj.kind != PersistentVolume.kind or obj.metadata.name not in implied:
             names_by_note.setdefault(note, []).append(name)
@@ -214,11 +217,12 @@ def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:
 
 
 def describe_unpinned_classes(objects: Sequence[Any]) -> Iterator[str]:
-    """Yield a warning for each class of local disks whose volumes get no node in the model."""
+    """Yield a warning for each class of local disks for whose volumes the node is a guess."""
     for each in objects:
         is_local = isinstance(each, StorageClass) and provisions_local_volumes(each)
         if is_local and not waits_for_first_consumer(each):
             yield (
-                f"{kind_and_key_of(each)} seems to have local disks, but its volumes are assumed "
-                "to follow their pods to any node; set volumeBindingMode: WaitForFirstConsumer"
+                f"{kind_and_key_of(each)} seems to have local disks; a volume is assumed to be on "
+                "the node of its first pod, which only volumeBindingMode: WaitForFirstConsumer "
+                "ensures"
             )
