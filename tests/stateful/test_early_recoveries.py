@@ -6,6 +6,8 @@ import pytest
 
 from tests.fidelity.test_apply import deployment, manifest, start  # noqa: F401
 from tests.stateful.test_model_differences import is_met  # noqa: F401
+from wavetank.model.cluster.failures import RefuseWrite
+from wavetank.stateful import early_recoveries
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
 from wavetank.stateful.weak_passes import note_gaps
 
@@ -26,6 +28,36 @@ def test_a_restart_after_a_back_off(start, is_met):
         cluster.run_for(12)
     assert cluster.state.pods_of("web")[0].status.ready
     assert ("from CrashLoopBackOff" in warnings_of(cluster)) is is_met
+
+
+@pytest.mark.parametrize(
+    ("period", "threshold", "warns"), [(10, 1, True), (2, 5, True), (2, 1, False)]
+)
+def test_the_probes_after_lost_readiness(start, period, threshold, warns):
+    probe = {"httpGet": {"port": 80}, "periodSeconds": period, "successThreshold": threshold}
+    cluster = start(deployment(containers=[{"name": "a", "image": "a:1", "readinessProbe": probe}]))
+    cluster.inject("lose_readiness")
+    cluster.run_for(5)
+    cluster.heal()
+    cluster.run_for(2)
+    assert cluster.state.ready_pods("web")
+    assert ("probes, so allow another 10 s" in warnings_of(cluster)) is warns
+
+
+def test_a_retried_update_of_the_cordon_taint(start, is_met):
+    state = start(deployment()).state
+    refused = RefuseWrite("cordon-taint-controller#2" if is_met else "scheduler")
+    assert any(early_recoveries.early_recoveries(state, state, [refused])) is is_met
+
+
+@ignores_weak_pass
+def test_a_burst_of_removals(start, is_met, monkeypatch):
+    monkeypatch.setattr(early_recoveries, "MAX_WRITES_BETWEEN_HEARTBEATS", 1)
+    cluster = start(*(manifest("ConfigMap", name) for name in "ab"), deployment())
+    assert cluster.kubectl.delete("configmap/a")
+    cluster.run_for(0 if is_met else 60)
+    assert cluster.kubectl.delete("configmap/b")
+    assert ("over 1 ConfigMap objects" in warnings_of(cluster)) is is_met
 
 
 def test_the_availability_of_a_stateful_set(start, is_met):

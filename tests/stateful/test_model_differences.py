@@ -8,6 +8,7 @@ from attrs import evolve
 from tests.checks import small_inputs as small
 from tests.stateful.test_node_rules import app, start  # noqa: F401
 from wavetank import Behaviour, FrozenMap, KubeConfig
+from wavetank.cli import main
 from wavetank.model.api.object_codec import decode_object
 from wavetank.stateful import KubeMachine, model_differences
 from wavetank.stateful.model_differences import differences_met
@@ -133,17 +134,32 @@ def test_a_size_above_a_real_limit(start, is_met, limit, monkeypatch):
     assert any(differences_met(cluster.state, cluster.state)) is is_met
 
 
-def test_lost_readiness_with_a_success_threshold(start, is_met):
-    probe = {"httpGet": {"port": 80}, "successThreshold": 3 if is_met else 1}
-    cluster = start(*app("db", containers=[{"name": "a", "image": "a:1", "readinessProbe": probe}]))
-    cluster.inject("lose_readiness")
-    cluster.run_for(5)
-    cluster.heal()
-    cluster.run_for(2)
-    assert cluster.state.ready_pods("db")
-    gaps = {}
-    note_gaps(cluster._wavetank, gaps)
-    assert any("successThreshold" in each for each in gaps.values()) is is_met
+def test_a_daemon_set_that_rolls_out_after_it_adopted_a_pod(start, is_met):
+    daemons = workload("DaemonSet")
+    cluster = start(daemons)
+    before = cluster.state
+    stray = small.obj("Pod", "stray", spec=daemons["spec"]["template"]["spec"] | {"nodeName": "n1"})
+    stray["metadata"]["labels"] = {"app": "db" if is_met else "other"}
+    assert cluster.kubectl.apply(stray)
+    warnings_after(cluster, "ds/db", ROLL_OUT)
+    assert ("adopted a pod" in " ".join(differences_met(before, cluster.state))) is is_met
+
+
+def test_a_claim_without_its_volume(start, is_met):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    cluster = start(workload(), small.obj("PersistentVolumeClaim", "data", spec=spec))
+    [volume] = cluster.state.objects("PersistentVolume")
+    assert cluster.kubectl.delete(volume)
+    patch = {"metadata": {"finalizers": None} if is_met else {"labels": {"a": "b"}}}
+    assert ("claim Lost" in warnings_after(cluster, volume, patch)) is is_met
+
+
+@pytest.mark.parametrize("command", ["check --quick", "hunt --steps 1 --jobs 1"])
+def test_commands_name_the_differences_of_their_input(tmp_path, monkeypatch, capsys, command):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "db.yaml").write_text(small.as_text([workload("StatefulSet", minReadySeconds=8)]))
+    main([*command.split(), "db.yaml"])
+    assert "twice its minReadySeconds" in " ".join(" ".join(capsys.readouterr()).split())
 
 
 def test_a_burst_of_retries(start, is_met, monkeypatch):

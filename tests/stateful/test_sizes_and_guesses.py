@@ -154,7 +154,8 @@ def test_given_nodes_are_not_enlarged(tmp_path):
 @pytest.mark.filterwarnings("ignore:.*seems to have local disks")
 def test_a_local_volume_stays_on_its_node(tank_simulation, tmp_path, storage, moves):
     path = write(tmp_path, node("n1"), node("n2"), database(), *storage)
-    cluster = tank_simulation(path, check_model=True)
+    cluster = tank_simulation(path, check_model=True, start_converged=False)
+    cluster.run_for(30)
     (pod,) = cluster.state.ready_pods("db")
     cluster.kubectl.cordon(pod.spec.node_name)
     cluster.kubectl.delete(pod)

@@ -14,6 +14,7 @@ from wavetank.manifests.inventory.custom_pods import (
     may_have_services,
     selector_refers_to,
 )
+from wavetank.manifests.inventory.differences import describe_differences
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
 from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.manifests.resource import Resource
@@ -58,7 +59,7 @@ def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
 
 
 def describe_unmodelled_input(checked: CheckResult) -> Iterator[tuple[str, str]]:
-    """Unless the check has failed, yield its ignored fields, unread hooks and assumed storage.
+    """Unless the check has failed, yield its ignored fields, unread hooks and assumptions.
 
     Each is a label and a text.
     """
@@ -67,6 +68,14 @@ def describe_unmodelled_input(checked: CheckResult) -> Iterator[tuple[str, str]]
     yield from describe_unmodelled(_unmodelled(checked), "succeed at once, or after hook_takes")
     storage = checked.storage or describe_assumed_storage(checked.config)
     yield from (("simulated storage", note) for note in storage)
+    yield from describe_model_differences(checked)
+
+
+def describe_model_differences(checked: CheckResult) -> Iterator[tuple[str, str]]:
+    """Unless the check has failed, yield where the model is kinder to its input than Kubernetes."""
+    if not checked.problems:
+        notes = describe_differences(checked.manifests.objects, checked.config)
+        yield from (("unlike Kubernetes", note) for note in dict.fromkeys(notes))
 
 
 def _unmodelled(checked: CheckResult) -> list[Unmodelled]:

@@ -23,6 +23,7 @@ from wavetank.checks.scope import (
     describe_acceptances,
     describe_limits,
     describe_missing_rows,
+    describe_model_differences,
     describe_unmodelled_input,
     format_not_read,
     format_unread_counts,
@@ -371,6 +372,8 @@ def _format_scope(checked: CheckResult, with_assumptions: bool) -> Iterator[str]
     yield from map(": ".join, checked.change.lines() if checked.change else ())
     if with_assumptions:
         yield from map(": ".join, describe_unmodelled_input(checked))
+    else:
+        yield from map(": ".join, describe_model_differences(checked))
     yield from map(": ".join, describe_acceptances(checked))
     if checked.timelines and (with_assumptions or checked.timelines.omitted):
         yield f"operation timelines: {checked.timelines.describe()}"

@@ -10,26 +10,25 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from wavetank.manifests.inventory.differences import describe_assumed_gate, describe_automatic_hints
 from wavetank.model.api.batch import CronJob
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.kinds import kinds_from_crd
+from wavetank.model.api.kinds import kinds_from_crd, owner_of
 from wavetank.model.api.meta import condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import MIRROR_ANNOTATION, Pod, is_terminal
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import EndpointSlice, Service
-from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.api.volume_binding import claim_ref_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.client.flags import COUNTED_DELETIONS_FLAG
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.containers import LoseReadiness
 from wavetank.model.controllers.replica_set import REPLICA_FAILURE
-from wavetank.model.controllers.stateful_set.controller import resolve_max_unavailable
-from wavetank.model.controllers.topology_hints import has_automatic_hints
-from wavetank.model.interface import Action
 from wavetank.model.kubelet.static_pods import find_static_pod
-from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.services.proxy import slice_service_key
 
 MAX_PODS_AT_ONCE = 130
@@ -45,9 +44,7 @@ MAX_CLUSTER_IPS = 254
 """The usable addresses of a /24."""
 
 
-def differences_met(
-    start: ControlPlane, end: ControlPlane, actions: Iterable[Action] = ()
-) -> Iterator[str]:
+def differences_met(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
     """Yield a warning for each difference that a run between two states has met."""
     writes = list(_writes(start, end))
     for old, new in writes:
@@ -56,7 +53,7 @@ def differences_met(
     yield from _check_rates(writes)
     yield from _check_sizes(end)
     yield from uncollected_orphans(start, end)
-    yield from _check_lost_readiness(writes, actions)
+    yield from _check_surplus_daemons(start, end)
 
 
 def _writes(start: ControlPlane, end: ControlPlane) -> Iterator[tuple[Any, Any]]:
@@ -135,16 +132,20 @@ def uncollected_orphans(start: ControlPlane, end: ControlPlane) -> Iterator[str]
             )
 
 
-def _check_lost_readiness(
-    writes: Iterable[tuple[Any, Any]], actions: Iterable[Action]
-) -> Iterator[str]:
-    keys = {each.pod for each in actions if isinstance(each, LoseReadiness)}
-    for pod in (new for _, new in writes if new.kind == Pod.kind and key_of(new) in keys):
-        probes = filter(None, (e.readiness_probe for e in containers_and_sidecars(pod.spec)))
-        if pod.status.ready and any(each.success_threshold > 1 for each in probes):
+def _check_surplus_daemons(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
+    """Anomaly D22 needs a rolling update, and a second pod of the DaemonSet on one node."""
+    if COUNTED_DELETIONS_FLAG in end.config.flags:
+        return
+    for new in end.stored_objects("DaemonSet"):
+        old = start.stored_object(new.kind, key_of(new))
+        if old is None or old.spec.template == new.spec.template:
+            continue
+        written = (each.current.value for each in end.store.events_after(start.store.revision))
+        strays = (e for e in written if e.kind == Pod.kind and not e.metadata.generate_name)
+        if any(controller_of(each) == owner_of(new) for each in strays):
             yield (
-                "a pod is ready as soon as lose_readiness ends; a real one must first pass "
-                "successThreshold probes, so allow for that in deadlines"
+                f"DaemonSet {key_of(new)} adopted a pod and rolled out; Kubernetes may then exceed "
+                f"maxUnavailable, which the flag {COUNTED_DELETIONS_FLAG} simulates"
             )
 
 
@@ -187,19 +188,20 @@ def _check_deployment(plane: ControlPlane, old: Deployment, new: Deployment) -> 
 
 
 def _check_stateful_set(plane: ControlPlane, old: StatefulSet, new: StatefulSet) -> Iterator[str]:
-    update = new.spec.update_strategy.rolling_update
-    if (
-        not (update and update.max_unavailable)
-        or MAX_UNAVAILABLE_GATE in plane.config.feature_gates
-    ):
-        return
-    has_effect = new.spec.pod_management_policy == "Parallel" or resolve_max_unavailable(new) > 1
-    if has_effect and old.spec.template != new.spec.template:
-        yield (
-            f"StatefulSet {key_of(new)} rolled out with maxUnavailable, which Kubernetes ignores "
-            f"by default; set {MAX_UNAVAILABLE_GATE} in KubeConfig(feature_gates=...) as in your "
-            "cluster"
-        )
+    if old.spec.template != new.spec.template:
+        yield from describe_assumed_gate(new, plane.config)
+
+
+def _check_claim_volume(
+    plane: ControlPlane, _old: PersistentVolume, new: PersistentVolume
+) -> Iterator[str]:
+    key, uid = claim_ref_of(new)
+    claim = plane.stored_object("PersistentVolumeClaim", key)
+    is_bound = (
+        claim and claim.metadata.uid == uid and claim.spec.rest.get("volumeName") == key_of(new)
+    )
+    if is_bound and plane.stored_object(new.kind, key_of(new)) is None:
+        yield f"the volume of PersistentVolumeClaim {key} is gone; Kubernetes marks the claim Lost"
 
 
 def _check_cron_job(_plane: ControlPlane, old: CronJob, new: CronJob) -> Iterator[str]:
@@ -223,17 +225,15 @@ def _check_revision(
 
 def _check_slice(plane: ControlPlane, old: EndpointSlice, new: EndpointSlice) -> Iterator[str]:
     service = plane.stored_object(Service.kind, slice_service_key(new))
-    if service and has_automatic_hints(service) and any("hints" in e.rest for e in old.endpoints):
-        yield (
-            f"the zone hints of Service {key_of(service)} were allocated again; with topology-mode "
-            "Auto, Kubernetes may give a zone other endpoints, so prefer trafficDistribution"
-        )
+    if service and any("hints" in each.rest for each in old.endpoints):
+        yield from describe_automatic_hints(service)
 
 
 _CHECKS_BY_KIND: dict[str, Callable[[ControlPlane, Any, Any], Iterator[str]]] = {
     Pod.kind: _check_pod,
     CronJob.kind: _check_cron_job,
     Node.kind: _check_node,
+    PersistentVolume.kind: _check_claim_volume,
     Deployment.kind: _check_deployment,
     StatefulSet.kind: _check_stateful_set,
     ControllerRevision.kind: _check_revision,

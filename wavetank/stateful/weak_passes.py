@@ -89,7 +89,7 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         found += (*_option_gaps(execution, plane), *_load_gaps(plane), *_read_gaps(execution))
         found += _spare_node_gaps(execution, gaps)
         start = control_plane_of(setup.start.state)
-        found += ((e, e) for e in differences_met(start, plane, execution.run.actions))
+        found += ((e, e) for e in differences_met(start, plane))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         found += _early_recovery_gaps(execution, plane)
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
@@ -109,7 +109,7 @@ def _early_recovery_gaps(
     has_deadline = own.deadlines or any(map(is_user_declared, timed))
     if has_deadline or own.rules or is_plain_test(execution.machine):
         start = control_plane_of(execution.setup.start.state)
-        yield from ((each, each) for each in early_recoveries(start, plane))
+        yield from ((each, each) for each in early_recoveries(start, plane, execution.run.actions))
 
 
 def _assertion_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:

@@ -106,6 +106,7 @@ def load_manifests(
     from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
     from wavetank.manifests.inventory.configuration import load_manifest_model
     from wavetank.manifests.inventory.default_cluster import as_default_cluster
+    from wavetank.manifests.inventory.differences import describe_differences
 
     if model.name not in CLUSTER_MODELS:
         raise BadInput(
@@ -117,7 +118,8 @@ def load_manifests(
         config = with_control_plane(evolve(model.config(), kube=cluster))
     else:
         config = model.config(**attrs.asdict(cluster, recurse=False))
-    return config, (*loaded.made_up, *describe_assumed_storage(cluster)), loaded.left_out
+    assumed = (*describe_assumed_storage(cluster), *describe_differences(cluster.objects, cluster))
+    return config, (*loaded.made_up, *assumed), loaded.left_out
 
 
 def describe_untested_pods(config: Any) -> tuple[str, ...]:

@@ -1,0 +1,63 @@
+"""The features of an object for which the model is kinder than Kubernetes.
+
+``check`` and ``hunt`` disturb every workload, so they name all of these. A test warns only of those
+that one of its runs has used (``stateful/model_differences.py``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from wavetank.manifests.inventory.assumed_storage import describe_unpinned_classes
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.service import Service
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.stateful_set.controller import resolve_max_unavailable
+from wavetank.model.controllers.topology_hints import has_automatic_hints
+
+TOLERATED_SECONDS = 5
+"""Times on a real cluster vary by this much anyway."""
+
+
+def describe_differences(objects: Sequence[Any], config: KubeConfig) -> Iterator[str]:
+    """Yield a note for each such feature of these objects."""
+    for each in objects:
+        if isinstance(each, StatefulSet):
+            yield from describe_assumed_gate(each, config)
+            yield from describe_early_availability(each)
+        elif isinstance(each, Service):
+            yield from describe_automatic_hints(each)
+    yield from describe_unpinned_classes(objects)
+
+
+def describe_assumed_gate(owner: StatefulSet, config: KubeConfig) -> Iterator[str]:
+    """Yield a note if a rollout depends on a feature gate that the user has not stated."""
+    update = owner.spec.update_strategy.rolling_update
+    if not (update and update.max_unavailable) or MAX_UNAVAILABLE_GATE in config.feature_gates:
+        return
+    if owner.spec.pod_management_policy == "Parallel" or resolve_max_unavailable(owner) > 1:
+        yield (
+            f"StatefulSet {key_of(owner)} rolled out with maxUnavailable, which Kubernetes ignores "
+            f"by default; set {MAX_UNAVAILABLE_GATE} as in your cluster, with --feature-gates or "
+            "KubeConfig(feature_gates=...)"
+        )
+
+
+def describe_early_availability(owner: StatefulSet) -> Iterator[str]:
+    """Yield a note if a real controller may count a pod as available much later."""
+    if (seconds := owner.spec.min_ready_seconds) > TOLERATED_SECONDS:
+        yield (
+            f"StatefulSet {key_of(owner)} recovered early; Kubernetes 1.34 can wait twice its "
+            f"minReadySeconds, so allow another {seconds} s for each pod in deadlines"
+        )
+
+
+def describe_automatic_hints(service: Service) -> Iterator[str]:
+    """Yield a note if the Service's zone hints can differ after a change of its endpoints."""
+    if has_automatic_hints(service):
+        yield (
+            f"the zone hints of Service {key_of(service)} were allocated again; with topology-mode "
+            "Auto, Kubernetes may give a zone other endpoints, so prefer trafficDistribution"
+        )
