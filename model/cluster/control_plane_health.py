@@ -99,7 +99,10 @@ def write_obstacles(plane: ControlPlane) -> tuple[Obstacle, ...]:
         obstacles.append(obstacle)
     if has_routes(plane) and (obstacle := endpoint_obstacle(plane)):
         return (*obstacles, obstacle)
+    joined = plane.infrastructure.joined_servers if plane.infrastructure else ()
     for server in balanced:
+        if server in joined and plane.servers[server].cache is None:
+            continue  # it may never have been in the rotation
         if server not in rotation and not is_removed(plane, plane.host_of(server)):
             text = f"the balancer has dropped {server}"
             obstacles.append(Obstacle(ObstacleKind.OUT_OF_ROTATION, text, server=server))

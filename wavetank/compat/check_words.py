@@ -34,7 +34,7 @@ def asks_about_etcd_leader(words: Iterable[str]) -> bool:
 def _question(words: set[str]) -> Question:
     fields = set()
     if asks_about_leases(words):
-        fields.add("Lease")
+        fields.add("holder_identity")
     if asks_about_etcd_leader(words):
         fields.add("leader")
     return Question(frozenset(fields), frozenset(words))

@@ -246,7 +246,7 @@ def test_slow_disks(start):
     def writes_at_once(_):
         assert cluster.api_client().create("probe").seconds == 0
 
-    _, cause, _, remedy = lines(cluster, writes_at_once)
+    _, cause, remedy = lines(cluster, writes_at_once)
     assert cause == (
         "etcd waits for a slow disk, with an election timeout of 1 s: "
         "member 2 takes 2 s for each sync; member 3 takes 2 s for each sync"
@@ -269,7 +269,6 @@ def test_a_member_that_never_started_fails_etcdctl_and_kubectl(full):
 
     cause = (
         "etcd has no quorum, which needs 2 of 2 members: member 2 was added, but never started",
-        "triggered by: a user adds an etcd member",
         "usual remedy: add a member as a learner, and promote it once it has caught up",
     )
     assert lines(cluster, removes) == (
@@ -322,8 +321,11 @@ def test_a_restore_is_the_cause_if_it_left_stale_caches_or_lost_the_object(start
     def has_status(state):
         assert state.get("Deployment", "web").status is None
 
-    assert lines(cluster, fails) == ()
-    is_stale = any("restore with a revision bump" in each for each in lines(cluster, has_status))
+    def is_newer(state):
+        assert state.plane.store.revision > 2_000_000
+
+    assert lines(cluster, fails) == lines(cluster, has_status) == ()
+    is_stale = any("restore with a revision bump" in each for each in lines(cluster, is_newer))
     assert is_stale == (not bump)
     assert lines(cluster, finds)[1].startswith(
         f"etcd was restored 3 s ago, {'with' if bump else 'without'} a revision bump, "

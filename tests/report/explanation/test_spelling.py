@@ -70,7 +70,7 @@ def cause_of(cluster, body, value="None", name="helper"):
         check(cluster)
     reads.note_failure(failure.tb)
     found = explain_failure(cluster.current_run, reads)
-    return found.lines() if found else ("",)
+    return found.lines() if found and found.headline else ("",)
 
 
 def assert_always_explained(cluster, value, headline):

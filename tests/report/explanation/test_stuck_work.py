@@ -97,7 +97,7 @@ def test_the_strategy_is_blamed_only_if_an_old_pod_would_make_room(tank_simulati
 
 
 @pytest.mark.parametrize("container", [{}, requests(cpu="500m")])
-def test_an_autoscaler_is_blamed_only_if_it_cannot_compute_a_count(tank_simulation, container):
+def test_an_autoscaler_explains_a_count_that_it_has_not_changed(tank_simulation, container):
     def count(state):
         return len(state.serving_pods("web"))
 
@@ -110,4 +110,10 @@ def test_an_autoscaler_is_blamed_only_if_it_cannot_compute_a_count(tank_simulati
     cluster.kubectl.set_load("web", cpu="500m")
     cluster.run_for(120)
     found = explain(cluster, count)
-    assert found is None if container else "has no cpu request" in found.lines()[1]
+    steady = "keeps that count, within its range of 2 to 5: cpu is at 50% of the requests"
+    assert (steady if container else "has no cpu request") in found.lines()[1]
+
+    def status(state):
+        return state.get("HorizontalPodAutoscaler", "web").status.current_replicas
+
+    assert explain(cluster, status).causes == found.causes

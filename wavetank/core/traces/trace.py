@@ -100,6 +100,9 @@ class MachineRecord:
 CAUSE_TITLE = "Cause"
 """The title of the section that says why a trace fails."""
 
+CIRCUMSTANCES_TITLE = "Meanwhile"
+"""The title of the section with a problem of the cluster that has no known link to the failure."""
+
 OUTAGE_TITLE = "Outage"
 """The title of the section that divides a missed deadline into parts (``outage_section``)."""
 

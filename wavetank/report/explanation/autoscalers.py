@@ -48,3 +48,25 @@ def explain_inactive_autoscaler(plane: ControlPlane, workload: Any) -> Iterator[
                     field,
                     advice=f"resources.requests.{resource} for every container",
                 )
+
+
+def explain_steady_autoscaler(plane: ControlPlane, workload: Any) -> Iterator[Cause]:
+    """Yield the metrics and the limits from which an autoscaler gets the present replica count."""
+    name = kind_and_key_of(workload)
+    scaler = autoscaler_of(plane, name)
+    active = scaler and condition(scaler.status.conditions, "ScalingActive")
+    if active is None or active.status != "True":
+        return
+    sources = filter(None, (each.get("resource") for each in scaler.status.current_metrics))
+    facts = [
+        f"{each['name']} is at {each['current']['averageUtilization']}% of the requests"
+        for each in sources
+        if "averageUtilization" in each["current"]
+    ]
+    facts += (each.message for each in scaler.status.conditions if each.type == "AbleToScale")
+    text = (
+        f"{display_name(kind_and_key_of(scaler))} keeps that count, within its range of "
+        f"{scaler.spec.min_replicas} to {scaler.spec.max_replicas}: {'; '.join(facts)}"
+    )
+    kind = CauseKind.STEADY_AUTOSCALER
+    yield object_cause(kind, plane, scaler, text, "spec.metrics", workload=name)

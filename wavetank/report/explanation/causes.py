@@ -74,6 +74,7 @@ class CauseKind(Enum):
     BLOCKED_SURGE = "old pods block a surge pod"
     ROLLOUT = "rollout"
     SCALED = "scaled"
+    STEADY_AUTOSCALER = "an autoscaler keeps the replica count"
     INACTIVE_AUTOSCALER = "inactive autoscaler"
     DELETED = "deleted"
     COMPONENT_DOWN = "component down"
@@ -131,6 +132,7 @@ class Cause:
     - ``volume_holder``: the other node that has a volume for which the pod waits, or "".
     - ``details``: the causes in other objects that are behind this one, such as a neighbour's.
     - ``preconditions``: the other disturbances that it needs, such as the cordon of another node.
+    - ``states_trigger``: whether the text says all that the trigger's own sentence would.
     """
 
     kind: CauseKind
@@ -149,6 +151,7 @@ class Cause:
     volume_holder: str = ""
     details: tuple[Cause, ...] = ()
     preconditions: tuple[Action, ...] = ()
+    states_trigger: bool = False
 
     @property
     def identity(self) -> tuple[object, ...]:
@@ -243,11 +246,17 @@ def service_cause(
 
 
 def control_plane_causes(
-    kind: CauseKind, text: str, advice: str, *triggers: Action | None
+    kind: CauseKind, text: str, advice: str, *triggers: Action | None, stated: Sequence[object] = ()
 ) -> list[Cause]:
-    """Return a cause that concerns no one workload, once for each of its triggers."""
+    """Return a cause that concerns no one workload, once for each of its triggers.
+
+    ``stated`` has those triggers that the text already states.
+    """
     known: Sequence[Action | None] = [each for each in triggers if each is not None]
-    return [Cause(kind=kind, text=text, advice=advice, trigger=each) for each in known or [None]]
+    return [
+        Cause(kind=kind, text=text, advice=advice, trigger=each, states_trigger=each in stated)
+        for each in known or [None]
+    ]
 
 
 def is_in_control_plane(causes: Sequence[Cause]) -> bool:

@@ -22,7 +22,9 @@ from wavetank.model.cluster.control_plane_health import (
     server_obstacle,
 )
 from wavetank.model.cluster.controller_registry import component_name_of
-from wavetank.model.cluster.hosts import topology_of, why_host_not_running
+from wavetank.model.cluster.host_faults import CrashHost
+from wavetank.model.cluster.hosts import has_outage, topology_of, why_host_not_running
+from wavetank.model.cluster.infrastructure import POWER_LOSS
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
 from wavetank.model.cluster.routes import route_obstacle
 from wavetank.model.grouping import group_by
@@ -221,9 +223,7 @@ def _is_etcd_only_slow(plane: ControlPlane, causes: Sequence[Cause]) -> bool:
 
 def _explain_exit(history: History, server: str) -> list[Cause]:
     """Return why an API server that is down had failed its liveness probe."""
-    index = history.last_step(
-        lambda step: server in step.before.servers and step.before.servers[server].cache
-    )
+    index = _last_step_up(history, server)
     if index is None:
         return []
     then = history.before(index)
@@ -242,6 +242,7 @@ def explain_stopped_server(history: History, server: str) -> list[Cause]:
     if is_any_left:
         stopped = [] if server in returning else [server]
         returning = [] if stopped else [server]
+    stopped = [each for each in stopped if is_any_left or _has_run(history, each)]
     clauses = [
         f"API server {each}{describe_host(plane, each)} {_describe_stopped_server(plane, each)}"
         for each in stopped
@@ -249,10 +250,12 @@ def explain_stopped_server(history: History, server: str) -> list[Cause]:
     if returning:
         clauses.append(_describe_dropped_servers(plane, returning))
     faults = [_last_disturbance_of(history, each) for each in returning]
-    faults += [
-        history.disturbance_that_changed(partial(_describe_stopped_server, server=each))
-        for each in stopped
-    ]
+    stated = []
+    for each in stopped:
+        fault = history.disturbance_that_changed(partial(_describe_stopped_server, server=each))
+        faults.append(fault)
+        if isinstance(fault, CrashHost) and has_outage(plane, POWER_LOSS, fault.host):
+            stated.append(fault)
     if is_any_left or not (stopped or any(faults)):
         advice = ""
     elif len(plane.servers) == 1:
@@ -261,7 +264,19 @@ def explain_stopped_server(history: History, server: str) -> list[Cause]:
         advice = "spread the API servers, so that no single fault stops them all"
     else:
         advice = "stop one API server at a time, and wait until the balancer has taken it back"
-    return control_plane_causes(CauseKind.API_SERVER_DOWN, "; ".join(clauses), advice, *faults)
+    text = "; ".join(clauses)
+    return control_plane_causes(CauseKind.API_SERVER_DOWN, text, advice, *faults, stated=stated)
+
+
+def _has_run(history: History, server: str) -> bool:
+    """Return whether an API server has ever been up. Without steps, it is assumed to have been."""
+    return not history.steps or _last_step_up(history, server) is not None
+
+
+def _last_step_up(history: History, server: str) -> int | None:
+    return history.last_step(
+        lambda step: server in step.before.servers and step.before.servers[server].cache
+    )
 
 
 def explain_crashed_component(history: History) -> list[Cause]:

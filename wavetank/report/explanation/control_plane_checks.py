@@ -39,6 +39,9 @@ from wavetank.report.explanation.outages import (
 from wavetank.report.explanation.topics import Question, Topic
 from wavetank.report.explanation.webhooks import explain_blocking_webhook
 
+_TOPICS = {CauseKind.ETCD_ALARM: Topic.ALARMS, CauseKind.API_SERVER_DOWN: Topic.API_SERVERS}
+"""What a kind of cause can explain. The other causes in etcd concern its leader."""
+
 
 def explain_call(history: History, query: Query) -> tuple[str, list[Cause]]:
     """Return what a claim, or a call of etcdctl, kubectl or an API client, has seen, and why.
@@ -137,6 +140,20 @@ def _with_advice_to_retry(plane: ControlPlane, cause: Cause) -> Cause:
     else:
         return cause
     return evolve(cause, advice=f"{retry}; or {cause.advice}" if cause.advice else retry)
+
+
+def explain_part_read(
+    history: History, outage: tuple[Cause, ...], question: Question
+) -> tuple[Cause, ...]:
+    """Return the causes of an outage in the part of the control plane that a check has read."""
+    if question.is_about(Topic.LEASES):
+        return outage
+    causes = [each for each in outage if each.kind is CauseKind.API_SERVER_DOWN]
+    if history.plane.etcd is not None:
+        from wavetank.report.explanation.etcd import explain_etcd  # slow to import
+
+        causes += explain_etcd(history)
+    return tuple(e for e in causes if question.is_about(_TOPICS.get(e.kind, Topic.ETCD_LEADER)))
 
 
 def explain_failover(history: History, question: Question) -> list[Cause]:

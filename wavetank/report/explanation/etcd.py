@@ -26,8 +26,10 @@ from wavetank.model.cluster.etcd_health import (
     has_quorum,
 )
 from wavetank.model.cluster.etcdctl import AddMember, MoveEtcdLeader, RemoveMember, resolve_endpoint
+from wavetank.model.cluster.host_faults import CrashHost, CutHost, PauseMember, SlowDisk
 from wavetank.model.cluster.host_operations import HostOperation, RemoveHost
-from wavetank.model.cluster.hosts import topology_of
+from wavetank.model.cluster.hosts import has_outage, topology_of
+from wavetank.model.cluster.infrastructure import POWER_LOSS
 from wavetank.model.etcd.maintenance_requests import NOSPACE
 from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.ticks import effective_leader
@@ -312,7 +314,17 @@ def _with_member_faults(
     """Return a cause whose text ends with the faults of ``members``, by default of all voters."""
     faults = dict(_member_faults(history, members or etcd_voters(history.plane)))
     text += f": {'; '.join(faults)}" if faults else ""
-    return control_plane_causes(kind, text, advice, operation, *faults.values())
+    stated = [each for each in faults.values() if _is_stated(history.plane, each)]
+    if kind is CauseKind.ETCD_QUORUM:  # its text has the removal of a member
+        stated.append(operation)
+    return control_plane_causes(kind, text, advice, operation, *faults.values(), stated=stated)
+
+
+def _is_stated(plane: ControlPlane, fault: Action | None) -> bool:
+    """Return whether the clause about a member says all about the disturbance behind it."""
+    if isinstance(fault, CrashHost):
+        return has_outage(plane, POWER_LOSS, fault.host)
+    return isinstance(fault, AddMember | CutHost | PauseMember | SlowDisk)
 
 
 def _member_faults(

@@ -47,14 +47,16 @@ class Explanation:
     - ``past``: the obstacles that have passed, but have prolonged the failure.
     - ``outage``: the lines that divide a missed deadline into its parts.
     - ``has_remedy``: whether the usual remedy of a cause applies.
+    - ``circumstances``: in place of all that, problems without a known link to the check.
     """
 
-    headline: str
+    headline: str = ""
     causes: tuple[Cause, ...] = ()
     advice: str = ""
     past: tuple[Cause, ...] = ()
     outage: tuple[str, ...] = ()
     has_remedy: bool = True
+    circumstances: tuple[Cause, ...] = ()
 
     def lines(
         self,
@@ -67,6 +69,8 @@ class Explanation:
         returns for one of them. A cause in the control plane ends with its usual remedy, since no
         fix is searched for that.
         """
+        if self.circumstances:
+            return ()
         rows = list(self._rows())
         lines = [self.headline, *(text for _, text in rows)]
         named = {cause.trigger for cause, _ in rows if _names_its_trigger(cause)}
@@ -81,6 +85,9 @@ class Explanation:
                 triggers.append(group[0])
         triggers += (action for each in causes for action in each.preconditions)
         counts = Counter(action for group in disturbances for action in set(group))
+        printed = {cause.text for cause, _ in rows}
+        stated = (each.trigger for each in causes if each.states_trigger and each.text in printed)
+        named.update(each for each in stated if each and counts[each] < 2)
         sentences = [_with_count(e.sentence(), counts[e]) for e in triggers if e not in named]
         if sentences := [*dict.fromkeys(sentences)]:
             lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")

@@ -23,32 +23,37 @@ from wavetank.core.traces.objects_read import (
     FAILED_WAIT,
     REJECTED_CALL,
     REQUEST_QUERY,
-    SERVICE_QUERIES,
     Query,
     Reads,
 )
 from wavetank.core.traces.record import repeat_with_reads
 from wavetank.core.traces.replay import defect_of, run_enabled_steps
-from wavetank.core.traces.trace import CAUSE_TITLE, OUTAGE_TITLE, Trace, with_section
+from wavetank.core.traces.trace import (
+    CAUSE_TITLE,
+    CIRCUMSTANCES_TITLE,
+    OUTAGE_TITLE,
+    Trace,
+    with_section,
+)
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.invariants.query_hooks import STALE_QUERY
 from wavetank.invariants.statements import Stuck, facts_of
-from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of, scale_target_of
 from wavetank.manifests.origins import origin_of
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
-from wavetank.model.client.observed import Answered
-from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.cluster.control_plane_health import is_outage_response
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failing_requests import DENIED
 from wavetank.model.cluster.restore import RestoreEtcd
 from wavetank.model.services.outcome import ANSWERED, Called, Continued, FailingRequest, Requested
-from wavetank.report.explanation.autoscalers import explain_inactive_autoscaler
+from wavetank.report.explanation.autoscalers import (
+    explain_inactive_autoscaler,
+    explain_steady_autoscaler,
+)
 from wavetank.report.explanation.blockers import with_blockers
 from wavetank.report.explanation.budgets import explain_refused_eviction
 from wavetank.report.explanation.cascades import with_cascade
@@ -62,8 +67,17 @@ from wavetank.report.explanation.causes import (
     workload_of,
 )
 from wavetank.report.explanation.containers import explain_restarts
-from wavetank.report.explanation.control_plane_checks import explain_call, explain_failover
+from wavetank.report.explanation.control_plane_checks import (
+    explain_call,
+    explain_failover,
+    explain_part_read,
+)
 from wavetank.report.explanation.deletions import explain_scaling, last_spec_change
+from wavetank.report.explanation.dependence import (
+    reads_delayed_workload,
+    reads_only_desired_state,
+    unready_working_nodes,
+)
 from wavetank.report.explanation.earlier_events import (
     describe_effect,
     explain_past_obstacles,
@@ -83,7 +97,7 @@ from wavetank.report.explanation.services import (
     explain_service,
     workloads_behind,
 )
-from wavetank.report.explanation.stale_containers import explain_stale_containers
+from wavetank.report.explanation.stale_containers import explain_stale_data
 from wavetank.report.explanation.topics import Question, Topic
 from wavetank.report.explanation.workloads import (
     desired_pods,
@@ -133,8 +147,9 @@ def explain_failure(
     if not requests and not any(reads) and plane.infrastructure is None and plane.etcd is None:
         return None
     history = History.of_run(run)
-    if (found := explain_failure_in(history, reads, requests)) is None:
-        return None
+    found = explain_failure_in(history, reads, requests)
+    if found is None or found.circumstances:
+        return found
     from wavetank.report.explanation.outage_chain import find_outage_chain  # slow to import
 
     chain = find_outage_chain(history, reads, evidence)
@@ -161,58 +176,36 @@ def explain_failure_in(
             if causes:
                 return _with_blockers(history, Explanation(headline, tuple(causes)))
     question = Question.of(reads.inputs(), queries)
-    if found := _explain_check(history, reads, question, requests):
-        return _with_earlier_causes(history, found, question)
-    causes = list(with_outage(history, (), question))
-    is_affected = bool(causes) and _depends_on_control_plane(history, queries, question)
-    if causes and causes[0].kind in (CauseKind.RESTORE, CauseKind.LOST_WRITE):
-        if is_affected or question.is_about(Topic.REVISIONS) or has_lost(history, question.names):
-            return Explanation("etcd has lost writes", tuple(causes))
-    elif is_affected:
-        headline = _describe_unready_nodes(queries) or "the control plane does not work"
-        return _with_blockers(history, Explanation(headline, tuple(causes)))
-    if causes := explain_failover(history, question):
-        return Explanation("the control plane has failed over", tuple(causes))
-    return None
+    if (found := _explain_check(history, reads, question, requests)) is None:
+        return _explain_by_outage(history, queries, question)
+    if any(each.pod for each in found.causes) and reads_only_desired_state(queries, question):
+        outage = _explain_by_outage(history, queries, question)
+        return outage or Explanation(circumstances=found.causes[:1])
+    return _with_earlier_causes(history, found, question)
 
 
-def _describe_unready_nodes(queries: Sequence[Query]) -> str:
-    """Return which of the Nodes that these queries have returned are not Ready, or ""."""
-    nodes = (o for each in queries for o in each.results() if isinstance(o, Node))
-    names = sorted({each.metadata.name for each in nodes if each.status.ready != "True"})
-    if len(names) > 1:
-        return f"nodes {join_first(names)} are NotReady"
-    return f"node {names[0]} is NotReady" if names else ""
-
-
-def _depends_on_control_plane(
+def _explain_by_outage(
     history: History, queries: Sequence[Query], question: Question
-) -> bool:
-    """Return whether a check has read something that an outage of the control plane can change.
-
-    That is the control plane's own state, a status, or a workload that waits for a controller.
-    """
-    if question.is_about(Topic.CONTROL_PLANE, Topic.LEASES, Topic.ETCD_LEADER):
-        return True
-    if any(each.name in (*FAILED_CALLS, REQUEST_QUERY, *SERVICE_QUERIES) for each in queries):
-        return True
-    if queries and question.is_about(Topic.STATUS):
-        return True
-    plane = history.plane
-    read = (o for each in queries for o in (each.subject(), *each.results()) if o)
-    workloads = {workload_of(plane, e) for e in read if e.kind in (Pod.kind, *WORKLOAD_DEPENDENTS)}
-    answers = (e.response for _, e in history.observations(Answered) if e.process == KUBECTL)
-    if workloads and any(map(is_outage_response, answers)):  # the test's change was not stored
-        return True
-    return any(_awaits_controller(plane, each) for each in workloads)
-
-
-def _awaits_controller(plane: ControlPlane, name: str) -> bool:
-    workload = object_named(plane, name)
-    pods = pods_of_workload(plane, name)
-    if len(pods) != desired_pods(workload) or not all(is_pod_serving(plane, e) for e in pods):
-        return True
-    return bool(workload.status.observed_generation != workload.metadata.generation)
+) -> Explanation | None:
+    """Explain a check by the control plane. An outage without a link to it is a circumstance."""
+    causes = tuple(with_outage(history, (), question))
+    kind = causes[0].kind if causes else None
+    is_delayed = bool(causes) and reads_delayed_workload(history, queries, question)
+    if kind in (CauseKind.RESTORE, CauseKind.LOST_WRITE):
+        if is_delayed or question.is_about(Topic.REVISIONS) or has_lost(history, question.names):
+            return Explanation("etcd has lost writes", causes)
+    elif causes:
+        nodes = unready_working_nodes(history.plane, queries)
+        if nodes and not question.is_about(Topic.LABELS):
+            subject = f"nodes {join_first(nodes)} are" if nodes[1:] else f"node {nodes[0]} is"
+            return _with_blockers(history, Explanation(f"{subject} NotReady", causes))
+        if linked := causes if is_delayed else explain_part_read(history, causes, question):
+            return _with_blockers(history, Explanation("the control plane does not work", linked))
+    failover = tuple(explain_failover(history, question))
+    # A completed failover changes who leads, but no count.
+    if failover and "len" not in question.fields:
+        return Explanation("the control plane has failed over", failover)
+    return Explanation(circumstances=failover or causes) if failover or causes else None
 
 
 def _explain_check(
@@ -288,9 +281,7 @@ def _explain_failed_call(
             cause = explain_rejected_call(history, action, response)
             return Explanation(f"a request fails with {response.code} {response.reason}", (cause,))
         if query.name == STALE_QUERY and query.result:
-            causes = tuple(explain_stale_containers(history, query.result))
-            count = format_count(len(query.result), "container")
-            return Explanation(f"a change of data has not reached {count}", causes)
+            return explain_stale_data(history, query)
         if query.name == BLOCKED_DRAIN:
             return _explain_blocked_drain(history, query.result)
         if query.name == FAILED_WAIT and is_alone:
@@ -482,10 +473,12 @@ def _explain_earlier(history: History, query: Query) -> Explanation | None:
 def _explain_replica_count(
     history: History, query: Query, *, is_counting: bool
 ) -> Explanation | None:
-    """Explain a workload whose pods are all healthy, if it was scaled or cannot be autoscaled."""
+    """Explain a workload whose pods are all healthy, if it was scaled or has an autoscaler."""
     plane, subject = history.plane, query.subject() or query.result
     if getattr(subject, "kind", "") == "Service":
         subject = next((object_named(plane, e) for e in workloads_behind(plane, subject)), None)
+    elif getattr(subject, "kind", "") == "HorizontalPodAutoscaler":
+        subject = object_named(plane, scale_target_of(subject))
     elif query.subject() is None and not hasattr(subject, "metadata"):
         return None
     if desired_pods(subject) is None:
@@ -493,6 +486,8 @@ def _explain_replica_count(
     causes = tuple(explain_inactive_autoscaler(plane, subject)) if is_counting else ()
     if scaled := last_spec_change(history, subject, "replicas"):
         causes += (explain_scaling(history, *scaled),)
+    elif is_counting:
+        causes += tuple(explain_steady_autoscaler(plane, subject))
     if not causes:
         return None
     return Explanation(_describe_workload(plane, kind_and_key_of(subject), query), causes)
@@ -518,6 +513,7 @@ def with_cause(
         return with_section(trace, CAUSE_TITLE, [f"unknown: wavetank raised {error!r:.200}"])
     if found is None:
         return trace
+    trace = with_section(trace, CIRCUMSTANCES_TITLE, dict.fromkeys(map(str, found.circumstances)))
     return with_section(with_section(trace, CAUSE_TITLE, lines), OUTAGE_TITLE, found.outage)
 
 
@@ -527,6 +523,9 @@ def _format_cause(trace: Trace, run: Run[Any], found: Explanation) -> tuple[str,
     workloads = {
         e.workload for cause in (*found.causes, *found.past) for e in (cause, *cause.details)
     }
+    if any(each.kind is CauseKind.STALE_CONFIG for each in found.causes):
+        # Where pods serve has no effect on their data.
+        return found.lines(surviving_disturbances(trace))
     return found.lines(
         surviving_disturbances(trace), lambda each: describe_effect(history(), each, workloads)
     )

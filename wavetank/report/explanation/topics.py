@@ -12,13 +12,13 @@ from wavetank.core.traces.objects_read import Query
 
 
 class Topic(Enum):
-    """Each value lists the fields, methods and kinds that belong to the topic."""
+    """Each value lists the fields and methods that belong to the topic."""
 
-    LEASES = "Lease controller_leader controller_leaders holder_identity lease_transitions"
+    LEASES = "controller_leader controller_leaders holder_identity lease_transitions"
     ETCD_LEADER = "leader leaders move_leader term"
-    CONTROL_PLANE = "alarms alarm_disarm api_server api_server_of api_servers"
+    ALARMS = "alarms alarm_disarm"
+    API_SERVERS = "api_server api_server_of api_servers"
     REVISIONS = "revision create_revision mod_revision resource_version cache cache_for caches"
-    STATUS = "status ready conditions taints deletion_timestamp"
     COUNTS = "len sum replicas status"
     RESTARTS = "restart_count restartCount restarts last_state"
     LABELS = "labels annotations match_labels"
@@ -27,7 +27,7 @@ class Topic(Enum):
 
 @frozen
 class Question:
-    """The ``fields`` and kinds that a check has read, and the ``names`` that it has given."""
+    """The ``fields`` that a check has read, and the ``names`` that it has given."""
 
     fields: frozenset[str] = frozenset()
     names: frozenset[str] = frozenset()
@@ -35,9 +35,8 @@ class Question:
     @classmethod
     def of(cls, inputs: CheckInputs, queries: Sequence[Query]) -> Question:
         """Return the question of a check with these inputs and queries."""
-        kinds = {getattr(obj, "kind", "") for each in queries for obj in each.results()}
         names = {each for query in queries for each in query.args if isinstance(each, str)}
-        return cls(frozenset(inputs.fields | kinds), frozenset(names.union(inputs.strings)))
+        return cls(frozenset(inputs.fields), frozenset(names.union(inputs.strings)))
 
     def is_about(self, *topics: Topic) -> bool:
         """Return whether the check has read a field of one of these topics."""

@@ -175,7 +175,7 @@ def _describe_disturbances(failure: MachineFailure, subject: SubjectFailure) -> 
 
 
 def _describe_cause(found: Explanation | None, subject: SubjectFailure) -> str:
-    if found is None:
+    if found is None or found.circumstances:
         return subject.message
     main = found.causes[:1]
     structural = [each for each in found.causes[1:] if each.kind in _STRUCTURAL_CAUSES][:1]

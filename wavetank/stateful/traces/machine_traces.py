@@ -29,6 +29,7 @@ from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
+    CIRCUMSTANCES_TITLE,
     OUTAGE_TITLE,
     MachineRecord,
     RuleCall,
@@ -257,7 +258,9 @@ def present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section,
     explained = _with_cause_of(failure, bare, observed)
     cause = with_injections(explained, failure).explanation
     saved = tuple(each for each in trace.explanation if each.title in (CAUSE_TITLE, INSIDE_TITLE))
-    compared = tuple(each for each in cause if each.title != OUTAGE_TITLE)
+    compared = tuple(
+        each for each in cause if each.title not in (OUTAGE_TITLE, CIRCUMSTANCES_TITLE)
+    )
     now = _as_saved(evolve(trace, explanation=compared), failure.run.config)
     if (now.explanation, now.config) != (saved, trace.config):
         trace = evolve(trace, explanation=cause)
