@@ -66,6 +66,8 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.config import KubeConfig as KubeConfig
     from wavetank.model.raft.group.group import RaftConfig as RaftConfig
     from wavetank.model.etcd.cluster import EtcdConfig as EtcdConfig
+    from wavetank.model.etcd.config import ServerConfig as ServerConfig
+    from wavetank.model.etcd.config import OperatorConfig as OperatorConfig
     from wavetank.model.assembled.full_state import FullConfig as FullConfig
     from wavetank.model.scheduler.config import SchedulerConfig as SchedulerConfig
     from wavetank.model.scheduler.config import ProfileConfig as ProfileConfig

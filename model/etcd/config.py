@@ -23,7 +23,7 @@ OPERATOR_TASK_CATEGORIES = (
 
 @frozen
 class ServerConfig:
-    """The startup configuration of every server.
+    """The startup configuration of every etcd server, for ``EtcdConfig.servers``.
 
     - ``counts_leases``: time passes, and the leader revokes expired leases.
     - ``checkpoint_interval``: seconds between lease checkpoints written to the log; 0 disables
@@ -47,7 +47,7 @@ class ServerConfig:
 
 @frozen
 class OperatorConfig:
-    """Configuration of the operator.
+    """The maintenance requests of etcd's administrator, for ``EtcdConfig.operator``.
 
     ``subjects``: the enabled task categories from ``OPERATOR_TASK_CATEGORIES``; empty for no
     operator. ``requests``: maximum operator requests per run.

@@ -135,6 +135,13 @@ def test_outages_that_need_a_placement_are_one_note(check):
     assert "would be down in a drain, a node loss or a zone loss, if all pods are on one" in out
 
 
+def test_that_note_counts_the_workloads_if_some_survive_an_event(check):
+    spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": "api"}}}
+    kept = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "api"}}
+    out = " ".join(check([*app(), *app("api"), kept | {"spec": spec}])[1].split())
+    assert "2 workloads would be down in a node loss or a zone loss (1 also in a drain)" in out
+
+
 def test_an_exposed_service_gets_one_warning_whose_trace_replays(check, tmp_path):
     _, out, _ = check([*app(), ingress()], "--format", "json", "--save-all", "--save", "traces")
     data = json.loads(out)

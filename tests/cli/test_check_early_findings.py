@@ -97,3 +97,23 @@ def test_a_suggested_command_quotes_its_path(tmp_path, monkeypatch, capsys):
     write_files(overlays(**{"eu west": shop(), "us east": shop()}))
     assert main(["check", ".", "--quick", "--write-test=shop"]) == 2
     assert "wavetank check 'overlays/eu west' --write-test shop" in capsys.readouterr().err
+
+
+def test_skipped_input_and_the_next_command_come_before_the_simulations(check):
+    remote = "resources: [https://example.invalid/base.git]"
+    write_files({"app.yaml": shop(), "extra/kustomization.yaml": remote})
+    code, before, after = check()
+    assert code == 3 and "cannot pass" in before
+    assert "example.invalid" in before and "example.invalid" not in after
+    command = after.splitlines()[-1]
+    assert command.endswith("--skip-remote") and command in before
+
+
+def test_an_interrupted_check_does_not_blame_a_limit(check, monkeypatch):
+    def interrupt(*arguments, **options):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("wavetank.engine.question_client.QuestionClient.__init__", interrupt)
+    write_files(shop() + SERVICE)
+    code, _, after = check("--steps=2000")
+    assert code == 130 and "the check was interrupted" in after and "raise --steps" not in after

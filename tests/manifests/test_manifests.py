@@ -95,6 +95,7 @@ def test_requests_default_to_limits() -> None:
             "Deployment harbour), line 21: spec.template.metadata.labels: the selector selects "
             "app=port, but the template's",
         ),
+        ("kind: Service", "kind: Route", "unknown kind 'Route' in v1; a kind that is not built"),
         ("kind: Service", "kind: Servise", "unknown kind 'Servise' in v1; did you mean 'Service'"),
         (
             "  name: harbour-settings",

@@ -208,7 +208,7 @@ class _NoteText(NamedTuple):
 def _routine_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
     findings = [each for group in by_name.values() for each in group]
     if findings[0].needs_placement:
-        return _placement_note_text(findings, sorted(by_name))
+        return _placement_note_text(by_name)
     note = ROUTINE_NOTES[findings[0].type.id]
     fix = note.fix
     if Remedy.BETTER_PROBE in findings[0].remedies:
@@ -222,17 +222,8 @@ def _routine_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
     return _NoteText(note.problem, fix, {"": sorted(by_name)})
 
 
-def _placement_note_text(findings: Sequence[ManifestFinding], names: list[str]) -> _NoteText:
-    ids = {each.type.id for each in findings}
-    *others, last = (f"a {text}" for id_, text in SINGLE_POD_OUTAGE_EVENTS.items() if id_ in ids)
-    events = " or ".join(filter(None, (", ".join(others), last)))
-    place, domain = ("in one", "zone") if ids == {"zone-loss-outage"} else ("on one", "node")
-    problem = f"would be down in {events}, if all pods are {place} {domain}"
-    return _NoteText(problem, f"require a spread over {domain}s", {"": names})
-
-
-def _single_pod_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
-    """Name the events that take the pods down, and advise by whether a workload holds state."""
+def _outage_events(by_name: dict[str, list[ManifestFinding]]) -> tuple[list[str], str]:
+    """Return the events that take every workload down, and a remark that counts the others."""
     counts = Counter(
         type_id for group in by_name.values() for type_id in {f.type.id for f in group}
     )
@@ -241,18 +232,32 @@ def _single_pod_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteTex
         for type_id, event in SINGLE_POD_OUTAGE_EVENTS.items()
         if counts[type_id]
     ]
-    # The events that affect every workload are named first. The others follow with a count.
-    common = " or ".join(event for count, event in events if count == len(by_name))
+    common = [event for count, event in events if count == len(by_name)]
     also = " also" if common else ""
     partial = ", ".join(f"{n:,}{also} in {event}" for n, event in events if n < len(by_name))
+    return common, partial and f" ({partial})"
+
+
+def _placement_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
+    ids = {each.type.id for group in by_name.values() for each in group}
+    common, partial = _outage_events(by_name)
+    events = " or ".join(filter(None, (", ".join(common[:-1]), *common[-1:])))
+    place, domain = ("in one", "zone") if ids == {"zone-loss-outage"} else ("on one", "node")
+    when = f" in {events}{partial}" if common else partial
+    problem = f"would be down{when}, if all pods are {place} {domain}"
+    return _NoteText(problem, f"require a spread over {domain}s", {"": sorted(by_name)})
+
+
+def _single_pod_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
+    """Name the events that take the pods down, and advise by whether a workload holds state."""
+    common, partial = _outage_events(by_name)
     verb = "has" if len(by_name) == 1 else "have"
     if any(each.needs_scale_down for group in by_name.values() for each in group):
         verb = "may have only"
     problem = f"{verb} one pod and would be down"
     if common:
-        problem += f" in {common}"
-    if partial:
-        problem += f" ({partial})"
+        problem += f" in {' or '.join(common)}"
+    problem += partial
     names: dict[str, list[str]] = {}
     stateless_remedies = []
     for name, findings in sorted(by_name.items()):

@@ -22,6 +22,7 @@ from wavetank.core.extensions import loaded_extensions
 from wavetank.core.models import MANIFESTS_MODEL
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import all_pod_sources
+from wavetank.manifests.unread import UnreadReason
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.hunts.budget import Budget as HuntBudget
 from wavetank.search.hunts.hunt import HuntProgress, HuntResult
@@ -88,19 +89,21 @@ class CheckOptions:
     def with_rules_first(
         self, check: Callable[[CheckOptions], CheckResult], environments: Sequence[Manifests]
     ) -> CheckResult:
-        """Run a check. If it may take long, first give ``on_rules`` the result of its rules."""
-        if self.on_rules and self._may_take_long(environments):
+        """Run a check. If it is long or lacks input, first give ``on_rules`` the rules' result."""
+        if self.on_rules and self._needs_early_result(environments):
             checked = check(evolve(self, rules_only=True, on_table=lambda *_: None))
             if checked.result.interrupted:
                 return checked
             self.on_rules(checked)
         return check(self)
 
-    def _may_take_long(self, environments: Sequence[Manifests]) -> bool:
+    def _needs_early_result(self, environments: Sequence[Manifests]) -> bool:
         pods = sum(max(e.replicas, 1) for each in environments for e in all_pod_sources(each))
         has_long_hunt = (self.limit.steps or inf) >= THOROUGH_HUNT_STEPS
         is_large = pods > MAX_PODS_IN_SHORT_CHECK or len(environments) > 1
-        return pods > 0 and (is_large or has_long_hunt)
+        reasons = {each.obstacle for manifests in environments for each in manifests.unread}
+        cannot_pass = bool(reasons & {UnreadReason.UNAVAILABLE, UnreadReason.FAILED})
+        return pods > 0 and (is_large or has_long_hunt or cannot_pass)
 
     def empty_result(self, why: str = "") -> CheckResult:
         """Return the result of checking nothing. With a reason, it is undecided."""

@@ -56,7 +56,7 @@ from wavetank.core.variants.restrictions import UNRESTRICTED
 from wavetank.engine.answers import Answers, Question
 from wavetank.engine.operations.plans import OperationKind
 from wavetank.engine.operations.scope import Omission, TimelineScope
-from wavetank.engine.questions import ServiceSurvey
+from wavetank.engine.questions import LIMIT_REACHED, ServiceSurvey
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.assumed_storage import without_assumed_attachment
@@ -223,7 +223,7 @@ def check_manifests(
         if has_work and inject_faults and not run.not_hunted:
             run.hunt(options.is_custom)
     except KeyboardInterrupt:
-        run.result = evolve(run.result, interrupted=True)
+        run.note_interruption()
     reviewed = run.reviewed or review_findings(run.causes, manifests, config, None)
     if run.is_cut_short:
         reviewed.append(_report_timeout(limit))
@@ -407,6 +407,21 @@ class _CheckRun:
                 self._share_of_time(OPERATIONS_TIME_SHARE),
             )
         self.causes = without_superseded_findings(upgrade, self.causes)
+
+    def note_interruption(self) -> None:
+        """Give Ctrl-C, and not a limit, as the reason for the work that is left."""
+        self.result = evolve(self.result, interrupted=True)
+        answers = (
+            evolve(e, undecided="the check was interrupted") if e.undecided == LIMIT_REACHED else e
+            for e in self.answers.answers
+        )
+        self.answers = evolve(self.answers, answers=tuple(answers))
+        if self.timelines is not None:
+            omitted = (
+                (Omission.INTERRUPTED if why is Omission.LIMIT else why, name)
+                for why, name in self.timelines.omitted
+            )
+            self.timelines = evolve(self.timelines, omitted=tuple(omitted))
 
     def play_timelines(self, touched: Collection[str], is_routine: bool) -> None:
         """Play pairs of operations. What the limit leaves out is listed, and changes no verdict."""

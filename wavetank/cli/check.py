@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -250,11 +251,12 @@ def run(options: argparse.Namespace) -> int:
     is_text = options.format not in OUTPUT_FORMATTERS
     acceptances = (*settings.accept, *map(Acceptance.parse, options.accept))
     wants_hunt = conditions != HuntOptions() or loaded_extensions()
-    early = EarlyFindingsPrinter(acceptances, suggests_quick=not (options.quick or wants_hunt))
     prints_early = is_text and not (is_quiet() or options.write_accepted)
     with reading.in_effect(), logged_status_line("check: reading") as show:
         progress = CheckProgress(show)
         renderer = Renderer(reading, show, progress.enter)
+        advise = partial(_with_advice, options, fail_on, renderer)
+        early = EarlyFindingsPrinter(acceptances, not (options.quick or wants_hunt), advise=advise)
         checked = check(
             options.paths,
             budget=None if budget == Budget() else budget,
@@ -286,14 +288,8 @@ def run(options: argparse.Namespace) -> int:
     checked = _apply_acceptances(checked, options.accept, settings.accept)
     if options.write_accepted:
         checked = _accept_failing_findings(checked, fail_on, options)
-    is_violated = checked.problems or any(fails_check(each, fail_on) for each in checked.causes)
-    lacks_input = checked.skipped or (checked.manifests.unread and not checked.workloads)
-    has_ended_otherwise = is_violated or checked.invalid or checked.result.interrupted
-    if lacks_input and checked.is_undecided and not has_ended_otherwise:
-        from wavetank.cli.check_next_command import with_next_command
-
-        with reading.in_effect():
-            checked = with_next_command(checked, options, renderer, folder)
+    with reading.in_effect():
+        checked = advise(checked)
     wanted = [each for each in checked.causes if options.save_all or each.weight is Severity.WRONG]
     traces = (*_traces_of(wanted), *checked.result.traces)
     kept = save_traces(traces, folder)
@@ -301,7 +297,7 @@ def run(options: argparse.Namespace) -> int:
     kept = evolve(kept, paths=tuple(map(saved.get, _all_traces(checked))))
     wants_patch = options.patch and is_text and not (options.quick or checked.result.interrupted)
     printed = evolve(checked, table=checked.table._replace(is_printed=tables.has_printed))
-    _print_result(printed, kept, fail_on, options, early.findings)
+    _print_result(printed, kept, fail_on, options, early)
     if wants_patch and not is_quiet() and any(each.planned for each in checked.causes):
         announce_patch(checked)
     warn_if_unsaved(kept)
@@ -322,10 +318,27 @@ def run(options: argparse.Namespace) -> int:
     if checked.invalid:
         return 2
     return exit_code(
-        violated=is_violated,
+        violated=_is_violated(checked, fail_on),
         interrupted=checked.result.interrupted,
         undecided=checked.is_undecided,
     )
+
+
+def _is_violated(checked: CheckResult, fail_on: Severity) -> bool:
+    return bool(checked.problems) or any(fails_check(each, fail_on) for each in checked.causes)
+
+
+def _with_advice(
+    options: argparse.Namespace, fail_on: Severity, renderer: Renderer, checked: CheckResult
+) -> CheckResult:
+    """Add the command to run next, if only a lack of input keeps the check from a verdict."""
+    lacks_input = checked.skipped or (checked.manifests.unread and not checked.workloads)
+    has_ended = _is_violated(checked, fail_on) or checked.invalid or checked.result.interrupted
+    if not lacks_input or not checked.is_undecided or has_ended:
+        return checked
+    from wavetank.cli.check_next_command import with_next_command
+
+    return with_next_command(checked, options, renderer, trace_folder_of(options))
 
 
 def _write_summary(path: Path | None, text: str) -> None:
@@ -410,7 +423,7 @@ def _print_result(
     kept: SaveResult,
     fail_on: Severity,
     options: argparse.Namespace,
-    printed: Sequence[ManifestFinding],
+    early: EarlyFindingsPrinter,
 ) -> None:
     if options.format == "junit":
         print(format_junit(checked, fail_on))
@@ -422,7 +435,7 @@ def _print_result(
         for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
             print_line(f"{name}: {_VERDICT_LABELS.get(verdict, verdict)}")
         saved = dict(zip(_all_traces(checked), kept.paths, strict=True))
-        print_details(checked, saved, printed)
+        print_details(checked, saved, early.findings, early.unread)
 
 
 def _encode_finding(

@@ -69,6 +69,7 @@ def with_next_command(
             typed = getattr(arguments, "command_line", ("check", *checked.paths))
             command = _format_command(typed, given, search.options, manifests)
             checked = evolve(checked, next_command=command)
+    renderer.options = given  # the check may go on
     unread = list(map(search.with_safe_fix, manifests.unread))
     if not _has_servers([manifests]):
         unread = [evolve(e, fix=_SKIP_REMOTE_ADVICE.sub("", e.fix)) for e in unread]

@@ -123,11 +123,15 @@ def print_report(
 
 
 def print_details(
-    checked: CheckResult, saved: SavedTraces, printed: Sequence[ManifestFinding] = ()
+    checked: CheckResult,
+    saved: SavedTraces,
+    printed: Sequence[ManifestFinding] = (),
+    unread: Sequence[str] = (),
 ) -> None:
     """Print the findings, what was not checked, and the table of answers.
 
     The findings that were ``printed`` before the simulations get only their reproductions.
+    ``unread`` has the lines about skipped input that were printed then.
     """
     index = object_index(checked.manifests)
     known = set(map(_printed_form, printed))
@@ -145,7 +149,10 @@ def print_details(
                 lines = _format_counterexample(finding, trace, index, saved)
                 _print_block(_format_heading(finding), lines, is_wrapped=True)
     width = report_width()
-    coverage = (*_format_withdrawn(printed, checked), *format_coverage(checked, is_verbose()))
+    coverage = format_coverage(checked, is_verbose())
+    if list(format_unread(checked)) == unread:
+        coverage = coverage[len(unread) :]
+    coverage = [*_format_withdrawn(printed, checked), *coverage]
     print_lines(wrap_line(each, width) for each in coverage)
     if checked.table.rows:
         print_line()
@@ -208,6 +215,11 @@ def print_summary(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> N
     """Print the end of a report: what fails the check, the summary, and the command to run next."""
     print_lines(list_failures(checked, fail_on, report_width()))
     print_result(format_summary(checked), style="bold")
+    print_next_command(checked)
+
+
+def print_next_command(checked: CheckResult) -> None:
+    """Print how to get a verdict, if input was not read."""
     if checked.next_command:
         print_line(f"to get a verdict, run:\n  {checked.next_command}")
     elif checked.is_undecided and not checked.workloads:
@@ -326,10 +338,10 @@ def _suggest_namespace(checked: CheckResult) -> Iterator[str]:
 
 def format_coverage(checked: CheckResult, with_assumptions: bool = True) -> list[str]:
     """Return the lines that say what was and was not checked."""
-    return [*_format_unread(checked), *_format_scope(checked, with_assumptions)]
+    return [*format_unread(checked), *_format_scope(checked, with_assumptions)]
 
 
-def _format_unread(checked: CheckResult) -> Iterator[str]:
+def format_unread(checked: CheckResult) -> Iterator[str]:
     """Yield what was skipped, grouped by its fix, and what was left out."""
     groups: dict[str | None, list[UnreadInput]] = group_by(checked.skipped, lambda each: each.fix)
     if excluded := [e for e in checked.manifests.unread if e.obstacle is UnreadReason.EXCLUDED]:

@@ -57,7 +57,10 @@ def resolve_kind(
             raise location.error(
                 f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
             )
-        raise location.error(f"unknown kind {name!r} in {api_version}{did_you_mean(name, KINDS)}")
+        hint = did_you_mean(name, KINDS)
+        if not is_misspelt_kind(name) and sorted(name) not in map(sorted, KINDS):
+            hint = "; a kind that is not built into Kubernetes needs its API group in apiVersion"
+        raise location.error(f"unknown kind {name!r} in {api_version}{hint}")
     _check_api_group(
         name, api_version, evolve(place, line=item.line_of("apiVersion"), path="apiVersion")
     )

@@ -51,8 +51,14 @@ def resolve_object(
     return kind, keys.pop()
 
 
+def _require_name_or_object(what: str, given: object) -> None:
+    if not isinstance(given, str) and not hasattr(given, "metadata"):
+        raise BadInput(f"expected the name or the object of one {what}, found {given!r:.60}")
+
+
 def resolve_node(execution: Execution[Any], node: str | KubeObject) -> Any:
     """Return the name of a node of the cluster. Raises ``BadInput`` for any other."""
+    _require_name_or_object("node", node)
     name = node if isinstance(node, str) else node.metadata.name
     if (watcher := execution.setup.watcher) is not None:
         watcher.note_lost_node(name, execution)
@@ -67,6 +73,11 @@ def resolve_workload(
     kinds: tuple[str, ...],
 ) -> str:
     """Return the model's name of a workload, which need not exist at the moment."""
+    _require_name_or_object("workload", workload)
+    if not isinstance(namespace, str | None):
+        raise BadInput(
+            f"namespace: expected a name, found {namespace!r:.60}; pass other arguments by keyword"
+        )
     note_names(execution, workload, namespace)
     if not isinstance(workload, str):
         namespace = workload.metadata.namespace
@@ -87,9 +98,11 @@ def resolve_workload(
     )
     if len(matches) != 1:
         names = [f"{k.lower()}/{n} in {ns}" for k, ns, n in matches or sorted(known)]
+        hint = f" in namespace {namespace!r}" if namespace else ""
+        if all(each[2] != name for each in known):
+            hint = did_you_mean(name, [each[2] for each in known])
         raise BadInput(
-            f"{'ambiguous' if matches else 'unknown'} workload {workload!r}"
-            f"{'' if matches else did_you_mean(name, [each[2] for each in known])}; "
+            f"{'ambiguous' if matches else 'unknown'} workload {workload!r}{hint}; "
             f"choose from: {', '.join(names) or 'none'}"
         )
     kind, namespace, name = matches[0]

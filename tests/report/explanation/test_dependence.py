@@ -32,7 +32,7 @@ def assert_only_circumstance(found, text):
 
 def test_a_failover_explains_only_what_it_has_changed(hosts, request):
     assert hosts.inject("crash_host", "cp1")
-    hosts.run_for(5)
+    hosts.run_for(15)
     with pytest.raises(AssertionError) as caught:
         assert len(hosts.state.ready_endpoints("web")) == 2
     sections = sections_of(request, caught)

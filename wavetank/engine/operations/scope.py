@@ -19,6 +19,7 @@ class Omission(Enum):
     SWITCHED_OFF = "pairs of operations, and CronJobs over time (--no-timelines)"
     ROUTINE = "pairs of operations, since only images and version labels change"
     LIMIT = "some or all for {} (the limit was reached; raise --steps or --timeout)"
+    INTERRUPTED = "some or all for {} (the check was interrupted)"
     NOT_READY = "{} (pods do not become ready)"
     NEIGHBOURS = "the quota and node capacity of {} (too many pods share them; raise --timeout)"
     RUN_TIME = "overlapping runs of {} (no run time is declared)"
