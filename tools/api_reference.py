@@ -42,7 +42,7 @@ OTHER_MODULES = {
 TABLE_SECTIONS = ("Kubernetes objects", "Parts of Kubernetes objects", "Actions", "Observations")
 """Sections that get one table row for each name."""
 
-OPAQUE = ("Invariant", "Controller", "Faults", "Trace")
+OPAQUE = ("Invariant", "Controller", "Faults", "Trace", "SimulationFactory")
 """Classes that users pass along but do not build, so a summary is enough."""
 
 LEADER_QUERIES = ("leader", "leaders")
@@ -50,7 +50,7 @@ CONTROLLER_QUERIES = ("controller_leader", "controller_leaders")
 METHODS = {
     "ControlPlane": (*CONTROLLER_QUERIES, "host_of", "api_server_of", "object", "machine"),
     "FullState": ("etcd", *LEADER_QUERIES, *CONTROLLER_QUERIES, "host_of", "api_server_of"),
-    "RaftGroup": (*LEADER_QUERIES, "node"),
+    "RaftGroup": (*LEADER_QUERIES, "node", "running"),
     "EtcdState": (*LEADER_QUERIES, "server"),
     "View": ("get", "resource_version", "update", "update_status", "delete"),
     "FrozenMap": ("set", "update", "discard"),
@@ -99,7 +99,7 @@ def definitions_in(body: list[ast.stmt]) -> dict[str, tuple[ast.stmt, str]]:
 def signature(node: ast.FunctionDef) -> str:
     """Return a function's signature as it is written in the source."""
     result = "" if node.returns is None else ast.unparse(node.returns)
-    if "property" in map(ast.unparse, node.decorator_list):
+    if any(ast.unparse(each).endswith("property") for each in node.decorator_list):
         return f"{node.name}: {result}"
     parameters = re.sub(r"^(self|cls)(, |$)", "", ast.unparse(node.args))
     return f"{node.name}({parameters})" + (f" -> {result}" if result else "")

@@ -394,6 +394,7 @@ if TYPE_CHECKING:
     from wavetank.core.proofs.refinement import refinement_invariants as refinement_invariants
 
     # Simulations
+    from wavetank.plugin.simulations import SimulationFactory as SimulationFactory
     from wavetank.search.hunts.hunt import hunt as hunt
     from wavetank.search.hunts.budget import Budget as Budget
     from wavetank.search.hunts.hunt import HuntResult as HuntResult

@@ -1,10 +1,13 @@
 """The wheel, installed beside a project that has a package ``model`` of its own."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
+import sysconfig
 import tarfile
+import venv
 import zipfile
 from importlib.util import find_spec
 from pathlib import Path
@@ -24,7 +27,7 @@ Run = subprocess.CompletedProcess[str]
 
 
 def build(kind: str, source: Path, target: Path) -> Path:
-    """Build a ``wheel`` or an ``sdist`` in an empty folder, without a network."""
+    """Build a ``wheel``, an ``sdist`` or an ``editable`` in an empty folder, without a network."""
     code = f"from setuptools import build_meta; build_meta.build_{kind}({str(target)!r})"
     done = subprocess.run([sys.executable, "-c", code], cwd=source, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
@@ -157,8 +160,9 @@ TYPED = """\
 from typing import assert_type
 
 from wavetank import ControlPlane, CustomKind, CustomResource, Endpoint, FullState, Pod, View
-from wavetank import Nonsense
+from wavetank import Nonsense, SimulationFactory
 from wavetank.own import RaftGroup, add_rule
+from wavetank.stateful import FullMachine, RunbookMachine
 
 
 def query(cluster: ControlPlane, full: FullState, view: View, group: RaftGroup) -> None:
@@ -167,18 +171,67 @@ def query(cluster: ControlPlane, full: FullState, view: View, group: RaftGroup) 
     assert_type(view.get(Pod, "web", namespace="shop"), Pod | None)
     assert_type(full.ready_endpoints("web"), tuple[Endpoint, ...])
     print(group.leader(), add_rule, cluster.ready_pods("web")[0].spec.nodeName)
+
+
+def internals(group: RaftGroup, machine: FullMachine) -> None:
+    node = group.node(group.ids[0])
+    cache = machine.state.plane.servers["api-1"].cache
+    print(node and node.trem)
+    print(cache and cache.revison)
+
+
+class Runbook(RunbookMachine):
+    user_operations = ["scale"]
+
+    def steps(self) -> None:
+        assert self.run_until(lambda: self.state.nodes and self.state.hosts(), within=5)
+        assert self.state.redy_pods("web")
+        self.hosts.rebot("cp1")
+
+
+def test_plain(tank_simulation: SimulationFactory) -> None:
+    tank_simulation().state.servng_pods("web")
 """
 
+TYPOS = ["Nonsense", "nodeName", "trem", "revison", "redy_pods", "rebot", "servng_pods"]
 
-def test_mypy_sees_the_public_names_and_their_types(site: Path, tmp_path: Path) -> None:
+
+@pytest.fixture(scope="module")
+def editable(clone: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return build("editable", clone, tmp_path_factory.mktemp("editable"))
+
+
+def install_in_new_environment(wheel: Path, folder: Path) -> Path:
+    """Return an interpreter that has this wheel and our dependencies, but not our clone."""
+    venv.create(folder, symlinks=True)
+    (packages,) = folder.glob("lib/*/site-packages")
+    with zipfile.ZipFile(wheel) as archive:
+        archive.extractall(packages)
+    (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+    return folder / "bin" / "python"
+
+
+def write_annotated_readme_tests(folder: Path) -> None:
+    blocks = re.findall(r"```python\n# (\S+)\n(.*?)```", (ROOT / "README.md").read_text(), re.S)
+    assert len(blocks) >= 3
+    for name, code in blocks:
+        code = code.replace("(self):", "(self) -> None:")
+        code = code.replace("(group):", "(group: wavetank.RaftGroup) -> None:")
+        (folder / name).write_text(f"import wavetank\n{code}")
+
+
+@pytest.mark.parametrize("kind", ["wheel", "editable"])
+def test_mypy_accepts_the_readme_and_finds_typos(kind, request, tmp_path) -> None:
     pytest.importorskip("mypy")
+    python = install_in_new_environment(request.getfixturevalue(kind), tmp_path / ".venv")
+    write_annotated_readme_tests(tmp_path)
     (tmp_path / "typed.py").write_text(TYPED)
-    example = str(ROOT / "examples" / "kube_invariant.py")
-    done = installed_python(site, tmp_path, "-m", "mypy", "--strict", "typed.py", example)
-    errors = [line for line in done.stdout.splitlines() if ": error: " in line]
-    assert len(errors) == 2, done.stdout + done.stderr
-    assert 'no attribute "Nonsense"' in errors[0]
-    assert 'no attribute "nodeName"' in errors[1]
+    shutil.copy(ROOT / "examples" / "kube_invariant.py", tmp_path)
+    cache = tmp_path.parent / "mypy_cache"  # shared, so that the second case is cheap
+    command = [python, "-I", "-m", "mypy", "--strict", f"--cache-dir={cache}", "."]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert re.findall(r'no attribute "(\w+)"', done.stdout) == TYPOS, done.stdout + done.stderr
+    assert done.stdout.count(": error: ") == len(TYPOS), done.stdout
 
 
 def test_installed_wheel_is_usable(site: Path, project: Path) -> None:

@@ -65,7 +65,7 @@ _FACTORY_KEY = pytest.StashKey["SimulationFactory"]()
 
 
 class SimulationFactory(ExitStack):
-    """Starts the machines of one test, and runs their ``teardown`` at its end."""
+    """The type of ``tank_simulation``. It starts a test's machines, and runs their ``teardown``."""
 
     def __init__(self, item: pytest.Item, *, is_trial: bool = False) -> None:
         super().__init__()

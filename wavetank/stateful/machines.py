@@ -32,8 +32,8 @@ from wavetank.stateful.worker_nodes import Workers
 if TYPE_CHECKING:
     from wavetank.core.traces.replay import ReplayResult
     from wavetank.core.traces.trace import Trace
-    from wavetank.model.assembled.full_state import FullState  # noqa: F401
-    from wavetank.model.cluster.cluster import ControlPlane  # noqa: F401
+    from wavetank.model.assembled.full_state import FullState
+    from wavetank.model.cluster.cluster import ControlPlane
     from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
     from wavetank.model.cluster.node_pool_config import NodePool
     from wavetank.model.etcd.cluster import EtcdState  # noqa: F401
@@ -41,6 +41,10 @@ if TYPE_CHECKING:
     from wavetank.model.raft.group.group import RaftGroup  # noqa: F401
     from wavetank.stateful.etcdctl import Etcdctl
     from wavetank.stateful.hosts import Hosts
+
+    class RunbookState(FullState, ControlPlane):  # type: ignore[misc]
+        """The attributes of both states, because a type checker cannot tell a runbook's model."""
+
 
 W = TypeVar("W")
 
@@ -324,7 +328,7 @@ class FullMachine(ClusterMachine["FullState"]):
     default_examples = 15
 
     @cached_property  # unlike a property, it leaves the name free for a user's own attribute
-    def etcdctl(self) -> Etcdctl:
+    def etcdctl(self: ClusterMachine[Any]) -> Etcdctl:
         """Operations on etcd for your own rules."""
         from wavetank.stateful.etcdctl import Etcdctl  # Raft is slow to import
 
@@ -333,7 +337,7 @@ class FullMachine(ClusterMachine["FullState"]):
         return Etcdctl(self)
 
     @cached_property
-    def hosts(self) -> Hosts:
+    def hosts(self: ClusterMachine[Any]) -> Hosts:
         """Operations on the hosts of the control plane for your own rules."""
         from wavetank.stateful.hosts import Hosts  # Raft is slow to import
 
@@ -342,7 +346,7 @@ class FullMachine(ClusterMachine["FullState"]):
         return Hosts(self)
 
 
-class RunbookMachine(ClusterMachine[Any]):
+class RunbookMachine(ClusterMachine["RunbookState"]):
     """The base of a runbook's test. It starts converged, has only the ``faults`` and
     ``user_operations`` that you list, and checks only your claims.
 
@@ -352,9 +356,9 @@ class RunbookMachine(ClusterMachine[Any]):
 
     model = KubeMachine.model
     start_converged = True
-    faults = {}
-    user_operations = ()
-    check_model = False
+    faults: ClassVar[Mapping[str, int] | None] = {}
+    user_operations: ClassVar[Sequence[str] | None] = ()
+    check_model: ClassVar[bool | None] = False
 
     etcdctl = FullMachine.etcdctl
     hosts = FullMachine.hosts
