@@ -22,6 +22,7 @@ from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.rule_calls import rule_call, rule_calls
+from wavetank.stateful.support.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -145,6 +146,7 @@ class ApiClient:
 
     def __init__(self, machine: ModelMachine[Any], server: str | None) -> None:
         self._execution = machine._wavetank
+        self._execution.uses.note(Use.HOSTS)
         if self._plane.infrastructure is None:
             raise BadInput(
                 "api_client: needs a control plane; set control_plane=ControlPlaneConfig()"

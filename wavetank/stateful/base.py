@@ -50,12 +50,14 @@ from wavetank.stateful.options.definitions import MachineDefinitions, MachineKin
 from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, current_test
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
+from wavetank.stateful.phases.stored_uses import replay_trace_widening
 from wavetank.stateful.support.example_database import read_former_database_keys
 from wavetank.stateful.support.hypothesis_overrides import require_overridden_methods
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_call
 from wavetank.stateful.support.user_source import is_result_used, users_frame
-from wavetank.stateful.traces.machine_replay import replay_on_machine, shrink_on_machine
+from wavetank.stateful.support.uses import ANY_READ, Use
+from wavetank.stateful.traces.machine_replay import shrink_on_machine
 from wavetank.stateful.unittest_case import adapt_test_case
 
 W = TypeVar("W")
@@ -70,6 +72,7 @@ def _execution_property(name: str, source: str) -> Any:
     def read(machine: ModelMachine[Any]) -> Any:
         if name in vars(machine):
             return vars(machine)[name]
+        machine._wavetank.uses.note(ANY_READ)
         machine._wavetank.needs_whole_cluster(f"reads self.{name}")
         hand_out_state(machine._wavetank)
         return getattr(machine._wavetank, source)
@@ -174,6 +177,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @property
     def _wavetank_run(self) -> Run[W]:
         """The run, for its former attribute name, which could also be assigned."""
+        self._wavetank.uses.note(ANY_READ)
         self._wavetank.needs_whole_cluster("reads the run")
         return self._wavetank.run
 
@@ -208,12 +212,11 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @property
     def state(self) -> W:
         """The present state of the model. It is immutable."""
-        self._wavetank.note_read()
         if (rule_run := self._wavetank.rule_run) is not None:
             rule_run.note_read(sys._getframe(1))
         hand_out_state(self._wavetank)
-        state, watcher = self._wavetank.run.state, self._wavetank.setup.watcher
-        state, guard = state if watcher is None else watcher.view(state), self._wavetank.setup.guard
+        state: W = self._wavetank.uses.view(self._wavetank.read_state())
+        guard = self._wavetank.setup.guard
         # wavetank's own claims tell the guard what they depend on.
         if guard is None or sys._getframe(1).f_globals.get("__name__", "").startswith("wavetank."):
             return state
@@ -232,6 +235,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
 
         If it was not, the report of a failure says why, and what to call instead.
         """
+        self._wavetank.uses.note(ANY_READ)
         self._wavetank.needs_whole_cluster("calls self.take")
         return take_action(self._wavetank, action)
 
@@ -242,6 +246,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         ``target`` is the node, process, member or pod; without it, the first possible one is hit.
         The fault does not count against ``faults``.
         """
+        self._wavetank.uses.note(Use.HOSTS | Use.LEASES)
         return inject_extra_fault(self._wavetank, fault, target)
 
     @rule_call
@@ -284,6 +289,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         Without a target it ends every fault of that name, and without a name all faults. The
         components recover in later steps.
         """
+        if target:
+            self._wavetank.uses.note(Use.HOSTS | Use.LEASES)
         return heal_faults(self._wavetank, fault, target)
 
     @rule_call
@@ -295,6 +302,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         on, the time that containers need to start and stop is added. All invariants are checked on
         the way, except your own inside ``with self.unchecked():``.
         """
+        self._wavetank.uses.note(Use.PODS)
         if self._wavetank.setup.watcher is not None and is_result_used(users_frame()):
             self._wavetank.needs_whole_cluster("asks whether all workloads converge")
         if not (is_converged := converge(self._wavetank, max_rounds)):
@@ -329,8 +337,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def replay_trace(cls, trace: Trace) -> ReplayResult:
         """Replay a trace that this class saved, with its present options and manifests."""
-        with cluster_of_trace(cls, trace):
-            return replay_on_machine(cls, trace)
+        with cluster_of_trace(cls, trace) as test:
+            return replay_trace_widening(test, trace)
 
     @classmethod
     def replay_script(
@@ -348,7 +356,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def shrink_trace(cls, trace: Trace) -> Trace:
         """Shrink a trace that this class saved and that still fails."""
-        with cluster_of_trace(cls, trace):
+        with cluster_of_trace(cls, trace) as test:
+            replay_trace_widening(test, trace)
             return shrink_on_machine(cls, trace)
 
     @classmethod

@@ -8,6 +8,7 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput, require_known
 from wavetank.core.traces.objects_read import FAILED_ETCD_CALL, report_failed_call
+from wavetank.engine.setups import Setups
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.etcd_backups import RestoreSnapshot, SaveSnapshot
 from wavetank.model.cluster.etcd_endpoints import etcd_members, replicated_etcd_of
@@ -32,12 +33,14 @@ from wavetank.model.etcd.backend import db_size, size_in_use
 from wavetank.model.etcd.requests import Refused
 from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
+from wavetank.search.reduction.reads import ReadWatcher, WatchedState
 from wavetank.stateful.execution.faults import heal_faults, inject_extra_fault
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.hosts import CONTROL_PLANE_ROLE, ETCD_ROLE, Hosts, next_host_name
 from wavetank.stateful.node_operations import checked_count
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_calls
+from wavetank.stateful.support.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -82,7 +85,47 @@ def _lost_reply(etcdctl: Etcdctl, _: object) -> EtcdAnswer:
     return EtcdAnswer(DEADLINE_EXCEEDED)
 
 
-@rule_calls("etcdctl", _lost_reply, {EtcdAnswer: _lost_reply})
+class _AnswerOnSlice(WatchedState):
+    """Stands in for an answer on the slice for etcd, where fewer clients write."""
+
+    __slots__ = ("_setups",)
+
+    def __init__(self, answer: EtcdAnswer, watcher: ReadWatcher, setups: Setups[Any]) -> None:
+        super().__init__(answer, watcher)
+        self._setups = setups
+
+    def __bool__(self) -> bool:
+        return bool(self._state)
+
+    def __repr__(self) -> str:
+        return repr(self._state)
+
+    def __eq__(self: Any, other: object) -> bool:
+        return bool(evolve(self) == other)  # the copy reads every field
+
+    def __hash__(self: Any) -> int:
+        return hash(evolve(self))
+
+    def __deepcopy__(self, memo: object) -> _AnswerOnSlice:
+        return self
+
+    def __getattr__(self, name: str) -> Any:
+        if name in WatchedState.__slots__:
+            raise AttributeError(name)
+        # The test may keep an answer beyond the search.
+        if name.startswith(("revision", "db_size")) and self._setups.reduction is not None:
+            self._watcher.note_everything(f"reads etcd's {name}")
+        return getattr(self._state, name)
+
+
+def _watched(etcdctl: Etcdctl, answer: EtcdAnswer) -> Any:
+    execution = etcdctl._execution
+    if (watcher := execution.setup.watcher) is None:
+        return answer
+    return _AnswerOnSlice(answer, watcher, execution.machine._wavetank_test.setups)
+
+
+@rule_calls("etcdctl", _lost_reply, {EtcdAnswer: _lost_reply}, _watched)
 class Etcdctl:
     """Operates the etcd of a ``FullMachine``.
 
@@ -94,6 +137,7 @@ class Etcdctl:
 
     def __init__(self, machine: ModelMachine[Any]) -> None:
         self._execution = machine._wavetank
+        self._execution.uses.note(Use.HOSTS)
         if self._plane.infrastructure is None:
             raise BadInput("etcdctl: needs a control plane; set control_plane=ControlPlaneConfig()")
         self._execution.note_read()

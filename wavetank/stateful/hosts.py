@@ -22,10 +22,11 @@ from wavetank.model.cluster.host_operations import (
 )
 from wavetank.model.cluster.host_status import HostStatus, host_status
 from wavetank.model.cluster.hosts import all_hosts, has_hosts, is_removed, topology_of
-from wavetank.stateful.execution.operations import take_extra_operation, warn_if_boot_has_no_range
+from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.node_operations import checked_count
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_call, rule_calls
+from wavetank.stateful.support.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -76,6 +77,7 @@ class Hosts:
 
     def __init__(self, machine: ModelMachine[Any]) -> None:
         self._execution = machine._wavetank
+        self._execution.uses.note(Use.HOSTS)
         if not has_hosts(self._plane):
             raise BadInput("hosts: there are none; set control_plane=ControlPlaneConfig(hosts=3)")
 
@@ -182,8 +184,6 @@ class Hosts:
         error = operation.why_not(self._plane) or ""
         if not error:
             take_extra_operation(self._execution, operation)
-        if isinstance(operation, AddHost | RebootHost | PowerOnHost):
-            warn_if_boot_has_no_range(self._execution)
         return self._noted(HostAnswer(operation.host, error), operation.sentence())
 
     def _wait(

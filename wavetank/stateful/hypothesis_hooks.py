@@ -53,10 +53,12 @@ from wavetank.stateful.phases.injections import inject_inside_rules
 from wavetank.stateful.phases.shipped_traces import failure_in_shipped_traces
 from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
 from wavetank.stateful.phases.stored_timelines import (
+    CaseOpening,
     draw_case_key,
     draw_case_opening,
     play_timeline_of_case,
 )
+from wavetank.stateful.phases.stored_uses import uses_of_stored_run
 from wavetank.stateful.phases.timelines import has_timelines, may_have_timelines
 from wavetank.stateful.phases.without_runner import (
     search_timelines_if_skipped,
@@ -72,7 +74,7 @@ from wavetank.stateful.statistics import (
 )
 from wavetank.stateful.support.hypothesis_overrides import reject_hypothesis
 from wavetank.stateful.support.overhead import exclude_from_deadline, skip_wavetank_constant_scan
-from wavetank.stateful.support.stored_draws import VARIED_HEADER, DrawFunction
+from wavetank.stateful.support.stored_draws import VARIED_HEADER, DrawFunction, is_text_header
 
 if TYPE_CHECKING:
     from wavetank.model.interface import Action
@@ -98,6 +100,8 @@ def begin_execution(machine: ModelMachine[Any]) -> Execution[Any]:
     if currently_in_test_context():
         execution = _begin_test_case(machine, fair_time)
     else:
+        machine._wavetank_test.uses.is_watching = False
+        _set_up_without_search(machine._wavetank_test)
         execution = Execution(
             machine, _resume_start(machine, None)[0], RunMode.LIVE, None, fair_time
         )
@@ -124,10 +128,12 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
     case_opening = None
     if _may_draw_assumptions(machine, setup):
         case_opening = draw_case_opening(machine._wavetank_test, context.data)
-        if case_opening is not None and case_opening.header == VARIED_HEADER:
-            setup, start = _draw_setup(
-                machine._wavetank_test, context.data.draw, case_opening.slice
-            )
+    if machine._wavetank_test.uses.relevant:
+        with exclude_from_deadline():
+            _choose_uses(machine._wavetank_test, case_opening)
+            setup = machine._wavetank_test.setup()
+    if case_opening is not None and case_opening.header == VARIED_HEADER:
+        setup, start = _draw_setup(machine._wavetank_test, context.data.draw, case_opening.slice)
     # Durations mean nothing if time can pass while work is pending.
     is_varied = isinstance(start, Assumptions) and start.without_slice() != LUCKIEST
     execution = Execution(machine, setup, RunMode.LIVE, start, fair_time or is_varied)
@@ -140,6 +146,29 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
         )
         cleanup(lambda: count_user_code(machine))
     return execution
+
+
+def _choose_uses(test: MachineTest, opening: CaseOpening | None) -> None:
+    """Set the test up for the present case. Equal draws must have equal effects."""
+    uses = test.uses
+    key, header, _ = opening or CaseOpening(b"")
+    if test.knows_uses or test.source is CaseSource.RANDOM_RUNS or is_text_header(header):
+        return
+    if opening is None and test.source is CaseSource.WITHOUT_RUNNER:
+        _set_up_without_search(test)
+    elif opening is not None and key in test.case_uses:
+        test.allow(test.case_uses[key])
+    elif not test.is_stored_case():  # no runner will start the search again
+        test.widen()
+    elif possible := uses.relevant if header == VARIED_HEADER else uses.of_start:
+        test.allow(uses_of_stored_run(test, possible))
+    test.case_uses[key] = uses.allowed
+
+
+def _set_up_without_search(test: MachineTest) -> None:
+    """Allow for the uses that change the start, since no later run will make up for them."""
+    test.setup()
+    test.allow(test.uses.allowed | test.uses.of_start)
 
 
 def _may_draw_assumptions(machine: ModelMachine[Any], setup: MachineSetup) -> bool:
@@ -329,6 +358,9 @@ def run_guarded(machine: ModelMachine[Any], work: Callable[[], T]) -> T:
 
 def _raise_failure(machine: Any, found: MachineFailure) -> NoReturn:
     test, execution = machine._wavetank_test, machine._wavetank
+    may_reject = currently_in_test_context() and not current_build_context().is_final
+    if may_reject and test.uses.has_wrong_start:
+        reject()
     if execution.definitions.kind is MachineKind.ANY_MODEL:
         machine.on_run(found.run)
     totals_of(type(machine), execution.setup).has_failed = True

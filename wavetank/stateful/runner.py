@@ -26,7 +26,7 @@ from wavetank.stateful.phases.report import attach_counterexample, error_to_repo
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.phases.timelines import may_have_timelines
 from wavetank.stateful.phases.walks import built_in_violation_in_walk, failure_in_walk, has_walks
-from wavetank.stateful.statistics import runs_counted
+from wavetank.stateful.statistics import reset_totals, runs_counted
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.overhead import call_in_large_stack_chunk, reduced_gc_frequency
 from wavetank.stateful.traces.machine_traces import add_section
@@ -86,6 +86,17 @@ def _find_failure(test: MachineTest, wanted: settings) -> BaseException | None:
 
     if error is not None or not test.may_generate(wanted):
         return error
+
+    # Search again if a random run is the first to use a part of the cluster.
+    error = _search(test, wanted)
+    while (error is None or test.uses.has_wrong_start) and test.widen():
+        reset_totals(test.machine)
+        error = _search(test, wanted)
+    return error
+
+
+def _search(test: MachineTest, wanted: settings) -> BaseException | None:
+    error = None
 
     # 3. Play the timelines: each disturbance alone, and then in pairs. Repeat them with slow
     # containers, late endpoints and packed placements. Raft and etcd take a random walk instead.

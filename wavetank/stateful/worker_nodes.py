@@ -20,10 +20,11 @@ from wavetank.model.cluster.worker_operations import (
 )
 from wavetank.model.cluster.worker_status import WorkerStatus, worker_status
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
-from wavetank.stateful.execution.operations import take_extra_operation, warn_if_boot_has_no_range
+from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.node_operations import checked_count
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_call, rule_calls
+from wavetank.stateful.support.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -73,6 +74,7 @@ class Workers:
 
     def __init__(self, machine: ModelMachine[Any]) -> None:
         self._execution = machine._wavetank
+        self._execution.uses.note(Use.PODS)
         self._execution.needs_whole_cluster("operates the worker nodes")
 
     @property
@@ -143,8 +145,6 @@ class Workers:
         error = operation.why_not(self._plane) or ""
         if not error:
             take_extra_operation(self._execution, operation)
-        if not isinstance(operation, ShutDownWorker):
-            warn_if_boot_has_no_range(self._execution)
         return self._noted(WorkerAnswer(operation.node, error), operation.sentence())
 
     def _wait(

@@ -5,16 +5,12 @@ import textwrap
 from types import SimpleNamespace
 
 import pytest
-from hypothesis.stateful import rule
 
 from tests.report.explanation.scenarios import start, workload
-from wavetank import ControlPlaneConfig, writes_succeed
+from wavetank import ControlPlaneConfig
 from wavetank.core.traces.objects_read import recording_reads
 from wavetank.model.api.meta import key_of
 from wavetank.report.explanation.failures import explain_failure
-from wavetank.stateful import FullMachine
-from wavetank.stateful.options.relevance import Relevance
-from wavetank.stateful.options.setup import load_machine_setup
 
 pytestmark = pytest.mark.slow
 
@@ -117,43 +113,3 @@ def test_extracting_one_of_two_queries_keeps_the_subject(start_two):
     expected = cause_of(cluster, f"assert {web} + {db}")
     assert "Deployment db" in expected[0]
     assert cause_of(cluster, f"pods = {db}\nassert {web} + pods") == expected
-
-
-MACHINE = """
-def NAME(machine):
-    machine.my_NAME = machine.my_NAME + NAME_LIMIT
-
-NAME_LIMIT = 1
-
-class Machine(FullMachine):
-    NAME_claim = writes_succeed(within=5)
-
-    def NAME_helper(self):
-        self.NAME += 1
-
-    @rule()
-    def NAME_rule(self):
-        self.NAME = NAME(self)
-        self.NAME_helper()
-        assert self.NAME == VALUE
-"""
-
-
-def test_what_is_varied_depends_only_on_the_api_that_a_machine_uses():
-    class Hosts(FullMachine):
-        control_plane = ControlPlaneConfig(hosts=3)
-
-    begin = load_machine_setup(Hosts).start
-
-    def choices(name, value="1"):
-        source = MACHINE.replace("NAME", name).replace("VALUE", value)
-        module = load(source, FullMachine=Hosts, rule=rule, writes_succeed=writes_succeed)
-        relevance = Relevance(module["Machine"], begin.model, begin.config.kube)
-        return relevance.has_pods, relevance.leader_space(loses_zones=False)
-
-    plain = choices("total")
-    assert not plain[0]
-    for name in (*NAMES, "release", "ghost"):
-        assert choices(name) == plain, name
-    assert choices("pods", "self.state.pods")[0]
-    assert choices("servers", "self.state.servers")[1] != plain[1]

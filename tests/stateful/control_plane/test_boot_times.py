@@ -4,8 +4,9 @@ import pytest
 
 from tests.stateful.apps import cause_of, counterexample, run_test
 from wavetank import Action, ControlPlaneConfig, CrashHost, add_rule, fault_rule, frozen
-from wavetank.stateful import FullMachine, WeakPassWarning, procedure, writes_succeed
+from wavetank.stateful import FullMachine, procedure, writes_succeed
 from wavetank.stateful.options.setup import load_machine_setup
+from wavetank.stateful.support.uses import NO_USE, Use, Uses
 
 pytestmark = pytest.mark.slow
 
@@ -70,6 +71,8 @@ def test_waiting_for_readiness_passes_with_both_ends():
     ("base", "options", "varied", "seconds"),
     [
         (ThreeHosts, {}, (), 30),
+        (ThreeHosts, {"durations": {"boot": (5, 50)}}, ("boot",), 5),
+        (ThreeHosts, {"vary": ["boot"]}, ("boot",), 30),
         (SleepingReboot, {}, ("boot",), 30),
         (SleepingReboot, {"vary": ()}, (), 180),
         (SleepingReboot, {"durations": {"boot": (5, 50)}}, ("boot",), 5),
@@ -77,12 +80,13 @@ def test_waiting_for_readiness_passes_with_both_ends():
     ],
 )
 def test_only_a_machine_that_boots_hosts_varies_the_boot(base, options, varied, seconds):
-    setup = load_machine_setup(type("Machine", (base,), options))
+    uses = Use.BOOTS if base is SleepingReboot else NO_USE
+    setup = load_machine_setup(type("Machine", (base,), options), uses=Uses(uses))
     assert setup.assumptions.varying() == varied
     assert setup.start.config.kube.host_boot_seconds == seconds
 
 
-def test_an_unforeseen_boot_warns():
+def test_a_boot_inside_another_call_counts():
     class Indirect(ThreeHosts):
         vary = ()
 
@@ -90,8 +94,7 @@ def test_an_unforeseen_boot_warns():
         def join(self):
             assert self.etcdctl.member_add(learner=True, host="cp4")
 
-    with pytest.warns(WeakPassWarning, match="hosts always booted in 30 s; set durations"):
-        run_test(Indirect)
+    assert "a host's boot 180 s" in run_test(Indirect)
 
 
 @pytest.mark.usefixtures("no_margins")

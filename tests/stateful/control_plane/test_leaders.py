@@ -1,5 +1,7 @@
 """Who leads etcd and who holds the Leases is a placement, whatever the order of the hosts."""
 
+from contextlib import suppress
+
 import pytest
 from attrs import evolve
 from hypothesis.stateful import invariant, rule
@@ -21,8 +23,8 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.assumptions.leaders import ROLE_TITLES, LeaderSpace
 from wavetank.stateful import FullMachine, KubeMachine
-from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.phases.context import cluster_of_trace
+from wavetank.stateful.execution.script_replay import new_machine_of_class
+from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, running
 from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 
 ZONES = {"a": "zone-a", "b": "zone-b", "c": "zone-c"}
@@ -40,8 +42,15 @@ class Plane(FullMachine):
 
 
 def space_of(**members):
-    machine = type("Tested", (Plane,), {"start_converged": False, **members})
-    return load_machine_setup(machine).assumptions
+    """Return the space after each of the machine's claims and rules has run once."""
+    test = MachineTest(type("Tested", (Plane,), {"start_converged": False, **members}))
+    with running(test):
+        machine = new_machine_of_class(test.machine)
+        for name in sorted(machine.own_names()):
+            with suppress(AssertionError), machine.unchecked():
+                getattr(type(machine), name)(machine)
+    test.widen()
+    return test.setup().assumptions
 
 
 def leaders_of(state):
@@ -93,8 +102,8 @@ def defragment(self):
 
 
 @rule()
-def drain(self):
-    self.kubectl.drain("n1")
+def cordon(self):
+    self.kubectl.cordon("n1")
 
 
 WRITES = {"claim_holds": writes_succeed(within=5)}
@@ -110,10 +119,10 @@ REQUESTS = {"claim_holds": requests_succeed("web", within=70)}
         (RECONCILES, 2, False),
         (WRITES | {"defragment": defragment}, 3, False),
         (RECONCILES | {"defragment": defragment}, 9, False),
-        (WRITES | {"drain": drain}, 2, True),
+        (WRITES | {"cordon": cordon}, 2, True),
         (REQUESTS, 2, True),
         (REQUESTS | {"faults": {"lose_zone": 1}}, 9, True),
-        (REQUESTS | {"vary": ["leaders"]}, 2, False),
+        (REQUESTS | {"vary": ["leaders"]}, 9, False),
         (REQUESTS | {"vary": ["durations"]}, 1, True),
     ],
 )

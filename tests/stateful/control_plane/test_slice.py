@@ -3,6 +3,7 @@
 from contextlib import contextmanager, suppress
 
 import pytest
+from attrs import asdict, evolve
 from hypothesis import settings
 from hypothesis.stateful import invariant
 
@@ -32,11 +33,6 @@ class ThreeHosts(OneHost):
     writes_resume = writes_succeed(within=2)
 
 
-@procedure
-def reads_revision(self):
-    assert self.etcdctl.get().revision
-
-
 @invariant()
 def own_invariant(self):
     assert self.state.leader()
@@ -52,7 +48,6 @@ def own_invariant(self):
         ({"margins": True}, False),
         ({"vary": ["durations"]}, False),
         ({"reconciles": controllers_reconcile(within=30)}, False),
-        ({"reads_revision": reads_revision}, False),
         ({"own_invariant": own_invariant}, False),
     ],
 )
@@ -87,12 +82,23 @@ def on_slice(test):
         lambda machine: machine.inject("lose_zone", "zone-of-workers"),
         lambda machine: machine.hosts.add("n3"),
         lambda machine: machine.etcdctl.compact(),
+        lambda machine: machine.etcdctl.get().revision,
+        lambda machine: machine.etcdctl.endpoint_status().db_size_in_use,
+        lambda machine: asdict(machine.etcdctl.endpoint_status()),
+        lambda machine: machine.etcdctl.endpoint_status() == machine.etcdctl.endpoint_status(),
         lambda machine: machine.etcdctl.snapshot_restore(machine.etcdctl.snapshot_save()),
     ],
 )
 def test_a_run_leaves_the_slice_before_it_observes_more(three_hosts, use):
     with on_slice(three_hosts) as machine, pytest.raises(OutsideSlice):
         use(machine)
+
+
+def test_an_answer_can_be_logged_on_the_slice_and_read_after_it(three_hosts):
+    with on_slice(three_hosts) as machine:
+        answer = machine.etcdctl.endpoint_status()
+        assert answer and answer.leader and "members=(1, 2, 3)" in f"{answer}"
+    assert answer.revision and answer in {evolve(answer)}
 
 
 def test_an_outage_near_the_limit_leaves_the_slice(three_hosts):

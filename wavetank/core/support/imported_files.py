@@ -7,10 +7,20 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from importlib.util import resolve_name
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 _FRAMEWORKS = {"wavetank", "hypothesis", "pytest", "_pytest", "pluggy", *sys.stdlib_module_names}
+
+_DEPENDENCIES = ("attr", "attrs", "numpy", "rich", "yaml", "z3")
+
+CODE_LOADERS = ("import_module", "__import__", "importorskip", "run_path", "eval", "exec")
+"""Functions that run code which no import statement names."""
+
+
+def is_known_library(module: str) -> bool:
+    """Return whether a module is part of Python, wavetank or its dependencies."""
+    package = module.partition(".")[0]
+    return package in _FRAMEWORKS or package in _DEPENDENCIES
 
 
 def file_of_module(module: str) -> str:
@@ -45,13 +55,14 @@ def find_imported_files(names: Iterable[str]) -> list[Path]:
             continue
         if file.suffix == ".py" and file.is_file() and file not in files:
             files.add(file)
-            pending += _imported_names(sys.modules[name], file)
+            pending += imported_names(name)
     return sorted(files)
 
 
-def _imported_names(module: ModuleType, file: Path) -> Iterator[str]:
-    """Yield every name in the module's import statements that may be a module."""
-    for _, node in walk_ast([file]):
+def imported_names(loaded: str) -> Iterator[str]:
+    """Yield every name in a loaded module's import statements that may be a module."""
+    module = sys.modules[loaded]
+    for _, node in walk_ast([Path(file_of_module(loaded))]):
         if isinstance(node, ast.Import):
             yield from (each.name for each in node.names)
         elif isinstance(node, ast.ImportFrom) and (module.__package__ or not node.level):

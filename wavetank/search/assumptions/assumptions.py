@@ -184,7 +184,8 @@ class AssumptionSpace:
     ) -> None:
         self._warm_ups = warm_ups or WarmUps(model)
         self._model, self.config, self._restrict = model, config, restrict
-        self.vary, self._unplaced = _parse_vary(vary), config
+        self.vary = parse_vary(vary)
+        self._unplaced = config
         self.leaders = leaders or LeaderSpace()
         if PLACEMENT not in self.vary and LEADERS not in self.vary:
             self.leaders = evolve(self.leaders, roles=())
@@ -449,7 +450,8 @@ def may_close(behaviour: Behaviour) -> bool:
     return bool(behaviour.stops_in) and behaviour.accepts_after_sigterm is None
 
 
-def _parse_vary(vary: Any) -> tuple[str, ...]:
+def parse_vary(vary: Any) -> tuple[str, ...]:
+    """Return the names in a machine's ``vary`` option. Raises ``BadInput``."""
     names = (vary,) if isinstance(vary, str) else vary
     if not isinstance(names, tuple | list | set | frozenset):
         raise BadInput(

@@ -42,6 +42,7 @@ from wavetank.search.explore.unoptimized_space import UnoptimizedStateSpace, ini
 from wavetank.search.explore.user_code import (
     find_field_access,
     find_undetectable_access,
+    find_unread_code,
     find_user_files,
 )
 
@@ -271,7 +272,8 @@ def _choose_method(problem: SearchProblem, how: SearchMode, confluence: bool) ->
     method = SearchMethod([] if how == "plain" else tables, confluence=confluence)
     if confluence and "group" not in method.tables:
         method = method.without("confluence", "it requires the raft model with memoization")
-    if method.tables and (access := find_undetectable_access(find_user_files(problem))):
+    unread = find_unread_code(problem)
+    if method.tables and (access := unread or find_undetectable_access(find_user_files(problem))):
         what = "memoization and confluence reduction" if confluence else "memoization"
         method = SearchMethod([], given_up=[f"{what} disabled: {access}"])
     if how not in SYMMETRY_MODES:
@@ -285,6 +287,8 @@ def _choose_method(problem: SearchProblem, how: SearchMode, confluence: bool) ->
         method = evolve(method, symmetry=[*method.symmetry, symmetry.name])
         if by_name := names.intersection(symmetry.unless):
             method = method.without("symmetry", f"action {min(by_name)} depends on their names")
+        elif unread and symmetry.blurs:
+            method = method.without("symmetry", unread)
         elif access := find_field_access(find_user_files(problem), symmetry.blurs):
             method = method.without("symmetry", access)
     if not applicable:

@@ -7,7 +7,14 @@ import sys
 from pathlib import Path
 
 from wavetank.core.extensions import loaded_extensions
-from wavetank.core.support.imported_files import file_of_module, find_imported_files, walk_ast
+from wavetank.core.support.imported_files import (
+    CODE_LOADERS,
+    file_of_module,
+    find_imported_files,
+    imported_names,
+    is_known_library,
+    walk_ast,
+)
 from wavetank.search.explore.space import SearchProblem
 
 _DYNAMIC_GETTERS = ("getattr", "attrgetter")
@@ -16,14 +23,43 @@ _DYNAMIC_GETTERS = ("getattr", "attrgetter")
 
 def find_user_files(question: SearchProblem | None = None) -> list[Path]:
     """Return the files of extensions, rules and invariants, and their non-library imports."""
+    return find_imported_files(_user_modules(question))
+
+
+def _user_modules(question: SearchProblem | None) -> list[str]:
     extensions = loaded_extensions()
     paths = {str(each.path) for each in extensions}
     pending = [each for each in list(sys.modules) if file_of_module(each) in paths]
-    pending += [each.given for each in extensions]
+    pending += [each.given for each in extensions if each.given in sys.modules]
     if question is not None:
         functions = (*(r.step for r in question.rules), *(i.check for i in question.invariants))
         pending += [getattr(each, "__module__", "") for each in functions]
-    return find_imported_files(pending)
+    return pending
+
+
+def find_unread_code(question: SearchProblem) -> str | None:
+    """Describe the first code outside the user's files that they may run."""
+    files = find_user_files(question)
+    modules = [name for name in list(sys.modules) if Path(file_of_module(name)) in files]
+    imported = (each for name in modules for each in imported_names(name))
+    for name in (*_user_modules(question), *imported):
+        if not is_known_library(name) and name not in modules and _may_have_code(name):
+            return f"{name} was not read: it is installed, is not imported yet, or has no source"
+    for file, node in walk_ast(files):
+        match node:
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)) if (
+                name in CODE_LOADERS
+            ):
+                return f"{file.name}, line {node.lineno}: cannot read the code that {name}() runs"
+    return None
+
+
+def _may_have_code(name: str) -> bool:
+    """Return False for a namespace package, and for a module's attribute that is no module."""
+    if name in sys.modules:
+        return bool(file_of_module(name)) or not hasattr(sys.modules[name], "__path__")
+    parent, _, attribute = name.rpartition(".")
+    return attribute != "*" and not hasattr(sys.modules.get(parent), attribute)
 
 
 def find_undetectable_access(files: list[Path]) -> str | None:

@@ -261,7 +261,7 @@ class WatchedState:
 
     @property  # type: ignore[misc]
     def __class__(self) -> type[Any]:
-        return type(self._state)
+        return self._state.__class__  # type: ignore[no-any-return]
 
     def __repr__(self) -> str:
         return f"<{type(self._state).__name__}>"

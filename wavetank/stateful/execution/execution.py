@@ -48,6 +48,7 @@ from wavetank.stateful.options.own_invariants import (
     UserInvariantChecker,
 )
 from wavetank.stateful.support.pass_warnings import Gaps, is_plain_test
+from wavetank.stateful.support.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.core.runs.raft_schedule import RaftSchedule
@@ -109,6 +110,7 @@ class Execution(Generic[W]):
         self.phase, self._checks = RunPhase.CONSTRUCTING, CheckStatus.STALE
         self.run: Run[W] = Run.resume(setup.start)
         self.run_before_clean_up = self.run
+        self.uses = machine._wavetank_test.uses
         self.step_cache = setup.known
         self.step_cache.make_room()
         self.spans: list[EntryActionSpan] = []
@@ -258,6 +260,7 @@ class Execution(Generic[W]):
         known = {each.function.__name__ for each in self.own_invariants.invariants}
         for name, claim in instance_claims(self.machine):
             if name not in known:
+                self.uses.note(Use.PODS)
                 self.own_invariants.add(claim.as_invariant(name, type(self.machine)), claim.within)
 
     def advance(self, action: Action, *, as_is: bool = False) -> None:
@@ -337,6 +340,8 @@ class Execution(Generic[W]):
             is_own = self.rule_run is not None and self.rule_run.is_procedures_step
             kind = ProcedureDisturbance if is_own else Disturbance
             self.outages.disturbances.append(kind(control_plane_of(before), action))
+        if self.setup.assumptions is not None:
+            self._note_boots()
         self.events.note_step(before, self.run)
         if self.meter is not None:
             self.meter.observe(self.plane)
@@ -344,6 +349,14 @@ class Execution(Generic[W]):
             self.control_plane_meter.observe(before, action, self.run.state)
         for timer in self.outage_timers.values():
             timer.observe(control_plane_of(before), self.plane)
+
+    def _note_boots(self) -> None:
+        """Any code can boot a host: a rule, a claim, ``__init__`` or a custom fault."""
+        if Use.BOOTS not in self.uses.seen:
+            for stop in self.plane.planned_stops.values():
+                if stop.boot_ends is not None:
+                    self.uses.relevant |= Use.BOOTS
+                    self.uses.note(Use.BOOTS)
 
     def with_raised_limit(self, key: Any, grant: Callable[[], Run[W]]) -> Run[W]:
         """Return the run with a higher limit. Equal runs share its state, and so cached steps."""
@@ -359,6 +372,12 @@ class Execution(Generic[W]):
     def note_read(self) -> None:
         """Record that the user's code reads the present state."""
         self.steps_before_read = len(self.run.actions)
+
+    def read_state(self) -> Any:
+        """Return the state for a claim or for the user's code. On a slice, it is watched."""
+        self.note_read()
+        watcher = self.setup.watcher
+        return self.run.state if watcher is None else watcher.view(self.run.state)
 
     def needs_whole_cluster(self, reason: str) -> None:
         """Record that the user's code depends on every object. This ends a run on a slice."""

@@ -29,6 +29,8 @@ from wavetank.stateful.execution.budgets import allow_extra_fault
 from wavetank.stateful.execution.call_outcomes import Refusal
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.pass_warnings import note_call
+from wavetank.stateful.support.user_source import is_library_class
+from wavetank.stateful.support.uses import Use
 
 
 def take_action(execution: Execution[Any], action: Action) -> bool:
@@ -83,6 +85,8 @@ def inject_extra_fault(
     run = execution.run
     _note_target(execution, fault, target)
     row, limit = _checked_fault_rule(run, fault, target), fault_named(run.model, fault)
+    if hasattr(row.action, "pod") or not is_library_class(row.action):
+        execution.uses.note(Use.PODS)
     grant = partial(allow_extra_fault, run, limit, row.name)
     granted = execution.with_raised_limit((limit, row.name), grant)
     actions = row.enabled(granted.state)

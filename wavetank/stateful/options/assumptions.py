@@ -6,18 +6,26 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from wavetank.core.extensions import is_user_invariant
+from wavetank.core.extensions import is_user_invariant, user_invariants_for
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import (
     Restrictions,
     cluster_config,
 )
 from wavetank.core.variants.warm_ups import WarmUps
+from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.fault_impact import may_stop
 from wavetank.model.interface import Model
-from wavetank.search.assumptions.assumptions import LEADERS, AssumptionSpace
+from wavetank.search.assumptions.assumptions import (
+    DURATIONS,
+    LEADERS,
+    PLACEMENT,
+    AssumptionSpace,
+    parse_vary,
+)
 from wavetank.search.assumptions.durations import BOOT
 from wavetank.search.assumptions.leaders import LeaderSpace
+from wavetank.stateful.options.built_in_invariants import select_user_invariants
 from wavetank.stateful.options.cluster_defaults import ClusterDefaults
 from wavetank.stateful.options.cluster_source import generates_clusters
 from wavetank.stateful.options.definitions import definitions_of
@@ -26,6 +34,7 @@ from wavetank.stateful.options.relevance import Relevance
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.support.pass_warnings import is_plain_test
 from wavetank.stateful.support.user_source import is_library_class
+from wavetank.stateful.support.uses import ANY_READ, Use, Uses
 
 
 def has_claims_to_vary(machine: Any, setup: MachineSetup) -> bool:
@@ -48,6 +57,7 @@ def assumption_space(
     config: Any,
     restrictions: Restrictions,
     defaults: ClusterDefaults,
+    uses: Uses,
 ) -> AssumptionSpace | None:
     """Return what a machine's runs may vary, or None if its cluster is not fixed and simulated."""
     cluster = cluster_config(config)
@@ -60,20 +70,21 @@ def assumption_space(
     vary = wanted = read_option(machine, "vary", ())
     is_plain = is_plain_test(machine)
     leaders = None
-    boots_hosts = False
+    _follow_vary(parse_vary(wanted), uses)
+    has_extensions = not is_plain and _has_extensions(machine, model, config)
+    if has_extensions:
+        uses.expect(ANY_READ)
+    if has_extensions or (not is_plain and definitions_of(machine).has_assertions):
+        uses.relevant |= Use.BOOTS
+        uses.of_start |= uses.unvaried & Use.BOOTS
+    boots_hosts = not is_plain and Use.BOOTS in uses.allowed
     if cluster.control_plane and defaults.varies_every_leader():
         leaders = LeaderSpace(cluster.control_plane)
     elif not is_plain and (cluster.control_plane or definitions_of(machine).control_plane_claims):
-        relevance = Relevance(machine, model, cluster)
-        leaders = relevance.leader_space(
-            loses_zones=may_lose_zone(machine, model, config),
-            has_custom_faults=_allows_custom_faults(machine, model, config),
-        )
-        boots_hosts = relevance.boots_hosts or relevance.boots_workers
+        relevance = Relevance(machine, cluster, uses)
+        leaders = relevance.leader_space(loses_zones=may_lose_zone(machine, model, config))
         if not relevance.has_pods and not _asks_to_vary(machine):
             vary = (LEADERS, BOOT)
-    elif not is_plain and definitions_of(machine).has_assertions:
-        boots_hosts = Relevance(machine, model, cluster).boots_workers
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
     new_space = partial(
         AssumptionSpace, model, config, restrict, durations, warm_ups=warm_ups, leaders=leaders
@@ -82,6 +93,18 @@ def assumption_space(
     if vary is not wanted and definitions_of(machine).has_assertions and not boots_hosts:
         space.drawn_from = new_space(wanted)
     return space
+
+
+def _follow_vary(vary: tuple[str, ...], uses: Uses) -> None:
+    """Vary the boot and the leaders whatever the test does, if the option names them."""
+    if BOOT in vary:
+        uses.expect(Use.BOOTS)
+    elif DURATIONS not in vary:
+        uses.unvaried |= Use.BOOTS
+    if LEADERS in vary:
+        uses.expect(Use.HOSTS | Use.LEASES)
+    elif PLACEMENT not in vary:
+        uses.unvaried |= Use.HOSTS | Use.LEASES
 
 
 def _asks_to_vary(machine: Any) -> bool:
@@ -102,7 +125,12 @@ def may_lose_zone(machine: Any, model: Model[Any], config: Any) -> bool:
     return may_stop(model.rules, _fault_limits(machine, model, config), "zone")
 
 
-def _allows_custom_faults(machine: Any, model: Model[Any], config: Any) -> bool:
-    limits = _fault_limits(machine, model, config)
-    allowed = (row for row in model.rules if limits.get(row.fault or ""))
-    return not all(is_library_class(row.action) for row in allowed)
+def _has_extensions(machine: Any, model: Model[Any], config: Any) -> bool:
+    """Return whether the user's code runs inside the model's steps, where no read is recorded."""
+    if registered_controllers() or select_user_invariants(machine, user_invariants_for(model)):
+        return True
+    return any(
+        not row.fault or _fault_limits(machine, model, config).get(row.fault)
+        for row in model.rules
+        if not is_library_class(row.action)
+    )

@@ -289,7 +289,7 @@ class UserInvariantChecker:
         self, machine: Any, name: str, function: Callable[..., Any], subjects: Subjects
     ) -> None:
         """Evaluate an invariant for the subjects that the last steps may have affected."""
-        plane = control_plane_of(machine.state)
+        plane = control_plane_of(machine._wavetank.read_state())
         if not isinstance(plane, ControlPlane):
             raise InvalidDefinition(f"{name} needs KubeMachine, NetworkMachine or FullMachine")
         if (progress := self._progress.get(name)) is None:
@@ -446,5 +446,6 @@ def _record_failure(
                 raise
             reads.note_failure(again.__traceback__)
     message = " ".join(" ".join(str(error).splitlines()[:3]).split()) or "the assertion fails"
-    plane, steps = control_plane_of(machine.state), len(machine._wavetank.run.actions)
+    plane = control_plane_of(machine._wavetank.read_state())
+    steps = len(machine._wavetank.run.actions)
     return SubjectFailure(name, subject, plane, steps, reads, f"{message:.300}")

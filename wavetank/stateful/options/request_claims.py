@@ -119,7 +119,7 @@ class RequestClaim(Claim):
 
         def check_requests(machine: Any, service: str = "") -> None:
             __tracebackhide__ = True
-            plane = control_plane_of(machine.state)
+            plane = control_plane_of(machine._wavetank.read_state())
             if not isinstance(plane, ControlPlane):
                 raise InvalidDefinition(f"{self} needs KubeMachine, NetworkMachine or FullMachine")
             if (guard := machine._wavetank.setup.guard) is not None:

@@ -89,14 +89,17 @@ from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
+from wavetank.stateful.support.uses import Uses
 
 
-def load_machine_setup(machine: Any, defaults: ClusterDefaults = PRESENT_DEFAULTS) -> MachineSetup:
+def load_machine_setup(
+    machine: Any, defaults: ClusterDefaults = PRESENT_DEFAULTS, uses: Uses | None = None
+) -> MachineSetup:
     """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine, defaults)
+        return _build_machine_setup(machine, defaults, uses or Uses())
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -108,7 +111,7 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetup:
+def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
     reads_state = own.kind is MachineKind.CLUSTER and not is_plain_test(machine)
@@ -197,7 +200,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults) -> MachineSetu
         getattr(machine, "user_operations", None),
         getattr(machine, "max_user_operations", None),
     )
-    space = assumption_space(machine, model, config, restrictions, defaults)
+    space = assumption_space(machine, model, config, restrictions, defaults, uses)
     if space:
         defaults.adjust_timing(space)
         space.enlarges_nodes = has_generated_nodes and defaults.has_real_sizes()

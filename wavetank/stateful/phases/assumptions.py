@@ -3,18 +3,30 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from hypothesis import settings
 from hypothesis.errors import UnsatisfiedAssumption
 
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.engine.client import TimelineOutcome
 from wavetank.engine.search import search
-from wavetank.stateful.execution.script_replay import new_template_machine
+from wavetank.search.timelines.playback import play_timeline
+from wavetank.search.timelines.timeline import Timeline
+from wavetank.stateful.execution.script_replay import new_replay_machine, new_template_machine
+from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.options.assumptions import runs_like_timelines
 from wavetank.stateful.options.closing_servers import describe_failure_if_closed
 from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.timelines import MachineClient, MachineOutcome, has_timelines
-from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.phases.timelines import (
+    MachineClient,
+    MachineOutcome,
+    NewUse,
+    has_timelines,
+    play_on_new_instance,
+)
+from wavetank.stateful.statistics import reset_totals, totals_of
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
@@ -45,6 +57,7 @@ def search_timelines_of_class(test: MachineTest, wanted: settings) -> None:
 def _plan_random_runs(test: MachineTest) -> None:
     """Let them stay on the slice, and make fewer, if they check no more than the timelines do."""
     totals = totals_of(test.machine, test.setup())
+    test.random_slice = ""
     test.random_share = min(MAX_PODS_FOR_ALL_RUNS / max(totals.reducible_pods, 1), 1)
     if totals.scope is None or not runs_like_timelines(test.machine, test.setup()):
         return
@@ -59,8 +72,41 @@ def _plan_random_runs(test: MachineTest) -> None:
 
 
 def search_under_all_assumptions(machine: ModelMachine[Any], wanted: settings) -> MachineOutcome:
-    """Play the timelines on instances like ``machine``."""
+    """Play the timelines on instances like ``machine``, and again after each new use."""
+    test = machine._wavetank_test
+    outcome: MachineOutcome = TimelineOutcome()
+    while True:
+        if test.widen():
+            reset_totals(test.machine)
+            machine = new_replay_machine(
+                machine, MachineScript((), fair_time=machine._wavetank.fair_time)
+            )
+            machine._wavetank.clean_up()
+            outcome = _repeated(machine, outcome)
+        if outcome.failure is None:
+            with suppress(NewUse):
+                outcome = _search(machine, wanted)
+        if not test.uses.new:
+            return outcome
+
+
+def _repeated(machine: ModelMachine[Any], outcome: MachineOutcome) -> MachineOutcome:
+    """Keep a failure that the wider set-up has too, since its search might not get that far."""
+    text = outcome.failing_timeline
+    if (
+        text
+        and outcome.failure
+        and (timeline := Timeline.from_json(outcome.failure.run.model, text))
+    ):
+        play = partial(play_timeline, timeline=timeline)
+        if failure := play_on_new_instance(machine, StepCache(), play, True, timeline.assumptions):
+            return TimelineOutcome(text, failure)
+    return TimelineOutcome()
+
+
+def _search(machine: ModelMachine[Any], wanted: settings) -> MachineOutcome:
     client = MachineClient(machine, wanted)
+    client.stops_at_new_use = True
     totals = client.totals
     outcome = search(client, totals)
     if totals.timelines is not None:

@@ -3,7 +3,8 @@
 Only then may a timeline end in a state that was already explored (``explored.py``).
 
 Rules, ``teardown``, attributes, controllers and ``margins`` rule that out. So does a claim that is
-about transitions, history or the control plane, or that changes a global variable.
+about transitions, history or the control plane, or that changes a global variable, and so does
+code that could not be read.
 """
 
 from __future__ import annotations
@@ -42,6 +43,7 @@ _IDENTIFYING_NAMES = frozenset(
     (
         *(name for cls in (ControlPlane, Pod, Endpoint, FailingRequest) for name in dir(cls)),
         *("key_of", "str", "repr", "next", "pop", "zip", "enumerate", "islice", "itemgetter"),
+        *("getattr", "attrgetter", "methodcaller"),
     )
 ).difference(_COUNTING_NAMES, dir(object))
 """The names by which code can distinguish equal nodes or pods. Counting pods needs none."""
@@ -54,12 +56,12 @@ class ClaimState:
         execution, cls = machine._wavetank, type(machine)
         own = [each for each in execution.setup.start.checker.invariants if is_user_declared(each)]
         self._shared = SharedState(cls, (machine._wavetank_factory, own, execution.run.model))
-        self.is_symmetric = not (
+        is_read = not (self._shared.obstacle or self._shared.has_unread_code)
+        self.is_symmetric = is_read and not (
             self._shared.picks_items or self._shared.names & _IDENTIFYING_NAMES
         )
-        self._is_watchable = not (
-            self._shared.obstacle
-            or self._shared.names & _HISTORY_NAMES
+        self._is_watchable = is_read and not (
+            self._shared.names & _HISTORY_NAMES
             or execution.definitions.has_assertions
             or execution.definitions.control_plane_claims
             or machine.defect is not None

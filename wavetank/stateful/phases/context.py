@@ -38,6 +38,7 @@ from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.statistics import counting_totals
 from wavetank.stateful.support.hypothesis_context import has_fixed_choices
 from wavetank.stateful.support.overhead import reduced_gc_frequency
+from wavetank.stateful.support.uses import Use, Uses
 
 if TYPE_CHECKING:
     from wavetank.report.explanation.causes import Cause
@@ -102,6 +103,9 @@ class MachineTest:
     - ``ignored_claims``: the keys of the invariants and subjects that the trial of a fix skips.
     - ``determinism``: what compares the calls of its procedures between runs.
     - ``claim_state``: what its claims can remember, once a timeline has asked.
+    - ``uses``: the parts of the cluster that its code uses. The set-up depends on them.
+    - ``case_uses``: those that each random run is set up for, by the key of its case.
+    - ``knows_uses``: whether stored cases get the present uses, without a trial of others.
     """
 
     def __init__(
@@ -135,6 +139,25 @@ class MachineTest:
         self.walk_failure: MachineFailure | AssertionError | None = None
         self._setup: MachineSetup | str | None = None
         self._failures: dict[int, tuple[CaseFailure, int]] = {}
+        self.uses = Uses()
+        self.case_uses: dict[bytes, Use] = {}
+        self.knows_uses = False
+
+    def allow(self, allowed: Use) -> None:
+        """Give later instances a set-up for exactly these uses."""
+        if (allowed ^ self.uses.allowed) & self.uses.relevant:
+            self._setup = None
+            self.setups = Setups(self._given_setup)
+            self.case_steps = StepCache()
+            self.determinism = DeterminismCheck()
+        self.uses.allowed = allowed
+        self.uses.is_chosen = True
+
+    def widen(self) -> bool:
+        """Allow for all that the runs have used. Return whether that has changed the set-up."""
+        if is_wider := bool(self.uses.new):
+            self.allow(self.uses.allowed | self.uses.seen)
+        return is_wider
 
     def setup(self) -> MachineSetup:
         """Return the set-up. The first instance loads it: its ``__init__`` may write manifests."""
@@ -162,7 +185,7 @@ class MachineTest:
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(self.machine, self._defaults)
+                self._setup = load_machine_setup(self.machine, self._defaults, self.uses)
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):

@@ -184,7 +184,10 @@ class _MachineTrials:
         return is_possible
 
     def _start_again(self) -> MachineTest:
+        uses = self._test.uses
         self._test = MachineTest(self._test.machine)
+        self._test.allow(uses.allowed | uses.seen)
+        self._test.knows_uses = True
         self._test.ignored_claims = self._ignored
         return self._test
 

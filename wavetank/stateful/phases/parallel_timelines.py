@@ -19,7 +19,6 @@ from wavetank.core.support.jobs import dask_address, default_jobs, jobs_given
 from wavetank.engine.cpu_limit import has_cpu_limit
 from wavetank.engine.progress import show_progress
 from wavetank.engine.timelines import title_of
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.timeline_instances import shared_state_of, start_worker
@@ -87,7 +86,7 @@ class SharedSearch:
         return any(count > visits for count, _ in enumerate(self._search.upcoming()))
 
     def _start(self) -> None:
-        if control_plane_of(self._machine.state).config.real_components:
+        if self._machine._wavetank.plane.config.real_components:
             self._obstacle = "the machine has real components"
             return
         shared = shared_state_of(self._machine)

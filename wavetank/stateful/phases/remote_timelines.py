@@ -24,6 +24,7 @@ from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.phases.context import MachineTest, case_conditions, running
 from wavetank.stateful.phases.timeline_instances import shared_state_of, start_worker
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+from wavetank.stateful.support.uses import NO_USE, Use
 from wavetank.stateful.workers.reports import PassReport
 
 
@@ -61,6 +62,7 @@ class RemoteTest:
 
     - ``modules``: those to import, with ``path`` as ``sys.path``. The last defines the class.
     - ``reduction``: the pickled attribute of its ``Setups``.
+    - ``uses``: those that its set-up allows for.
     """
 
     path: tuple[str, ...]
@@ -69,6 +71,7 @@ class RemoteTest:
     reduction: bytes
     fingerprint: tuple[object, ...]
     is_counted: bool
+    uses: Use = NO_USE
 
     @classmethod
     def of(cls, machine: Any, is_counted: bool) -> RemoteTest:
@@ -82,6 +85,7 @@ class RemoteTest:
             pickle.dumps(machine._wavetank_test.setups.reduction),
             _fingerprint(machine),
             is_counted,
+            machine._wavetank_test.uses.allowed,
         )
 
     def play(self, visits: bytes) -> Iterator[PassReport]:
@@ -99,6 +103,7 @@ class RemoteTest:
             return iter(run_in_hypothesis_test(lambda: self._play(test, visits)))
 
     def _play(self, test: MachineTest, visits: bytes) -> list[PassReport]:
+        test.allow(self.uses)
         test.setups.reduction = pickle.loads(self.reduction)
         machine, reports = new_template_machine(test.machine), []
         if _fingerprint(machine) != self.fingerprint:

@@ -20,6 +20,7 @@ from wavetank.search.timelines.timeline import Timeline
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.stored_uses import replay_widening
 from wavetank.stateful.phases.timelines import play_on_new_instance
 from wavetank.stateful.support.hypothesis_context import count_fixed_choices
 from wavetank.stateful.support.overhead import exclude_from_deadline
@@ -40,7 +41,8 @@ if TYPE_CHECKING:
 FAILING_TIMELINE_ATTEMPTS = 3
 """Number of cases that are given a failing timeline, because Hypothesis may abandon one."""
 
-_ABANDON_CASE, _VARY_CASE = object(), object()
+ABANDON_CASE = object()
+_VARY_CASE = object()
 
 
 class CaseOpening(NamedTuple):
@@ -95,7 +97,7 @@ def play_timeline_of_case(
     if key not in test.timeline_plans:
         test.timeline_plans[key] = _plan_case(test, key)
     plan = test.timeline_plans[key]
-    if plan is _ABANDON_CASE:
+    if plan is ABANDON_CASE:
         reject()
     searched = plan if isinstance(plan, TimelineOutcome) else TimelineOutcome()
     if (text := searched.failing_timeline) is not None:
@@ -109,9 +111,14 @@ def play_timeline_of_case(
         timeline = evolve(timeline, assumptions=timeline.assumptions.without_slice())
     with exclude_from_deadline():
         play = partial(play_timeline, timeline=timeline)
-        failure = play_on_new_instance(
-            machine, test.case_steps, play, assumptions=timeline.assumptions
-        )
+
+        def replay() -> MachineFailure | None:
+            return play_on_new_instance(machine, test.case_steps, play, False, timeline.assumptions)
+
+        if searched.failing_timeline is None:
+            failure = replay_widening(test, timeline.assumptions, replay, bool)
+        else:
+            failure = replay()
         is_stored = searched.failing_timeline is None and timeline.assumptions == LUCKIEST
         if failure is None and is_stored and machine._wavetank.setup.defers_built_ins:
             failure = play_on_new_instance(machine, StepCache(), play, checks_model=True)
@@ -132,4 +139,4 @@ def _plan_case(test: MachineTest, key: bytes) -> object:
     attempts = sum(plan is outcome for plan in test.timeline_plans.values())
     if outcome is None or not outcome.failing_timeline or attempts >= FAILING_TIMELINE_ATTEMPTS:
         return None
-    return outcome if any(key) else _ABANDON_CASE
+    return outcome if any(key) else ABANDON_CASE

@@ -78,7 +78,8 @@ def play_on_new_instance(
 
 
 def _attach_meters(machine: ModelMachine[Any], worst: WorstAvailability) -> None:
-    execution, plane = machine._wavetank, control_plane_of(machine.state)
+    execution = machine._wavetank
+    plane = control_plane_of(execution.read_state())
     execution.meter = AvailabilityMeter(worst, plane)
     if is_timed(plane) or (plane.etcd is None and execution.definitions.control_plane_claims):
         execution.control_plane_meter = ControlPlaneMeter(worst, execution.run.model)
@@ -96,7 +97,7 @@ def start_worker(
 ) -> Callable[[Visit], PassReport | None]:
     """Make this process a worker. Return a function that plays a visit, and reports a plain pass.
 
-    It returns None if the visit fails, raises anything, or has a side effect.
+    It returns None if the visit fails, raises anything, or has a side effect or a new use.
     """
     test, has_output = machine._wavetank_test, capture_output()
     explored = ExploredStates()
@@ -109,7 +110,7 @@ def start_worker(
             failure = play_on_new_instance(machine, known, player.play, is_counted, assumptions)
         except BaseException:  # the test's process will raise it again
             return None
-        if failure is not None or has_output() or shared.has_changed():
+        if failure is not None or has_output() or shared.has_changed() or test.uses.new:
             return None
         return PassReport(player.result, totals, test.availability)
 

@@ -29,6 +29,7 @@ from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.parallel_timelines import SharedSearch
 from wavetank.stateful.phases.timeline_instances import play_on_new_instance as play_on_new_instance
 from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.uses import Uses
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -77,16 +78,18 @@ def _max_disturbances(machine: ModelMachine[Any] | type[ModelMachine[Any]]) -> i
     return getattr(machine, "max_disturbances", 0) if is_cluster else 0
 
 
-def _measures_of(machine: type[ModelMachine[Any]], setup: MachineSetup) -> tuple[Measure, ...]:
+def _measures_of(
+    machine: type[ModelMachine[Any]], setup: MachineSetup, uses: Uses
+) -> tuple[Measure, ...]:
     """Return what shows that a run is near a failure. Pods say nothing about the control plane."""
     own = definitions_of(machine)
     cluster = control_plane_of(setup.start.state).config
-    if not own.control_plane_claims or Relevance(machine, setup.start.model, cluster).has_pods:
+    if not own.control_plane_claims or Relevance(machine, cluster, uses).has_pods:
         return tuple(Measure)
     return (Measure.DEADLINE,) if own.deadlines else ()
 
 
-def _reads_only_etcd(machine: type[ModelMachine[Any]], setup: MachineSetup) -> bool:
+def _reads_only_etcd(machine: type[ModelMachine[Any]], setup: MachineSetup, uses: Uses) -> bool:
     """Return whether no option, claim or disturbance concerns what the slice for etcd leaves out.
 
     What the rules do is watched as they run. A ``config`` can tie Raft to the number of writes.
@@ -100,14 +103,19 @@ def _reads_only_etcd(machine: type[ModelMachine[Any]], setup: MachineSetup) -> b
         and not read_option(machine, "margins")
         and {DURATIONS, PLACEMENT}.isdisjoint(setup.assumptions.vary)
         and fits_etcd_slice(disturbance_rules(setup.start))
-        and not Relevance(machine, setup.start.model, plane.config).has_etcd_clients
+        and not Relevance(machine, plane.config, uses).has_etcd_clients
     )
+
+
+class NewUse(Exception):
+    """A timeline has passed, but has used what the search does not allow for."""
 
 
 class MachineClient:
     """The :class:`~wavetank.engine.client.Client` for instances like ``machine``."""
 
     input_errors: tuple[type[Exception], ...] = (BadInput, InvalidDefinition)
+    stops_at_new_use = False
 
     def __init__(self, machine: ModelMachine[Any], wanted: settings) -> None:
         cls, execution = type(machine), machine._wavetank
@@ -118,7 +126,7 @@ class MachineClient:
         has_own_code = has_changes or execution.setup.claims or execution.definitions.rules
         share = 1.0 if has_own_code else SHARE_WITHOUT_USER_CODE
         steps = int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
-        scale = 1 if control_plane_of(machine.state).etcd is None else ETCD_SCALE
+        scale = 1 if execution.plane.etcd is None else ETCD_SCALE
         inside_steps = INSIDE_RULE_SHARE * steps if execution.definitions.rules else 0.0
         if execution.definitions.has_procedure:
             inside_steps = INSIDE_PROCEDURE_SHARE * scale * max(steps, MIN_PROCEDURE_UNIT)
@@ -129,11 +137,11 @@ class MachineClient:
             varies=has_claims_to_vary(cls, execution.setup),
             reduces=bool(read_option(cls, "reduce")),
             wants_margins=self.test.wants_margins,
-            measures=_measures_of(cls, execution.setup),
+            measures=_measures_of(cls, execution.setup, self.test.uses),
             scale=scale,
             inside_steps=inside_steps,
             repair_steps=repair_share * inside_steps,
-            reads_only_etcd=_reads_only_etcd(cls, execution.setup),
+            reads_only_etcd=_reads_only_etcd(cls, execution.setup, self.test.uses),
             has_procedure=execution.definitions.has_procedure,
         )
 
@@ -147,6 +155,8 @@ class MachineClient:
         failure = play_on_new_instance(self._machine, known, play, is_counted, assumptions)
         if failure is not None and is_counted:
             self.test.note_failed_timeline(self._machine, failure)
+        elif is_counted and self.stops_at_new_use and self.test.uses.new:
+            raise NewUse
         return failure
 
     @contextmanager

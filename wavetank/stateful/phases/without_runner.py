@@ -19,6 +19,7 @@ from wavetank.stateful.phases.context import CaseSource
 from wavetank.stateful.phases.margins import add_assumed
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
+from wavetank.stateful.phases.stored_timelines import ABANDON_CASE
 from wavetank.stateful.phases.walks import built_in_violation_in_walk, failure_in_walk, has_walks
 from wavetank.stateful.statistics import count_failure
 from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
@@ -39,8 +40,11 @@ def search_timelines_if_skipped(machine: ModelMachine[Any], key: bytes) -> None:
     )
     if test.timelines is None and key not in test.timeline_plans and not may_be_stored:
         test.timelines = TimelineOutcome()  # a search that raises is not repeated
+        allowed = test.uses.allowed
         with exclude_from_deadline(), reporting_progress(type(machine).__name__):
             test.timelines = search_under_all_assumptions(machine, settings())
+        if test.uses.allowed != allowed and machine._wavetank.case_opening is not None:
+            test.timeline_plans[key] = ABANDON_CASE  # its instance has the former set-up
 
 
 def walk_if_skipped(machine: ModelMachine[Any]) -> MachineFailure | None:

@@ -32,13 +32,21 @@ MAX_NAMED_ARGUMENTS = 2
 """Most arguments in the name of a call, such as a fault and its target."""
 
 
+def _as_it_is(_owner: Any, result: Any) -> Any:
+    return result
+
+
 def rule_call(
     method: F,
     prefix: str = "",
     lost_reply: LostReply | None = None,
     lost_request: LostRequest | None = None,
+    view: Callable[[Any, Any], Any] = _as_it_is,
 ) -> F:
-    """Let the search inject faults before this method, and while it waits."""
+    """Let the search inject faults before this method, and while it waits.
+
+    ``view`` is given the object and the result, and returns what the caller gets.
+    """
 
     @wraps(method)
     def call(self: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -46,7 +54,7 @@ def rule_call(
         execution = vars(self).get("_wavetank") or self._execution
         rule = execution.rule_run
         if rule is None or not rule.is_in_own_code:
-            return method(self, *args, **kwargs)
+            return view(self, method(self, *args, **kwargs))
         # A name such as ``kubectl.scale('web', 3)`` has no manifest, and so no Secret.
         named = tuple(takewhile(_is_number_or_name, args[:MAX_NAMED_ARGUMENTS]))
         name = f"{prefix}{method.__name__}({', '.join(map(repr, named))})"
@@ -58,13 +66,18 @@ def rule_call(
                 return rule.noted(lost_request(self, arguments))
             result = method(self, *args, **kwargs)
             is_lost = rule.note_result(result, has_reply=lost_reply is not None)
-            return rule.noted(lost_reply(self, result)) if lost_reply and is_lost else result
+            if lost_reply and is_lost:
+                return rule.noted(lost_reply(self, result))
+            return view(self, result)
 
     return call  # type: ignore[return-value]
 
 
 def rule_calls(
-    prefix: str, lost_reply: LostReply, lost_requests: Mapping[type, LostRequest] = FrozenMap()
+    prefix: str,
+    lost_reply: LostReply,
+    lost_requests: Mapping[type, LostRequest] = FrozenMap(),
+    view: Callable[[Any, Any], Any] = _as_it_is,
 ) -> Callable[[C], C]:
     """Apply :func:`rule_call` to the public methods of a class that has an ``_execution``.
 
@@ -79,7 +92,7 @@ def rule_calls(
             is_public = isfunction(member) and not name.startswith("_")
             if is_public and not hasattr(member, "__wrapped__"):
                 lost_request = by_annotation.get(member.__annotations__.get("return", ""))
-                setattr(cls, name, rule_call(member, f"{prefix}.", lost_reply, lost_request))
+                setattr(cls, name, rule_call(member, f"{prefix}.", lost_reply, lost_request, view))
         return cls
 
     return decorate

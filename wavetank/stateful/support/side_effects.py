@@ -46,6 +46,7 @@ from types import (
 )
 from typing import Any
 
+from wavetank.core.support.imported_files import CODE_LOADERS, is_known_library
 from wavetank.invariants.visibility import with_nested_code
 
 MAX_WATCHED_OBJECTS = 20_000
@@ -94,7 +95,7 @@ class SharedState:
 
     ``obstacle`` says why they cannot be watched, or is "". ``names`` are the attributes, and the
     functions of libraries, that the code uses; the machine's own attributes are not among them.
-    ``defined_names`` are the attributes of the user's classes, objects and modules.
+    ``has_unread_code`` says that it reaches code which is installed, or is imported on demand.
     ``picks_items`` says that it indexes, slices or unpacks something.
     ``strings`` are those that the code can reach. ``attributes`` are the names that it reads after
     a dot, and ``keywords`` those by which it passes arguments.
@@ -109,7 +110,7 @@ class SharedState:
         self.strings: set[str] = set()
         self.attributes: set[str] = set()
         self.keywords: set[str] = set()
-        self.defined_names: set[str] = set()
+        self.has_unread_code = False
         self._classes = machine.__mro__
         self.picks_items = False
         pending = [(each, True) for each in (machine, *roots)]
@@ -154,7 +155,8 @@ class SharedState:
     def _visit(self, value: Any, is_shared: bool) -> Iterable[tuple[object, bool]]:
         """Watch an object if the user's code can change it. Return those that it leads to."""
         cls = type(value)
-        if issubclass(cls, ModuleType):  # the function that names it looks inside
+        if issubclass(cls, ModuleType):  # only a function that has it as a global looks inside
+            self._note_unread(value.__name__)
             return ()
         if issubclass(cls, type):
             return ((each, True) for each in self._visit_class(value))
@@ -163,6 +165,7 @@ class SharedState:
             _reject_programs(module)
             if self._is_users(module):
                 return ((each, True) for each in self._visit_function(value))
+            self._note_unread(module)
             # A library's decorator, such as a cache, keeps the state of the function that it wraps.
             is_wrapper = _package(module) not in _FRAMEWORKS and self._wraps_users_code(value)
             return ((each, is_wrapper) for each in value.__closure__ or ())
@@ -183,6 +186,7 @@ class SharedState:
             if cls not in (tuple, frozenset, MethodType):
                 self._watch(value)
             return ((each, True) for each in gc.get_referents(value))
+        self._note_unread(cls.__module__)
         return ((each, False) for each in gc.get_referents(value) if cls in _TRANSPARENT)
 
     def _wraps_users_code(self, function: FunctionType) -> bool:
@@ -192,11 +196,15 @@ class SharedState:
     def _visit_class(self, cls: type) -> Iterator[object]:
         if self._is_users(cls.__module__):
             self._watch(gc.get_referents(vars(cls))[0])
-            self.defined_names.update(vars(cls), getattr(cls, "__match_args__", ()))
             yield from cls.__bases__
             for name, member in vars(cls).items():
                 if not name.startswith(_FRAMEWORK_ATTRIBUTES) and name != "__annotations__":
                     yield member
+        else:
+            self._note_unread(cls.__module__)
+
+    def _note_unread(self, module: str) -> None:
+        self.has_unread_code |= not is_known_library(module)
 
     def _library_name(self, value: Any) -> str:
         """Return the name that a library gives to this function or class, or else ""."""
@@ -208,7 +216,7 @@ class SharedState:
         return getattr(value, "__name__", "")
 
     def _names_used(self, function: FunctionType, code: CodeType) -> Iterator[str]:
-        """Yield the ``names`` in some code of a function, and note the attributes that it sets."""
+        """Yield the ``names`` in some code of a function, and note the attributes that it reads."""
         owner = function.__qualname__.rpartition(".")[0]
         is_method = any(
             each.__qualname__ == owner
@@ -222,15 +230,15 @@ class SharedState:
             name = operation.argval
             if operation.opname in ("LOAD_ATTR", "LOAD_METHOD"):
                 self.attributes.add(name)
+            elif operation.opname == "IMPORT_NAME":
+                self._note_unread(name)
             elif operation.opname == "KW_NAMES":  # up to Python 3.12
                 self.keywords.update(code.co_consts[operation.arg or 0])
             elif operation.opname == "CALL_KW" and type(previous.argval) is tuple:
                 self.keywords.update(previous.argval)
             if operation.opname == "LOAD_GLOBAL":
                 yield self._library_name(function.__globals__.get(name, vars(builtins).get(name)))
-            elif operation.opname == "STORE_ATTR":
-                self.defined_names.add(name)
-            elif operation.opcode in dis.hasname and operation.opname != "STORE_GLOBAL":
+            elif operation.opcode in dis.hasname and not operation.opname.startswith("STORE_"):
                 # From Python 3.13, one operation can load two variables.
                 loaded = (
                     previous.argval[-1:] if type(previous.argval) is tuple else (previous.argval,)
@@ -244,6 +252,7 @@ class SharedState:
         names = {name for each in codes for name in each.co_names}
         used = {name for each in codes for name in self._names_used(function, each)}
         self.names |= used
+        self.has_unread_code |= not used.isdisjoint(CODE_LOADERS)
         yield from (
             constant
             for each in codes
@@ -266,16 +275,14 @@ class SharedState:
                 self._watch(space)
             for name in sorted(names & space.keys()):
                 value = space[name]
-                if space is not function.__globals__ and not self._library_name(value):
-                    self.defined_names.add(name)
                 is_module = issubclass(type(value), ModuleType)
                 origin = value.__name__ if is_module else getattr(value, "__module__", None)
                 if type(origin) is str and _package(origin) in _EXTERNAL_PACKAGES:
                     obstacle = f"{function.__qualname__} uses {_package(origin)}"
                     self.obstacle = self.obstacle or obstacle
-                elif not is_module:
+                elif not (is_module and self._is_users(value.__name__)):
                     yield value
-                elif self._is_users(value.__name__) and not any(vars(value) is s for s in spaces):
+                elif not any(vars(value) is s for s in spaces):
                     spaces.append(vars(value))
 
 

@@ -59,13 +59,18 @@ def _read(draw: DrawFunction, size: int) -> bytes:
     return value.to_bytes(size)
 
 
+def is_text_header(header: bytes | None) -> bool:
+    """Return whether a scenario or a timeline follows this header."""
+    return header is not None and header.startswith(_HEADER_TAG)
+
+
 def read_text_draws(draw: DrawFunction, header: bytes | None = None) -> str | None:
     """Return the text of a test case that is being replayed, or None if it has none.
 
     ``header`` is the result of :func:`read_header`, if that has been called.
     """
     header = read_header(draw) if header is None else header
-    if not header.startswith(_HEADER_TAG):
+    if not is_text_header(header):
         return None
     length = int.from_bytes(header.removeprefix(_HEADER_TAG))
     sizes = (min(_CHUNK_BYTES, length - at) for at in range(0, length, _CHUNK_BYTES))

@@ -1,0 +1,123 @@
+"""Records which parts of a cluster a test's code uses, so that the search can vary those.
+
+A search begins as if the code used none. When a run has used a part that the set-up did not allow
+for, the search starts again with a wider set-up. No exception passes through the user's code.
+"""
+
+from __future__ import annotations
+
+from enum import Flag, auto
+from typing import Any
+
+from attrs import define
+
+from wavetank.model.api.kind_names import kind_name
+from wavetank.model.api.queries import ClusterQueries
+from wavetank.search.reduction.reads import WatchedState
+
+
+class Use(Flag):
+    """Code singles out a host, depends on the holder of the Leases or on pods, or boots a host."""
+
+    HOSTS = auto()
+    LEASES = auto()
+    PODS = auto()
+    BOOTS = auto()
+
+
+NO_USE = Use(0)
+ANY_READ = Use.HOSTS | Use.LEASES | Use.PODS
+
+_USES_OF_STATE = {
+    **dict.fromkeys((*vars(ClusterQueries), "pods", "nodes", "machines"), Use.PODS),
+    **dict.fromkeys(("host", "hosts", "host_of", "has_power", "leader", "leaders"), Use.HOSTS),
+    **dict.fromkeys(("controller_leader", "controller_leaders"), Use.HOSTS | Use.LEASES),
+    "clock": NO_USE,
+}
+"""By attribute of the state. Any other attribute may read anything."""
+
+
+@define
+class Uses:
+    """The uses of one test.
+
+    - ``allowed``: those that its set-up allows for.
+    - ``seen``: those that any of its runs has had.
+    - ``relevant``: those that would change its set-up.
+    - ``of_start``: those that would change even the luckiest run, such as its first leader.
+    - ``unvaried``: those for which ``vary`` permits only the luckiest run.
+    - ``is_chosen``: the set-up may not add to ``allowed``.
+    - ``is_watching``: the code's reads of the state are recorded.
+    """
+
+    allowed: Use = NO_USE
+    seen: Use = NO_USE
+    relevant: Use = NO_USE
+    of_start: Use = NO_USE
+    unvaried: Use = NO_USE
+    is_chosen: bool = False
+    is_watching: bool = True
+    _view: _NotedState | None = None
+
+    def allows(self, use: Use) -> bool:
+        """Return whether to allow for a use, which the caller has found to be relevant."""
+        self.relevant |= use
+        return use in self.allowed
+
+    def note(self, use: Use) -> None:
+        """Record what a run uses."""
+        self.seen |= use
+
+    def expect(self, use: Use) -> None:
+        """Record a use that the set-up knows of before any run."""
+        self.note(use)
+        if not self.is_chosen:
+            self.allowed |= use
+
+    @property
+    def new(self) -> Use:
+        """The uses that call for a wider set-up."""
+        return self.seen & self.relevant & ~self.allowed
+
+    @property
+    def has_wrong_start(self) -> bool:
+        """Whether the runs contradict ``vary``, as a quick boot does with ``vary = ()``."""
+        return bool(self.new & self.of_start & self.unvaried)
+
+    def view(self, state: Any) -> Any:
+        """Return the state as the user's code gets it."""
+        if not self.is_watching or self.relevant & ANY_READ in self.allowed:
+            return state
+        if self._view is None or self._view._state is not state:
+            self._view = _NotedState(state, self)
+        return self._view
+
+    # As an ``AccessListener``.
+
+    def note_query(self, query: str, args: tuple[Any, ...], options: Any) -> None:
+        kind = kind_name(args[0] if args else options["kind"])
+        self.note(ANY_READ if kind == "Lease" else Use.PODS)
+
+    def note_nodes(self) -> None:
+        self.note(Use.PODS)
+
+    def note_everything(self, reason: str) -> None:
+        self.note(ANY_READ)
+
+
+class _NotedState(WatchedState):
+    """Stands in for a ``FullState`` or a ``ControlPlane``."""
+
+    __slots__ = ()
+    _watcher: Uses
+
+    def __getattr__(self, name: str) -> Any:
+        if name in WatchedState.__slots__:
+            raise AttributeError(name)
+        value = getattr(self._state, name)
+        if name == "plane":
+            return _NotedState(value, self._watcher)
+        if name in ("get", "object", "objects", "stored_object", "stored_objects"):
+            return self._watched(name, value)
+        self._watcher.note(_USES_OF_STATE.get(name, ANY_READ))
+        return value
