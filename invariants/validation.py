@@ -10,9 +10,10 @@ import sys
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
-from functools import wraps
+from functools import partial, wraps
 from inspect import (
     isasyncgenfunction,
+    isawaitable,
     isbuiltin,
     isclass,
     iscode,
@@ -20,9 +21,11 @@ from inspect import (
     isfunction,
     isgeneratorfunction,
     ismodule,
+    isroutine,
     signature,
     unwrap,
 )
+from pathlib import PurePath
 from traceback import extract_tb, walk_tb
 from types import CodeType
 from typing import Any, ParamSpec, TypeVar
@@ -97,6 +100,25 @@ def find_declaration_error(function: Callable[..., Any], *, yields: bool) -> str
     if not yields and isgeneratorfunction(function):
         return "yields; @sometimes returns True when the coverage target is reached"
     return None
+
+
+def describe_misleading_truth(condition: Callable[..., object], result: object) -> str:
+    """Return why the result of a condition is true although it says nothing, or ""."""
+    if type(result) is bool:
+        return ""
+    if isinstance(result, Iterator):
+        problem = "an iterator, which is always true; use all() or any()"
+    elif isroutine(result) or isinstance(result, partial):
+        problem = "a function, which is always true; call it"
+    elif isawaitable(result):
+        problem = "a coroutine, which is always true; write def, without async"
+    elif isinstance(result, list | tuple | set) and any(each is False for each in result):
+        problem = "a collection that is true although it contains False; use all() or any()"
+    else:
+        return ""
+    code = getattr(condition, "__code__", None)
+    place = f" ({PurePath(code.co_filename).name}:{code.co_firstlineno})" if code else ""
+    return f"a condition returned {problem}{place}"
 
 
 _REPORT_VIOLATION_HINT = (

@@ -53,7 +53,7 @@ from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.phases.stored_uses import replay_trace_widening
 from wavetank.stateful.support.example_database import read_former_database_keys
 from wavetank.stateful.support.hypothesis_overrides import require_overridden_methods
-from wavetank.stateful.support.pass_warnings import note_call
+from wavetank.stateful.support.pass_warnings import holds, note_call
 from wavetank.stateful.support.rule_calls import rule_call
 from wavetank.stateful.support.user_source import is_result_used, users_frame
 from wavetank.stateful.support.uses import ANY_READ, Use
@@ -272,7 +272,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
             )
         execution, takes_state = self._wavetank, bool(signature(condition).parameters)
         steps = execution.timing.run_for(_validate_seconds("run_until", within))
-        while not (condition(self.state) if takes_state else condition()):
+        while not (holds(self, condition, self.state) if takes_state else holds(self, condition)):
             if (action := next(steps, None)) is None:
                 execution.failed_waits["run_until"] += 1
                 report_failed_call(FAILED_WAIT, execution.run.state, "run_until", within)

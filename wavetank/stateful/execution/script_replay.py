@@ -34,6 +34,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
+from wavetank.stateful.support.pass_warnings import holds
 from wavetank.stateful.support.strategy_values import choose_example, sampled_from_values
 
 if TYPE_CHECKING:
@@ -222,7 +223,7 @@ def repeat_call_if_enabled(
             call = evolve(call, arguments={**call.arguments, name: original})
     if not all(call.arguments[n] in bundles.get(s.name, ()) for n, s in sources.items()):
         return False
-    if not all(condition(machine) for condition in rule.preconditions):
+    if not all(holds(machine, each, machine) for each in rule.preconditions):
         return False
     call_without_hypothesis(machine, call, call.replayed_arguments(), bundles)
     return True

@@ -26,6 +26,7 @@ from wavetank.stateful.options.claims import ONE_LINE_CLAIM_ATTRIBUTE
 from wavetank.stateful.options.subjects import ChangedSubjects, Subjects, subjects_of
 from wavetank.stateful.support.assertions import watching_assertions
 from wavetank.stateful.support.overhead import unformatted_assertions
+from wavetank.stateful.support.pass_warnings import holds
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -408,7 +409,7 @@ class UserInvariantChecker:
 
 def _applies(invariant: Any, machine: Any, is_initialized: bool) -> bool:
     is_due = is_initialized or invariant.check_during_init
-    return is_due and all(condition(machine) for condition in invariant.preconditions)
+    return is_due and all(holds(machine, each, machine) for each in invariant.preconditions)
 
 
 def _is_false(check: Callable[[], object]) -> bool:

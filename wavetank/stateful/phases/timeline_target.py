@@ -40,6 +40,7 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.options.request_claims import services_of_claims
 from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.pass_warnings import holds
 from wavetank.stateful.support.snapshots import is_same_snapshot
 from wavetank.stateful.support.strategy_values import MAX_EXAMPLES, choose_example
 
@@ -119,7 +120,7 @@ class MachineTimelineTarget(TimelineTarget):
             for name, rule in self._definitions.rules.items()
             if name not in self._definitions.initializers
             and all(self._bundles.get(s.name) for s in rule.arguments.values() if _is_bundle(s))
-            and all(condition(machine) for condition in rule.preconditions)
+            and all(holds(machine, each, machine) for each in rule.preconditions)
         ]
 
     def call(self, choice: RuleChoice) -> Sequence[RuleChoice] | None:

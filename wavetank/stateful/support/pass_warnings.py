@@ -6,6 +6,7 @@ Causes are collected while the test runs, also in workers, and are shown only if
 from __future__ import annotations
 
 import warnings
+from collections.abc import Callable
 from inspect import unwrap
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -13,6 +14,7 @@ from weakref import WeakKeyDictionary
 
 from wavetank.core.support.errors import WeakPassWarning as WeakPassWarning
 from wavetank.core.support.imported_files import file_of_module
+from wavetank.invariants.validation import describe_misleading_truth
 from wavetank.stateful.support.user_source import class_definition, is_result_used, users_frame
 
 PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
@@ -62,6 +64,15 @@ def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> bool:
     is_known = not problem or (is_returned and is_result_used(frame))
     note_gap(gaps, f"{place} {is_returned}", "" if is_known else f"{problem} ({place})")
     return not is_known
+
+
+def holds(machine: Any, condition: Callable[..., object], *arguments: object) -> bool:
+    """Call a condition of the user's. A pass warns if its result was true only by its type."""
+    __tracebackhide__ = True
+    result = condition(*arguments)
+    if cause := describe_misleading_truth(condition, result):
+        warn_if_test_passes(machine, cause)
+    return bool(result)
 
 
 def show_pass_warnings(machine: type[Any]) -> None:

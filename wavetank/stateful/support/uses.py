@@ -86,7 +86,7 @@ class Uses:
 
     def view(self, state: Any) -> Any:
         """Return the state as the user's code gets it."""
-        if not self.is_watching or self.relevant & ANY_READ in self.allowed:
+        if not self.is_watching or self.relevant & ANY_READ in self.allowed | self.seen:
             return state
         if self._view is None or self._view._state is not state:
             self._view = _NotedState(state, self)
