@@ -25,7 +25,6 @@ from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.invariants.checker import Checker
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.plugin.simulations import SimulationFactory
 
 MINUTES = 60
@@ -82,7 +81,7 @@ def compare_with_recordings(groups):
 
 def compare_idle_minutes():
     cluster = KubeConfig(warm_up=1)
-    hosts = with_control_plane(FullConfig(with_present_rules(cluster)), ControlPlaneConfig(hosts=3))
+    hosts = with_control_plane(FullConfig(cluster), ControlPlaneConfig(hosts=3))
     for is_checked in (False, True):
         kube = seconds_per_minute("kube", cluster, is_checked)
         full = seconds_per_minute("full", hosts, is_checked)

@@ -26,7 +26,12 @@ import attrs
 
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.stored_names import stored_program_name, stored_qualified_name
+from wavetank.model.stored_names import (
+    stored_attribute,
+    stored_default,
+    stored_program_name,
+    stored_qualified_name,
+)
 
 DIGEST_BYTES = 8
 
@@ -223,7 +228,11 @@ def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], _Encoding]:
         if f.metadata.get("digest") == DIGEST_AS_FUNCTION_NAME
     ]
     optional = [
-        (f.name, f.default, b"LS%d:%b" % (len(f.name.encode()), f.name.encode()))
+        (
+            stored_attribute(f),
+            stored_default(f),
+            b"LS%d:%b" % (len(f.name.encode()), f.name.encode()),
+        )
         for f in fields
         if f.default is not attrs.NOTHING
     ]

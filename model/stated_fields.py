@@ -14,6 +14,8 @@ from typing import Any, TypeVar
 
 from attrs import fields, fields_dict, has
 
+from wavetank.model.stored_names import stored_default
+
 C = TypeVar("C", bound=type[Any])
 
 STATED_DEFAULTS = "stated_defaults"
@@ -68,7 +70,7 @@ def is_stated(config: Any, name: str) -> bool:
 def _declared_default(cls: Any, name: str) -> Any:
     """Return a field's original default. Another default in a subclass is a stated value."""
     classes = (each for each in reversed(cls.__mro__) if has(each))
-    return next(fields_dict(each)[name].default for each in classes if name in fields_dict(each))
+    return stored_default(next(fields_dict(e)[name] for e in classes if name in fields_dict(e)))
 
 
 def setting_fields(cls: type[Any]) -> list[Any]:

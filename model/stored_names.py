@@ -399,3 +399,20 @@ def stored_fields(cls: type) -> Mapping[str, str]:
 
 def _is_built_in(module: str) -> bool:
     return module.startswith("wavetank.")
+
+
+def stored_default(field: Any) -> Any:
+    """Return the value for which files and digests omit an attrs field: its first default.
+
+    A field whose default has changed keeps that value in the metadata ``stored_default``.
+    """
+    return field.metadata.get("stored_default", field.default)
+
+
+def stored_attribute(field: Any) -> str:
+    """Return the attribute that has an attrs field's value in the form of files and digests.
+
+    The metadata ``stored_as`` may name a property, which the function ``from_stored`` reverses.
+    """
+    name: str = field.metadata.get("stored_as", field.name)
+    return name

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+from attrs import field
+
 from wavetank.model.api.kind_names import AnyKind
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries
@@ -18,6 +20,7 @@ from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.host_status import HostStatus, host_status
 from wavetank.model.cluster.hosts import all_hosts, is_removed
 from wavetank.model.cluster.initial_state import initial_control_plane
+from wavetank.model.cluster.present_rules import with_switches
 from wavetank.model.cluster.replicated_etcd import (
     ETCD_WATCH_ID,
     apply_etcd_transition,
@@ -36,6 +39,10 @@ from wavetank.model.values import frozen
 FullTransition = Transition["FullState"]
 
 
+_LEGACY_CLUSTER = evolve(with_switches(KubeConfig(), frozenset()), stated_defaults=())
+"""The cluster of a file that omits it."""
+
+
 @frozen
 class FullConfig:
     """The configuration of a control plane and of the Raft group that stores its data.
@@ -51,7 +58,7 @@ class FullConfig:
     - ``reboots``: a member's crash is often followed immediately by its recovery.
     """
 
-    kube: KubeConfig = KubeConfig()
+    kube: KubeConfig = field(default=KubeConfig(), metadata={"stored_default": _LEGACY_CLUSTER})
     raft: RaftConfig = evolve(
         REPLICATION_ONLY_CONFIG,
         terms=4,

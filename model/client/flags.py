@@ -25,6 +25,9 @@ PDB_CONDITIONS_FLAG = "budget-conditions"
 TERMINATING_REPLICAS_FLAG = "count-terminating-replicas"
 """A legacy switch: Deployments and ReplicaSets report ``terminatingReplicas``, as since 1.35."""
 
+LEGACY_FLAGS = (FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG, TERMINATING_REPLICAS_FLAG)
+"""The flags that are on unless they are set to 0."""
+
 CRON_JOB_LOOKUP_FLAG = "cronjob-finds-existing-job"
 """A model-only flag: with 1, the CronJob controller finds a Job that already exists.
 
@@ -59,10 +62,8 @@ BINDER_PERIOD_FLAG = "pvclaimbinder-sync-period"
 
 FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
     {
-        PDB_CONDITIONS_FLAG: 0,
-        TERMINATING_REPLICAS_FLAG: 0,
+        **dict.fromkeys(LEGACY_FLAGS, 1),
         CRON_JOB_LOOKUP_FLAG: 0,
-        FULL_STATUS_FLAG: 0,
         NO_TAINT_RETRY_FLAG: 0,
         COUNTED_DELETIONS_FLAG: 0,
         NO_MAX_UNAVAILABLE_FLAG: 0,
@@ -76,8 +77,8 @@ FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
 )
 """The default value of each flag. Periods are in seconds."""
 
-MODEL_ONLY_FLAGS = frozenset(name for name, default in FLAG_DEFAULTS.items() if not default)
-"""The switches of the model only, which are off by default. A real program would reject them."""
+MODEL_ONLY_FLAGS = frozenset(name for name, default in FLAG_DEFAULTS.items() if default in (0, 1))
+"""The switches of the model only. A real program would reject them."""
 
 
 def validate_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
@@ -87,5 +88,5 @@ def validate_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> N
             raise ValueError(
                 f"{attribute.name}: unknown flag {name!r}; choose from: {', '.join(FLAG_DEFAULTS)}"
             )
-        if value < 1:
+        if value < 1 and not (value == 0 and name in LEGACY_FLAGS):
             raise ValueError(f"{attribute.name}: {name} must be at least 1, found {value}")

@@ -29,7 +29,7 @@ from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
 from wavetank.model.apiserver.release import CURRENT_RELEASE, RELEASES
-from wavetank.model.client.flags import validate_flags
+from wavetank.model.client.flags import LEGACY_FLAGS, TERMINATING_REPLICAS_FLAG, validate_flags
 from wavetank.model.cluster.control_plane_config import (
     HOST_BOOT_SECONDS,
     MAX_HOSTS,
@@ -42,7 +42,7 @@ from wavetank.model.cluster.edits import (
     WrittenManifest,
     one_of_validator,
 )
-from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LegacySwitches
+from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LegacySwitches, flags_from_stored
 from wavetank.model.cluster.node_pool_config import NodePool
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import limits_by_budget_name
@@ -264,7 +264,11 @@ class KubeConfig(LegacySwitches):
     controller_replicas: int = field(default=1, validator=[ge(1), le(MAX_HOSTS)])
     stale_controller_consistency: bool = True
     warm_up: int = 0
-    flags: FrozenMap[str, int] = field(default=FrozenMap(), validator=validate_flags)
+    flags: FrozenMap[str, int] = field(
+        default=FrozenMap(),
+        validator=validate_flags,
+        metadata={"stored_as": "stored_flags", "from_stored": flags_from_stored},
+    )
     begins: str = field(default="", validator=_validate_timestamp, metadata={"digest": False})
     release: str = field(
         default=CURRENT_RELEASE.name,
@@ -328,6 +332,22 @@ class KubeConfig(LegacySwitches):
     long_hash_digits: int = field(
         default=0, validator=ge(0), kw_only=True, metadata={"digest": False}
     )
+
+    def __attrs_post_init__(self) -> None:
+        """Turn off the rules that ``release`` lacks, and give equal flags one spelling."""
+        is_current = self.release == CURRENT_RELEASE.name
+        if self.copies_topology_labels is None:
+            object.__setattr__(self, "copies_topology_labels", is_current)
+        flags = {name: n for name, n in self.flags.items() if not (n and name in LEGACY_FLAGS)}
+        if not is_current:
+            flags[TERMINATING_REPLICAS_FLAG] = self.flags.get(TERMINATING_REPLICAS_FLAG, 0)
+        object.__setattr__(self, "flags", FrozenMap(flags))
+
+    @property
+    def stored_flags(self) -> FrozenMap[str, int]:
+        """``flags`` as files and digests have them: with exactly the legacy flags that are on."""
+        flags = {**dict.fromkeys(LEGACY_FLAGS, 1), **self.flags}
+        return FrozenMap({name: value for name, value in flags.items() if value})
 
     def boot_seconds_of(self, host: str) -> int:
         """Return how long a host takes to boot."""

@@ -1,22 +1,21 @@
 """The switches by which releases up to 0.7.0 turned on their corrections of the model.
 
-They are history, and not options: every new run has them on (``present_rules.py``). They default
-to off because a stored file omits defaults. The list is closed, as a new correction has no switch.
+They are history, and not options: all are on by default. The list is closed, as a new correction
+has no switch. Files and digests of every release name the switches that are on, so a switch that a
+file omits is off.
 """
 
 from __future__ import annotations
 
 from attrs import field
 
-from wavetank.model.client.flags import (
-    FULL_STATUS_FLAG,
-    PDB_CONDITIONS_FLAG,
-    TERMINATING_REPLICAS_FLAG,
-)
+from wavetank.model.client.flags import LEGACY_FLAGS as LEGACY_FLAGS
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stated_fields import setting_fields
 from wavetank.model.values import frozen
 
-_NOT_IN_DIGEST = {"digest": False}
+_OFF_IF_OMITTED = {"stored_default": False}
+_NOT_IN_DIGEST = _OFF_IF_OMITTED | {"digest": False}
 
 
 @frozen(kw_only=True)
@@ -40,25 +39,32 @@ class LegacySwitches:
     - ``precise_outages``: clients, kubelets and the control plane's own processes meet an outage of
       the control plane as the recorded ones do.
     - ``copies_topology_labels``: a pod gets its node's zone and region as labels, as since 1.35.
+      None becomes True, unless ``release`` is an earlier one.
     """
 
     # ``records_stated`` needs this before all fields, also before those of ``KubeConfig``.
     stated_defaults: tuple[str, ...] = field(
-        default=(), eq=False, repr=False, metadata=_NOT_IN_DIGEST
+        default=(), eq=False, repr=False, metadata={"digest": False}
     )
-    default_cluster: bool = field(default=False, metadata={"digest_after": "disabled_controllers"})
-    precise_kubelet: bool = field(default=False, metadata={"digest_after": "durations"})
-    fails_interrupted_runs: bool = field(default=False, metadata=_NOT_IN_DIGEST)
-    reads_annotations: bool = field(default=False, metadata=_NOT_IN_DIGEST)
-    overloads_at_once: bool = field(default=False, metadata=_NOT_IN_DIGEST)
-    graceful_node_shutdown: bool = field(default=False, metadata=_NOT_IN_DIGEST)
-    has_scripted_quorums: bool = field(default=False, metadata=_NOT_IN_DIGEST)
-    crashes_stand_ins: bool = field(default=False, metadata=_NOT_IN_DIGEST)
-    precise_outages: bool = field(default=False, metadata=_NOT_IN_DIGEST)
-    copies_topology_labels: bool = field(default=False, metadata=_NOT_IN_DIGEST)
+    default_cluster: bool = field(
+        default=True, metadata=_OFF_IF_OMITTED | {"digest_after": "disabled_controllers"}
+    )
+    precise_kubelet: bool = field(
+        default=True, metadata=_OFF_IF_OMITTED | {"digest_after": "durations"}
+    )
+    fails_interrupted_runs: bool = field(default=True, metadata=_NOT_IN_DIGEST)
+    reads_annotations: bool = field(default=True, metadata=_NOT_IN_DIGEST)
+    overloads_at_once: bool = field(default=True, metadata=_NOT_IN_DIGEST)
+    graceful_node_shutdown: bool = field(default=True, metadata=_NOT_IN_DIGEST)
+    has_scripted_quorums: bool = field(default=True, metadata=_NOT_IN_DIGEST)
+    crashes_stand_ins: bool = field(default=True, metadata=_NOT_IN_DIGEST)
+    precise_outages: bool = field(default=True, metadata=_NOT_IN_DIGEST)
+    copies_topology_labels: bool | None = field(default=None, metadata=_NOT_IN_DIGEST)
 
 
 LEGACY_FIELDS = tuple(each.name for each in setting_fields(LegacySwitches))
 
-LEGACY_FLAGS = (FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG, TERMINATING_REPLICAS_FLAG)
-"""The switches that are stored in ``KubeConfig.flags``."""
+
+def flags_from_stored(stored: FrozenMap[str, int]) -> FrozenMap[str, int]:
+    """Return the flags of a file as ``KubeConfig.flags``. This reverses ``stored_flags``."""
+    return FrozenMap({**dict.fromkeys(LEGACY_FLAGS, 0), **stored})

@@ -1,4 +1,4 @@
-"""The rules of every new run, whichever command or test starts it."""
+"""Reads and sets the legacy switches of a configuration, all of which are on by default."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.client.flags import TERMINATING_REPLICAS_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LEGACY_FLAGS
-from wavetank.model.frozen_map import FrozenMap
 
 Config = TypeVar("Config")
 
@@ -22,7 +21,7 @@ _SINCE_1_35 = frozenset(("copies_topology_labels", TERMINATING_REPLICAS_FLAG))
 
 
 def with_present_rules(config: Config) -> Config:
-    """Return the configuration of a new run. One without a cluster is returned as it is.
+    """Return a stored file's configuration with the rules of a new run.
 
     A legacy switch that a program has set, also to False, keeps its value.
     """
@@ -48,7 +47,7 @@ def switches_of(config: object) -> frozenset[str]:
     if not isinstance(cluster, KubeConfig):
         return frozenset()
     fields = frozenset(name for name in LEGACY_FIELDS if getattr(cluster, name))
-    return fields.union(name for name in LEGACY_FLAGS if name in cluster.flags)
+    return fields.union(name for name in LEGACY_FLAGS if name in cluster.stored_flags)
 
 
 def with_switches(config: Config, switches: Set[str]) -> Config:
@@ -56,11 +55,9 @@ def with_switches(config: Config, switches: Set[str]) -> Config:
     cluster = getattr(config, "kube", config)
     if not isinstance(cluster, KubeConfig) or switches_of(cluster) == switches:
         return config
-    flags = {name: value for name, value in cluster.flags.items() if name not in LEGACY_FLAGS}
-    flags |= {name: 1 for name in LEGACY_FLAGS if name in switches}
     changed = switches_of(cluster) ^ switches
     changes: dict[str, Any] = {name: name in switches for name in LEGACY_FIELDS if name in changed}
-    changes["flags"] = FrozenMap(flags)
+    changes["flags"] = cluster.flags.update({name: int(name in switches) for name in LEGACY_FLAGS})
     if cluster is not config:
         changes = {"kube": evolve(cluster, **changes)}
     return evolve(config, **changes)  # type: ignore[misc]

@@ -122,7 +122,7 @@ def build_scheduler(
     start = SchedulerMemory(plugins=plugins, tells=tells)
 
     def configured(cluster_config: Any) -> SchedulerMemory:
-        reports = tells or FULL_STATUS_FLAG in cluster_config.flags
+        reports = tells or FULL_STATUS_FLAG in cluster_config.stored_flags
         if not cluster_config.schedulers[number:]:
             if number:
                 raise ValueError(

@@ -15,7 +15,6 @@ from wavetank.core.variants.restrictions import (
     cluster_config,
     fault_limits,
 )
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.explore.bounds import apply_settings, build_search_problem
 from wavetank.search.hunts import DRIVER_ALIASES, DRIVER_NAMES
 from wavetank.search.hunts.request import HuntRequest
@@ -76,13 +75,13 @@ def test_listed_faults_are_accepted(model, output):
 @pytest.mark.parametrize("model", MODELS)
 def test_listed_settings_actions_and_variants_are_accepted(model, output):
     fields, built_model = fields_of(output("models", model)), model_named(model)
-    default = with_present_rules(built_model.config())
+    default = built_model.config()
     for setting in fields["settings"].split():
         assert apply_settings(built_model, [setting], default) == default, setting
     actions = fields["actions"].split(", ")
     assert len(build_search_problem(built_model, [], [], without=actions).without) == len(actions)
     for name in fields["variants"].split(", "):
-        variant = with_present_rules(variants_of(model)[name])
+        variant = variants_of(model)[name]
         for spelling in (name, name.replace(" ", "_")):
             assert request(model, "--variant", spelling).config == variant
 

@@ -22,7 +22,6 @@ from wavetank.core.traces.trace_file import dump_trace, load_trace, save_trace
 from wavetank.core.variants.renamed import released_variant
 from wavetank.invariants.proofs import PROVED_INVARIANTS
 from wavetank.invariants.renamed import load_rename_table, present_name, released_name
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.walks.corpus import read_corpus, write_corpus
 from wavetank.stateful.options.built_in_invariants import _select_invariants
@@ -60,7 +59,7 @@ def test_every_former_variant_leads_to_its_configuration():
         former = released_variant(model, listed)
         assert f"{model}/{former}".replace(" ", "_") == old
         assert variants[former] is variants[listed] and former not in map(str, variants)
-    present = with_present_rules(variants_of("kube")["name_reuse"])
+    present = variants_of("kube")["name_reuse"]
     assert build_cluster({"variant": "namesakes"}).config == present
 
 

@@ -10,7 +10,6 @@ from wavetank.core.runs.run import Run
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.model.api.volume_binding import LOCAL_STORAGE
 from wavetank.model.cluster.load import response_delay
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.traffic import traffic_round_actions
 from wavetank.model.machines.machine import CpuShortage
@@ -219,7 +218,7 @@ def test_pods_that_prefer_each_other_also_gather_on_a_generated_node(tmp_path):
 def test_a_corpus_from_the_small_window_is_still_used():
     model = model_named("kube")
     actions = [Reconcile("scheduler")]
-    key = corpus_key(model, with_present_rules(KubeConfig()))
+    key = corpus_key(model, KubeConfig())
     corpus = {key: {"target": [encode_actions(model, actions)]}}
     assert list(corpus_sequences(corpus, model, as_default_cluster(KubeConfig()))) == [actions]
 

@@ -26,7 +26,6 @@ from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.report.run_summary import summarize_run
 from wavetank.search.reduction.small_cluster import (
     MAX_SMALL_CLUSTER_NODES,
@@ -57,7 +56,7 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
 
 def run_experiment(experiment: Experiment, config: KubeConfig) -> Run[Any] | None:
     """Return the run of an experiment if it has the expected violation."""
-    trial_config = _build_experiment_config(experiment, with_present_rules(config))
+    trial_config = _build_experiment_config(experiment, config)
     if estimate_pod_count(trial_config) > MAX_EXPERIMENT_PODS:
         return None
     invariant = next(

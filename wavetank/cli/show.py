@@ -31,7 +31,6 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needs_users_code, read_trace
 from wavetank.core.variants.restrictions import UNRESTRICTED, cluster_config
 from wavetank.invariants.plurals import format_count
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.report.output_file import resolve_output, write_atomically
 
 EPILOG = """\
@@ -274,7 +273,7 @@ def _starting_trace(options: argparse.Namespace) -> Trace:
     elif defect is not None and isinstance(defect.config, built_model.config):
         config = defect.config
     with put_back(defect):
-        config = restrictions_from_options(options).apply(built_model, with_present_rules(config))
+        config = restrictions_from_options(options).apply(built_model, config)
     return empty_trace(
         built_model.name, config, defect.id if defect else None, [str(f) for f in files]
     )

@@ -40,12 +40,11 @@ class _Keywords(ClusterDefaults):
     names_from: Trace | None = None
 
     def with_rules(self, config: Any) -> Any:
-        added = switches_of(super().with_rules(config)).difference(LEGACY_FLAGS)
+        switches = switches_of(config).difference(LEGACY_FLAGS)
         if self.for_old_trace:
-            added = added.difference(FORMAT_8_RULES)
+            switches = switches.difference(FORMAT_8_RULES)
         if self.has_old_containers:
-            added = added.difference(CONTAINER_RULES)
-        switches = switches_of(config) | added
+            switches = switches.difference(CONTAINER_RULES)
         if self.trace_format <= 9:
             switches -= {"crashes_stand_ins"}
         if self.trace_format <= 10:

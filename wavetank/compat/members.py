@@ -137,7 +137,7 @@ def _set_attributes(instance: Any, state: Any) -> None:
 
 @cache
 def _field_defaults(cls: Any) -> dict[str, Any]:
-    return {each.name: each.default for each in cls.__attrs_attrs__}
+    return {e.name: e.metadata.get("stored_default", e.default) for e in cls.__attrs_attrs__}
 
 
 def _with_present_fields(cls: type, state: dict[str, Any]) -> dict[str, Any]:

@@ -67,7 +67,7 @@ def pdb_condition_matches_disruptions_allowed(
         is_allowed = status.disruptions_allowed > 0
         conditions = status.rest.get("conditions") or ()
         is_missing = all(each["type"] != "DisruptionAllowed" for each in conditions)
-        if is_missing and PDB_CONDITIONS_FLAG in after.config.flags:
+        if is_missing and after.config.flags.get(PDB_CONDITIONS_FLAG, 1):
             yield f"{event.sentence()}: it has no DisruptionAllowed condition"
         for each in conditions:
             # Both must be true exactly when a disruption is allowed.

@@ -7,7 +7,6 @@ import pytest
 from wavetank import KubeConfig
 from wavetank.core.extensions import lookup_invariant
 from wavetank.model.assembled.kube import KUBE
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.generation.draft import build_manifest, manifest_to_object
 from wavetank.search.hunts.budget import Budget
@@ -46,7 +45,7 @@ def cluster(**fields):
     ],
 )
 def test_only_pods_without_their_class_are_reported(fields, warns):
-    assert bool(describe_untested_pods(with_present_rules(cluster(**fields)))) == warns
+    assert bool(describe_untested_pods(cluster(**fields))) == warns
 
 
 def test_a_hunt_of_manifests_warns(tmp_path):

@@ -9,7 +9,6 @@ from wavetank.cli import main
 from wavetank.core.models import config_sampler_of, model_named, variants_of
 from wavetank.core.variants.convergence import pending_work
 from wavetank.core.variants.restrictions import USER_OPERATIONS, Restrictions, fault_limits
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.hunts import DRIVER_NAMES
 from wavetank.search.hunts.request import HuntRequest
 
@@ -30,9 +29,9 @@ def forbidden_actions(kinds):
 @pytest.mark.parametrize("model", ["raft", "kube"])
 def test_an_unrestricted_hunt_has_its_configurations_unchanged(model):
     request = HuntRequest.of(model=model)
-    variants = {name: with_present_rules(each) for name, each in variants_of(model).items()}
+    variants = variants_of(model)
     assert dict(zip(request.names, request.variants, strict=True)) == variants
-    assert request.swarm(Random(1)) == with_present_rules(config_sampler_of(model)(Random(1)))
+    assert request.swarm(Random(1)) == config_sampler_of(model)(Random(1))
     assert not request.keeps_config
 
 

@@ -9,7 +9,6 @@ from attrs import evolve
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.generation.clusters import build_cluster, mutate_cluster, random_cluster
 from wavetank.search.generation.control_plane import DISABLED_CONTROLLERS_CHOICE
 from wavetank.search.generation.subjects import all_subjects
@@ -94,9 +93,9 @@ def test_bug_is_found_without_its_config_in_a_simplified_cluster():
 
 def test_without_hints_a_prepared_configuration_is_not_used():
     prepared, unknown = HuntRequest.of(defect="T1"), HuntRequest.of(defect="T1", hints=False)
-    assert prepared.config == with_present_rules(prepared.defect.config)
+    assert prepared.config == prepared.defect.config
     assert prepared.scenarios is None
-    assert unknown.config == with_present_rules(KUBE.config())
+    assert unknown.config == KUBE.config()
     assert unknown.scenarios is not None
 
 

@@ -24,7 +24,6 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.api.kind_names import QueryError
 from wavetank.model.assembled.kube import kube_model
 from wavetank.model.cluster.control_plane_health import why_writes_fail
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.routes import route_obstacle
 from wavetank.stateful import FullMachine
 
@@ -179,7 +178,7 @@ def reconcile_nothing(view, key):
 def test_a_users_controller_goes_through_the_kubernetes_service():
     model = kube_model([controller("operator", "ConfigMap", reconcile_nothing)])
     topology = ControlPlaneConfig(hosts=3, etcd="external", endpoint="host")
-    config = with_control_plane(with_present_rules(KubeConfig()), topology)
+    config = with_control_plane(KubeConfig(), topology)
     config = Restrictions(True, {"crash_host": 1}).apply(model, config)
     run = Run(model, config, Checker.of(model, ()))
     schedule = FairSchedule(model, lambda: run.state)
@@ -248,9 +247,7 @@ def test_a_bad_endpoint_is_rejected(options, message):
 )
 def test_a_pass_states_the_endpoint(options, words):
     topology = ControlPlaneConfig(hosts=3, etcd="external", **options)
-    assert words in "\n".join(
-        describe_control_plane(with_control_plane(with_present_rules(KubeConfig()), topology))
-    )
+    assert words in "\n".join(describe_control_plane(with_control_plane(KubeConfig(), topology)))
 
 
 @slow
@@ -274,9 +271,7 @@ def test_the_kubelets_of_hosts_do_not_crowd_the_others_onto_one_api_server():
     names = ("a-host", "a-worker", "b-host", "b-worker")
     nodes = tuple(Node(ObjectMeta(name)) for name in names)
     topology = ControlPlaneConfig(hosts=("a-host", "b-host"), etcd="external")
-    state = kube_model().start(
-        with_control_plane(with_present_rules(KubeConfig(nodes=nodes)), topology)
-    )
+    state = kube_model().start(with_control_plane(KubeConfig(nodes=nodes), topology))
     assert state.api_server_of("a-worker") != state.api_server_of("b-worker")
 
 

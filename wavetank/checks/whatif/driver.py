@@ -18,7 +18,6 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.cluster_import import SERVER
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.sizes import real_sizes
@@ -44,9 +43,7 @@ class EventDrivenStepper:
 
     def __init__(self, config: KubeConfig, see: Callable[[Observation], None]) -> None:
         self.model, self.see = model_named(OPERATIONS_MODEL), see
-        self.config = evolve(
-            with_present_rules(config), max_user_operations=MAX_TRACE_STEPS, **real_sizes(config)
-        )
+        self.config = evolve(config, max_user_operations=MAX_TRACE_STEPS, **real_sizes(config))
         # Only random drivers need the limit on user operations and the names of all past pods.
         self.plane: ControlPlane = evolve(
             self.model.start(self.config), user_operations_left=10**9, pods=()

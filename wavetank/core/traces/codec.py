@@ -27,8 +27,8 @@ from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.object_codec import decode_object, encode_object, kind_from_type_meta
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.stated_fields import setting_fields
-from wavetank.model.stored_names import stored_name
+from wavetank.model.stated_fields import STATED_DEFAULTS, setting_fields
+from wavetank.model.stored_names import stored_attribute, stored_default, stored_name
 from wavetank.model.type_structure import unwrap_newtype
 
 _API_CLASSES = frozenset(row.cls for row in KIND_TABLE)
@@ -56,9 +56,11 @@ def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
     if attrs.has(type(value)):
         hints = _type_hints(value.__class__)
         data = {
-            f.name: to_json_data(getattr(value, f.name), terse=terse, hint=hints[f.name])
+            f.name: to_json_data(
+                getattr(value, stored_attribute(f)), terse=terse, hint=hints[f.name]
+            )
             for f in setting_fields(type(value))
-            if f.init and not (terse and getattr(value, f.name) == _field_default(f))
+            if f.init and not (terse and getattr(value, stored_attribute(f)) == _field_default(f))
         }
         return {"kind": stored_name(type(value)), **data} if len(_union_classes(hint)) > 1 else data
     if isinstance(value, Enum):
@@ -79,7 +81,7 @@ def _field_default(field: attrs.Attribute[Any]) -> Any:
     if field.default is attrs.NOTHING:
         return object()
     factory = getattr(field.default, "factory", None)
-    return field.default if factory is None else factory()
+    return stored_default(field) if factory is None else factory()
 
 
 def _tuple_args(hint: Any) -> tuple[Any, ...]:
@@ -267,6 +269,13 @@ def _build_object(kind: Any, data: Any, where: str, path: str) -> Any:
         name: from_json_data(hints[name], value, where, f"{path}.{name}")
         for name, value in data.items()
     }
+    if hasattr(kind, STATED_DEFAULTS):
+        values[STATED_DEFAULTS] = ()  # the keywords after this one do not count as stated
+    for name, each in fields.items():
+        if convert := each.metadata.get("from_stored"):
+            values[name] = convert(values.get(name, each.default))
+        elif stored_default(each) is not each.default:
+            values.setdefault(name, stored_default(each))
     try:
         return kind(**values)
     except ValueError as error:

@@ -19,19 +19,17 @@ from wavetank.manifests.inventory.workloads import representative_pod, represent
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.sizes import real_sizes
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.scheduler.config import SchedulerConfig
 
 
 def as_default_cluster(config: KubeConfig, *, with_cascades: bool = False) -> KubeConfig:
-    """Return the configuration of a default cluster with the same objects and the present rules.
+    """Return the configuration of a default cluster with the same objects.
 
     Loads and the needs of probes apply only ``with_cascades``. They are for a whole cluster that
     starts converged: one that is cut down or starts cold would be overloaded.
     """
-    config = with_present_rules(config)
     fields = default_cluster_fields(config) | real_sizes(config)
     if not with_cascades:
         fields.pop("simulates_cascades", None)

@@ -35,7 +35,6 @@ from wavetank.model.assembled.served_cluster import complete_cluster_config
 from wavetank.model.assembled.served_cluster import with_namespaces as with_namespaces
 from wavetank.model.cluster.clients import Call, open_client_watches
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.controllers.root_ca import root_ca_config_map
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.keyword_aliases import keyword_aliases
@@ -101,7 +100,6 @@ def load_cluster_config(
 
         with gated_fields.override_feature_gates(feature_gates) if settings else nullcontext():
             config = load_manifest_model(paths, read).config
-    config = with_present_rules(config)
     if not as_is:
         return complete_cluster_config(config, settings)
     # A namespace's default account would turn on the admission of ServiceAccounts there.
@@ -324,7 +322,6 @@ def serving(
         config = evolve(config, shutdown_seconds=DEFAULT_SHUTDOWN_S if time_mode.rate else 0)
     elif not as_is:
         config = complete_cluster_config(config, _parse_feature_gates_flag(feature_gates))
-    config = with_present_rules(config)
     if shutdown_seconds is not None:
         if shutdown_seconds < 0:
             raise BadInput(f"--shutdown-seconds {shutdown_seconds}: expected 0 or more")

@@ -27,7 +27,8 @@ from wavetank.core.variants.restrictions import (
     fault_label,
 )
 from wavetank.invariants.invariant import Invariant
-from wavetank.model.cluster.present_rules import with_present_rules
+from wavetank.model.client.flags import LEGACY_FLAGS
+from wavetank.model.cluster.present_rules import switches_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Rule
 from wavetank.search.explore.space import ActionFilter, SearchProblem, StateBound
@@ -265,7 +266,7 @@ def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) ->
         sizes, words = _parse_counts(
             words, CLUSTER_SIZE_BOUND_NAMES if model.name in CLUSTER_MODELS else ()
         )
-        config = with_present_rules(minimal_model_config(model, **sizes))
+        config = minimal_model_config(model, **sizes)
     data = to_json_data(config)
     paths = dict(_bound_paths(model, config))
     for word in words:
@@ -292,7 +293,11 @@ def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) ->
             )
         if len(found) > 1:
             raise BadInput(f"{truncate_name(word)} is ambiguous; choose from: {', '.join(found)}")
-        _set_at_path(data, paths[found[0]], _parse_value(text))
+        value = _parse_value(text)
+        if paths[found[0]][-1] == "flags" and isinstance(value, dict):
+            # In the form of a file, an omitted legacy flag would be off.
+            value = dict.fromkeys(switches_of(config).intersection(LEGACY_FLAGS), 1) | value
+        _set_at_path(data, paths[found[0]], value)
     try:
         config = from_json_data(model.config, data, "settings", "$")
         check_config(model, config, "settings")
@@ -308,7 +313,7 @@ def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) ->
 def default_settings(model: Model[Any]) -> dict[str, str]:
     """Return what ``NAME=VALUE`` can set in a model apart from faults, with the default values."""
     sizes = {}
-    config = with_present_rules(model.config())
+    config = model.config()
     if model.name in CLUSTER_MODELS and (cluster := cluster_config(config)):
         replicas = next(o.spec.replicas for o in cluster.objects if hasattr(o, "spec"))  # web
         sizes = {"nodes": str(len(cluster.nodes)), "replicas": str(replicas), "pods": "0"}

@@ -15,7 +15,6 @@ from wavetank.core.variants.kube import VARIANTS
 from wavetank.core.variants.kube_swarm import load_subjects, random_config
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.generation.api import sessions
 from wavetank.search.generation.choices import (
     Choices,
@@ -61,7 +60,7 @@ def build_cluster(recipe: Recipe, source: ChoiceSource = first_option_source) ->
     ``seed``. It may also hold ``manifests`` (see ``literal_clusters.py``).
     """
     if (config := _predefined_config(recipe)) is not None:
-        return GeneratedCluster(with_present_rules(config), recipe)
+        return GeneratedCluster(config, recipe)
     if "manifests" in recipe:
         draft, edits = parse_draft_and_edits(str(recipe["manifests"]))
         return GeneratedCluster(draft.to_config(), recipe, edits=edits)

@@ -12,7 +12,6 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, KUBE, OPTIONAL_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.fault_impact import Target, limits_by_target
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
@@ -190,7 +189,7 @@ class ClusterDraft:
         if fields["controllers"]:
             missing = self.required - self.omitted - set(fields["controllers"])
             fields["controllers"] = (*fields["controllers"], *sorted(missing))
-        return with_present_rules(KubeConfig(**fields))
+        return KubeConfig(**fields)
 
 
 def manifest_identity(data: Manifest) -> tuple[str, str, str]:

@@ -34,6 +34,7 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.fault_impact import request_failures
 from wavetank.model.interface import Action
 from wavetank.search.generation.draft import (
@@ -84,7 +85,7 @@ def parse_draft_and_edits(text: str) -> tuple[ClusterDraft, dict[int, UserEdit]]
             str(row.fault): _SNAPSHOT_WRITE_FAULT_LIMIT for row in request_failures(KUBE.rules)
         }
     if settings := data.pop("settings", None):
-        config = from_json_data(KubeConfig, settings, "manifests", "settings")
+        config = with_present_rules(from_json_data(KubeConfig, settings, "manifests", "settings"))
         draft.settings |= {name: getattr(config, name) for name in settings}
     if data:
         raise ValueError(f"manifests: unknown key {min(data)!r}")

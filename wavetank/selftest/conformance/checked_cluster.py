@@ -10,7 +10,6 @@ from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.clients import Call, Responded
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.interface import Action, Transition
 
 
@@ -19,7 +18,7 @@ class CheckedCluster:
 
     def __init__(self, checker: Checker[ControlPlane], config: KubeConfig) -> None:
         self.model, self._checker = checker.model, checker
-        self.plane = self.model.start(with_present_rules(config))
+        self.plane = self.model.start(config)
         self.broken: list[str] = []
         self._readings = checker.start(self.plane)[0]
 

@@ -15,7 +15,6 @@ from wavetank.core.runs.run import Run
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 from wavetank.search.walks.multi_config_walk import generate_runs
@@ -73,14 +72,14 @@ def _replay_enabled_actions(
 def _resolve_config(model_name: str, variant_or_seed: str | int) -> Any:
     """Return the variant with this name, or the random configuration for this seed."""
     if isinstance(variant_or_seed, str):
-        return with_present_rules(
+        return (
             variants_of(model_name)[variant_or_seed]
             if variant_or_seed
             else model_named(model_name).config()
         )
     draw = config_sampler_of(model_name)
     assert draw is not None
-    return with_present_rules(draw(Random(variant_or_seed)))
+    return draw(Random(variant_or_seed))
 
 
 def _replay_walk(

@@ -12,7 +12,6 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.assumptions.assumptions import AssumptionSpace
 from wavetank.stateful.options.named_parts import with_named_parts
 
@@ -24,8 +23,8 @@ class ClusterDefaults:
     """
 
     def with_rules(self, config: Any) -> Any:
-        """Return ``config`` with the rules of the model."""
-        return with_present_rules(config)
+        """Return ``config`` with the legacy switches of the run. A new run keeps its own."""
+        return config
 
     def has_real_sizes(self) -> bool:
         """Return whether the watch window, the hashes and generated nodes have realistic sizes."""

@@ -23,7 +23,7 @@ from wavetank.manifests.inventory.initial_objects import without_finished_and_ho
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.zone_nodes import with_second_nodes
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import switches_of, with_present_rules, with_switches
+from wavetank.model.cluster.present_rules import switches_of, with_switches
 from wavetank.search.assumptions.assumptions import AssumptionSpace
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.recorded_pod_names import with_pod_names_of
@@ -32,10 +32,9 @@ from wavetank.stateful.options.recorded_pod_names import with_pod_names_of
 def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     """Return the defaults with which a machine replays a trace. ``given`` is its ``config``."""
     cluster = cluster_config(trace.config)
-    present = with_present_rules(given or KubeConfig())
     if cluster is None:
         return PRESENT_DEFAULTS
-    if switches_of(present) <= switches_of(cluster):
+    if switches_of(given or KubeConfig()) <= switches_of(cluster):
         return PRESENT_DEFAULTS if cluster.long_hash_digits else _SmallSizes()
     return _EarlierDefaults(trace, cluster)
 
