@@ -35,13 +35,14 @@ class RejectedRequest:
     """A ``request`` of a ``process`` for a work queue ``key``, rejected since its last back-off.
 
     ``sender``: the running program that sent it. It is None once the sync has ended and the key
-    has gone back into the queue without a rate limit.
+    has gone back into the queue without a rate limit. The key ``is_queued`` until its next sync.
     """
 
     process: ProcessName
     key: Hashable
     request: Request
     sender: tuple[str, int] | None
+    is_queued: bool = False
 
 
 @frozen
@@ -119,13 +120,17 @@ def retries_without_backoff(
         if e.key == event.key
     }
     if isinstance(event, ReconcileRan) and _is_requeued_immediately(before, event, after):
-        kept = list(dict.fromkeys(evolve(each, sender=None) for each in of_this_key))
+        kept = list(dict.fromkeys(evolve(e, sender=None, is_queued=True) for e in of_this_key))
     else:
         # Keep a rejection while its sender runs, and one from an earlier sync while the retry runs.
         is_retry = bool(running) or isinstance(event, ReconcileBegan)
         kept = [
-            each for each in of_this_key if (each.sender in running if each.sender else is_retry)
+            each
+            for each in of_this_key
+            if (each.sender in running if each.sender else is_retry or each.is_queued)
         ]
+        if isinstance(event, ReconcileBegan):
+            kept = [evolve(each, is_queued=False) for each in kept]
     others = (each for each in retries.rejections if each not in of_this_key)
     return RetryHistory((*others, *kept))
 

@@ -22,6 +22,13 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.semantic_types import ProcessName
 
+_COPIED_LABELS = ("topology.kubernetes.io/region", "topology.kubernetes.io/zone")
+
+
+def _own_labels(pod: Pod) -> Hashable:
+    """Return the labels without those that a binding copies, which an assumed pod lacks."""
+    return tuple(each for each in pod.metadata.labels.items() if each[0] not in _COPIED_LABELS)
+
 
 def _resource_demands(pod: Pod) -> Hashable:
     return pod.spec.containers, pod_requests(pod)
@@ -30,7 +37,7 @@ def _resource_demands(pod: Pod) -> Hashable:
 def placement_facts(placed: Iterable[tuple[Pod, str]]) -> frozenset[Hashable]:
     """Return what the filters read of these pods on their nodes, and what can change."""
     return frozenset(
-        (pod.metadata.uid, node, pod.metadata.labels, is_deleting(pod), _resource_demands(pod))
+        (pod.metadata.uid, node, _own_labels(pod), is_deleting(pod), _resource_demands(pod))
         for pod, node in placed
     )
 
@@ -45,7 +52,7 @@ def is_binding_on_fresh_state(before: ControlPlane, seen: ApiEvent) -> bool:
     is_binding = isinstance(seen.request, Bind) and is_scheduler(seen.by)
     view = cache_view_of_writer(before, seen) if is_binding else None
     pod = None if view is None else view.get(Pod, seen.key)
-    if view is None or pod is None or pod.metadata.labels != seen.obj.metadata.labels:
+    if view is None or pod is None or _own_labels(pod) != _own_labels(seen.obj):
         return False
     memory = before.processes[ProcessName(seen.by)].memory
     assumed = memory.assumed.get(seen.key)

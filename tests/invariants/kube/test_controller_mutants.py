@@ -113,8 +113,8 @@ MISTAKES = {
     ),
     "controller_sends_no_noop_update": (
         "named_ports",
-        "api.meta.with_condition",
-        lambda right: lambda expected, type, status, now: right(expected, type, status, 0),
+        "controllers.deployment_conditions.with_available_condition",
+        lambda right: lambda status, enough, now: right(status, enough, 0),
         Scale("default/web", 5),
     ),
     "workload_creates_pods_in_slow_start_batches": (

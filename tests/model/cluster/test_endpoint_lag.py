@@ -118,9 +118,8 @@ def test_an_imported_cluster_starts_with_synced_proxies():
     kinds = ("Deployment", "ReplicaSet", "Pod", "Service", "EndpointSlice")
     running = tuple(obj for kind in kinds for obj in state.objects(kind))
     plane = model_named("kube").start(evolve(KubeConfig(endpoint_lag=2), running=running))
-    assert [
-        len(m.forwarding.chains["default/web:80"].backends) for m in plane.machines.values()
-    ] == [3] * 3
+    chains = (c for m in plane.machines.values() for c in m.forwarding.chains.values())
+    assert [len(each.backends) for each in chains] == [3] * 3
 
 
 @pytest.mark.parametrize("lag", [-1, 301, 1.5, "2", True])

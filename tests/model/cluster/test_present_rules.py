@@ -1,20 +1,25 @@
 """Every entry point starts its runs with the same rules."""
 
+import json
 from itertools import count
 from pathlib import Path
 
 import pytest
 
+from tests.support.shipped_traces import shipped_traces
 from wavetank import KubeConfig
 from wavetank.cli import main
 from wavetank.core.models import model_named
+from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.assembled import full_state, kube
 from wavetank.model.cluster.present_rules import (
     PRESENT_RULES,
     missing_rules,
     switches_of,
+    with_present_rules,
 )
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.programs.serve.cluster import serving
 from wavetank.search.explore.bounds import build_search_problem
 from wavetank.search.explore.explore import explore
@@ -177,6 +182,43 @@ def test_a_checkpoint_keeps_its_rules(tmp_path):
 
     explored("precise_outages=false")
     assert missing_rules(explored().question.config) == {"precise_outages"}
+
+
+@pytest.mark.parametrize("model", ["kube", "network", "full"])
+def test_a_switch_is_on_by_default_and_off_if_a_file_omits_it(model):
+    kind = model_named(model).config
+    assert switches_of(kind()) == PRESENT_RULES
+    stored = from_json_data(kind, {}, "file", "$")
+    assert not switches_of(stored)
+    assert to_json_data(stored, terse=True) == {}
+    assert with_present_rules(stored) == kind()
+
+
+@pytest.mark.parametrize(
+    ("fields", "off"),
+    [
+        ({"precise_kubelet": False}, {"precise_kubelet"}),
+        ({"flags": FrozenMap({"budget-conditions": 0})}, {"budget-conditions"}),
+        ({"flags": FrozenMap({"budget-conditions": 1, "max-endpoints-per-slice": 1})}, set()),
+        ({"release": "1.34", "copies_topology_labels": True}, {"count-terminating-replicas"}),
+    ],
+)
+def test_a_program_and_its_file_keep_a_switch(fields, off):
+    config = kube.KUBE.start(KubeConfig(**fields)).config
+    assert switches_of(config) == PRESENT_RULES - off
+    assert from_json_data(KubeConfig, to_json_data(config, terse=True), "file", "$") == config
+
+
+def test_a_setting_of_flags_turns_no_rule_off():
+    settings = ['flags={"max-endpoints-per-slice":1}']
+    assert not missing_rules(build_search_problem(model_named("kube"), settings, ()).config)
+
+
+def test_the_shipped_traces():
+    for path in shipped_traces():
+        fields = json.loads(path.read_text())
+        config = from_json_data(model_named(fields["layer"]).config, fields["config"], "", "$")
+        assert not missing_rules(config), path.name
 
 
 def test_the_list_of_switches_is_closed():

@@ -109,15 +109,17 @@ def test_probe_succeeds_on_an_open_port_within_its_timeout(
 
 def test_hung_container_becomes_unready_and_is_restarted() -> None:
     hangs = Behaviour(opens_after=3, hangs_after=60, stops_in=None)
-    own = evolve(tcp_probe(), rest=tcp_probe().rest.set("terminationGracePeriodSeconds", 5))
+    # A hung process still accepts TCP connections. An HTTP probe times out after a second.
+    http = evolve(tcp_probe(), rest=FrozenMap({"httpGet": tcp_probe().rest["tcpSocket"]}))
+    own = evolve(http, rest=http.rest.set("terminationGracePeriodSeconds", 5))
     now = node_scenario(
-        pod(container(readiness_probe=tcp_probe(), liveness_probe=own)), {"app:1": hangs}
-    ).until(79)
+        pod(container(readiness_probe=http, liveness_probe=own)), {"app:1": hangs}
+    ).until(80)
     assert now.status.ready
-    now = now.until(80)
+    now = now.until(81)
     assert not now.status.ready
     assert now.status.restart_count == 0
-    now = now.until(85)
+    now = now.until(86)
     assert now.status.restart_count == 1
     assert now.status.container_statuses[0].last_state.terminated.exit_code == 137
     assert now.until(95).status.ready

@@ -20,6 +20,7 @@ def harm() -> str | None:
         status={"conditions": [audited]},
     )
     run.rounds(2)
-    if not run.get("PodDisruptionBudget", "default/web").status.rest.get("conditions"):
+    conditions = run.get("PodDisruptionBudget", "default/web").status.rest.get("conditions", ())
+    if not any(each["type"] == "Audited" for each in conditions):
         return "the disruption controller drops other writers' conditions when it updates a budget"
     return None

@@ -8,7 +8,7 @@ from wavetank.model.machines.behaviour import Behaviour
 
 
 def harm() -> str | None:
-    probe = Probe(rest=FrozenMap({"tcpSocket": FrozenMap({"port": 8080})}))
+    probe = Probe(rest=FrozenMap({"httpGet": FrozenMap({"port": 8080})}))
     web = pod(
         "web",
         containers=(Container("main", "app:1", readiness_probe=probe),),

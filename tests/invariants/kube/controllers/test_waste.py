@@ -170,10 +170,11 @@ def test_counter_growing_with_every_sync_is_detected():
 def test_timestamp_only_status_update_is_detected():
     edits = [
         edit(
-            "deployment",
+            "deployment_conditions",
             "_set_condition",
-            "found.status == status",
-            "found.last_transition_time == now and found.status == status",
+            "return status\n",
+            "return evolve(status, conditions=tuple("
+            "evolve(each, last_transition_time=now) for each in status.conditions))\n",
         )
     ]
     script = [ROUND] * 3 + [Crash("deployment-controller"), ROUND]

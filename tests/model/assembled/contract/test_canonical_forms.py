@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from tests.model.assembled.contract.models import MODELS, random_states
-from tests.model.assembled.contract.twins import twin_of
+from tests.model.assembled.contract.twins import later, twin_of
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.fair_round import run_fair_round
@@ -46,11 +46,12 @@ def first_difference(one: tuple[Any, ...], two: tuple[Any, ...]) -> str:
 
 def test_state_and_its_twin_evolve_identically(model: Model[Any]) -> None:
     for state in random_states(model, seed=1, walks=3, every=20 * FEWER.get(model.name, 1)):
-        pairs = zip(
-            fair_rounds(model, state), fair_rounds(model, twin_of(model, state)), strict=True
-        )
+        twin = twin_of(model, state)
+        pairs = zip(fair_rounds(model, state), fair_rounds(model, twin), strict=True)
         for rounds, (one, two) in enumerate(pairs):
             here, there = model.shape(one), model.shape(two)
+            if twin is not state:
+                here = tuple(map(later, here))
             assert here == there, f"after {rounds} rounds, {first_difference(here, there)}"
 
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.assembled.full_form import lowest_store_revision
 from wavetank.model.assembled.full_state import FullState
@@ -103,6 +104,12 @@ def _shift_from(base: int, more: int) -> Callable[[int], int]:
     return further
 
 
+def later(value: Any) -> Any:
+    """Shift a time that is kept as text, such as ``lastUpdateTime``. A form has it unchanged."""
+    moment = parse_time(value) if isinstance(value, str) else None
+    return value if moment is None else format_time(moment + LATER)
+
+
 AFTER_WRITES: Renaming = {
     Revision: lambda revision: revision and 3 * revision + 17,
     Version: lambda version: version + 5,
@@ -111,7 +118,7 @@ AFTER_WRITES: Renaming = {
     Mark: lambda mark: mark and mark + LATER,
     Stamp: lambda stamp: stamp and stamp + LATER,
     Address: lambda address: address.replace("10.244.0.", "10.244.1."),
-    str: lambda text: re.sub(r"uid-(\d+)", lambda n: f"uid-{int(n[1]) + MORE:04}", text),
+    str: lambda text: re.sub(r"uid-(\d+)", lambda n: f"uid-{int(n[1]) + MORE:04}", later(text)),
 }
 """All that was ever written was written later, between other writes, by a cluster in use."""
 

@@ -164,6 +164,8 @@ def test_a_write_of_a_process_that_died_still_takes_effect(port: ClusterDriver) 
 def test_timed_out_write_may_still_take_effect(port: ClusterDriver) -> None:
     port.do(Reconcile(DEPLOYMENTS), Send(DEPLOYMENTS), TimeOutWrite(DEPLOYMENTS))
     port.do(ReceiveAnswer(DEPLOYMENTS))
+    # It also fails to report the error in the Deployment's status.
+    port.do(Send(DEPLOYMENTS), TimeOutWrite(DEPLOYMENTS), ReceiveAnswer(DEPLOYMENTS))
     assert port.sets() == []
     assert port.state.plane.processes[DEPLOYMENTS].queue == ("default/web",)
     port.do(Replicate())
@@ -285,7 +287,7 @@ def test_abandoned_request_still_takes_effect(port: ClusterDriver) -> None:
 
 
 def test_response_to_an_abandoned_request_reaches_no_other_program(port: ClusterDriver) -> None:
-    port.do(Reconcile(DEPLOYMENTS), LoseAnswer(DEPLOYMENTS), Reconcile(DEPLOYMENTS))
+    port.do(Reconcile(DEPLOYMENTS), LoseAnswer(DEPLOYMENTS))  # its next request reports the error
     (number,) = port.state.plane.processes[DEPLOYMENTS].unsent()
     port.do(Replicate())
     running = port.state.plane.processes[DEPLOYMENTS].running[number]

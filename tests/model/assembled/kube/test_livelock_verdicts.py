@@ -38,7 +38,11 @@ def recovery_after_actions(config: KubeConfig, actions: Iterable[Action]) -> Rec
 
 
 def run_recovery(state: Any) -> RecoveryResult[Any]:
-    checker = Checker.of(KUBE, invariants_for(KUBE))
+    invariants = invariants_for(KUBE)
+    if len(state.objects("Node")) < len(state.machines):
+        # A checker that starts here has not seen that the Node was registered and then deleted.
+        invariants = [e for e in invariants if e.name != "node_with_running_kubelet_becomes_ready"]
+    checker = Checker.of(KUBE, invariants)
     return run_recovery_phase(checker, checker.start(state)[0], state)
 
 

@@ -67,7 +67,7 @@ def test_staleness_guard_skips_the_reconcile_and_gives_the_reason() -> None:
     plane, notes = state_and_reconcile_notes(KubeConfig(), *SILENCE)
     assert pod_count(plane) == 3
     assert notes[-1] == (
-        "skipped because its Pod cache is at resourceVersion 9, behind its own write at 13"
+        "skipped because its Pod cache is at resourceVersion 9, behind its own write at 14"
     )
 
 

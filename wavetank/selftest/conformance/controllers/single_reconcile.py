@@ -15,6 +15,7 @@ from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.requests import Get, Request, Response
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.flags import LEGACY_FLAGS
 from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.client.process import (
@@ -107,4 +108,5 @@ def build_informer_view(
         if obj.kind in found:
             found[obj.kind][key_of(obj)] = CachedObject(obj, 1)
     caches = tuple(InformerCache.of(FrozenMap(found[kind])) for kind in controller.kinds)
-    return View(controller.kinds, caches, now)
+    # The recorded objects lack the conditions and annotations that the legacy flags maintain.
+    return View(controller.kinds, caches, now, FrozenMap(dict.fromkeys(LEGACY_FLAGS, 0)))
