@@ -209,11 +209,6 @@ def test_a_program_and_its_file_keep_a_switch(fields, off):
     assert from_json_data(KubeConfig, to_json_data(config, terse=True), "file", "$") == config
 
 
-def test_a_setting_of_flags_turns_no_rule_off():
-    settings = ['flags={"max-endpoints-per-slice":1}']
-    assert not missing_rules(build_search_problem(model_named("kube"), settings, ()).config)
-
-
 def test_the_shipped_traces():
     for path in shipped_traces():
         fields = json.loads(path.read_text())

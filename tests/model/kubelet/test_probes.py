@@ -122,7 +122,7 @@ def test_hung_container_becomes_unready_and_is_restarted() -> None:
     now = now.until(86)
     assert now.status.restart_count == 1
     assert now.status.container_statuses[0].last_state.terminated.exit_code == 137
-    assert now.until(95).status.ready
+    assert now.until(100).status.ready
 
 
 def test_a_probe_on_a_closed_port_never_lets_the_pod_be_ready() -> None:

@@ -27,8 +27,6 @@ from wavetank.core.variants.restrictions import (
     fault_label,
 )
 from wavetank.invariants.invariant import Invariant
-from wavetank.model.client.flags import LEGACY_FLAGS
-from wavetank.model.cluster.present_rules import switches_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Rule
 from wavetank.search.explore.space import ActionFilter, SearchProblem, StateBound
@@ -293,11 +291,7 @@ def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) ->
             )
         if len(found) > 1:
             raise BadInput(f"{truncate_name(word)} is ambiguous; choose from: {', '.join(found)}")
-        value = _parse_value(text)
-        if paths[found[0]][-1] == "flags" and isinstance(value, dict):
-            # In the form of a file, an omitted legacy flag would be off.
-            value = dict.fromkeys(switches_of(config).intersection(LEGACY_FLAGS), 1) | value
-        _set_at_path(data, paths[found[0]], value)
+        _set_at_path(data, paths[found[0]], _parse_value(text))
     try:
         config = from_json_data(model.config, data, "settings", "$")
         check_config(model, config, "settings")

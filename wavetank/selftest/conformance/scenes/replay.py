@@ -78,7 +78,9 @@ class _SceneReplay:
             schedulers = (
                 (parse_scheduler_config(scene["config"], "config"),) if scene["config"] else ()
             )
-            self._configured_memory = self.controller.configured(KubeConfig(schedulers=schedulers))
+            # The scheduler of a scene watches the owners of pods, and must not infer them.
+            config = KubeConfig(schedulers=schedulers, default_cluster=False)
+            self._configured_memory = self.controller.configured(config)
             score_recorder = Plugin("Notes", score=self._record_scores)
             is_scored = any(" on " in each for line in scene["lines"] for each in line["done"])
             memory = evolve(self._configured_memory, plugins=(score_recorder,) if is_scored else ())
