@@ -154,9 +154,11 @@ def registries() -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
-def fresh_initial_states() -> None:
+def fresh_initial_states() -> Iterator[None]:
     """A test that patches the model must not share cached initial states with other tests."""
     rebuild_initial_states()
+    yield
+    rebuild_initial_states()  # a fixture of a wider scope may start a cluster next
 
 
 @pytest.fixture

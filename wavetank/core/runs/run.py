@@ -53,6 +53,9 @@ SAMPLED_DIGESTS = 20
 _passed_warm_ups: deque[tuple[object, Run[Any], int]] = deque(maxlen=MAX_CACHED_INITIAL_STATES)
 _last_started = deque[tuple[object, object]](maxlen=MAX_CACHED_INITIAL_STATES)
 
+shared_warm_ups: list[tuple[object, list[Any]]] = []
+"""The inputs and states of the warm-ups that tests share, least recently used first."""
+
 
 @frozen
 class _InitialCheck(Action):
@@ -164,6 +167,7 @@ def rebuild_initial_states() -> None:
     """Let later runs build their initial states again, but not check an equal warm-up again."""
     _initial_state_slot.cache_clear()
     _last_started.clear()
+    shared_warm_ups.clear()
     _cached_initial_check.cache_clear()
     _check_warm_up.cache_clear()  # type: ignore[attr-defined]
 

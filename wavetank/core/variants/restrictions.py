@@ -274,7 +274,9 @@ def _with_warm_up(model: Model[Any], config: Any, warm_ups: WarmUps) -> Any:
     if not are_webhooks_served(plane):  # so no installer would have registered them
         raise cold_start_error
     # The last round starts converged, and is the first at this time.
-    return with_cluster_config(warm, bootstrap_until=plane.clock)
+    warm = with_cluster_config(warm, bootstrap_until=plane.clock)
+    warm_ups.prepare(warm)
+    return warm
 
 
 _END_OF_TIME = 2**40

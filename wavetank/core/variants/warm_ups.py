@@ -1,7 +1,8 @@
 """Takes the fair rounds of a warm-up once, for all who need them.
 
 Counting the rounds to converge, searching for placements and starting a run all take the same
-rounds, which are the most expensive part of a large test's set-up.
+rounds, which are the most expensive part of a large test's set-up. Tests with equal configurations
+take them once too.
 """
 
 from __future__ import annotations
@@ -11,7 +12,9 @@ from collections.abc import Iterator
 from itertools import count
 from typing import Any
 
-from wavetank.core.runs.run import remember_initial_state
+from wavetank.core.models import BUILT_IN_MODELS
+from wavetank.core.runs.run import remember_initial_state, shared_warm_ups
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.warm_start import warms_up_by_own_rounds
 from wavetank.model.cluster.cluster import ControlPlane
@@ -22,11 +25,23 @@ from wavetank.model.interface import Model
 MAX_WARM_UPS = 4
 """The number that are kept. A search returns to each leader of a control plane in every corner."""
 
+MAX_SHARED_WARM_UPS = 16
+MAX_SHARED_OBJECTS = 12_000
+"""The most warm-ups that outlast their tests besides the latest, and the most objects in them."""
+
 
 class WarmUps:
-    """The states of one model's latest warm-ups. Drop it if the model's code changes."""
+    """The states of one model's latest warm-ups. Drop it if the model's code changes.
 
-    def __init__(self, model: Model[Any]) -> None:
+    With ``is_shared``, it uses the warm-ups of earlier tests, unless the user's code takes part in
+    them. A test may patch its own controller, or count its calls.
+    """
+
+    def __init__(self, model: Model[Any], *, is_shared: bool = False) -> None:
+        self._is_shared = is_shared and any(
+            each.name == model.name and each.make(()).start is model.start
+            for each in BUILT_IN_MODELS
+        )
         self.model = model
         self._cold: Any = None
         self._states: list[Any] = []
@@ -35,7 +50,7 @@ class WarmUps:
     def states(self, cold: Any) -> Iterator[Any]:
         """Yield the initial state of a configuration, and then that after each fair round."""
         if cold != self._cold:
-            self._states = self._known_states(cold) or [self.model.start(cold)]
+            self._states = self._known_states(cold) or self._started(cold)
             self._cold = cold
             self._recent.append((cold, self._states))
         states = self._states
@@ -46,12 +61,30 @@ class WarmUps:
 
     def start(self, config: Any) -> Any:
         """Return ``model.start(config)``, from the rounds already taken if possible."""
-        return self._from_known_rounds(config) or self.model.start(config)
+        return self._from_known_rounds(config) or self._started(config)[0]
 
     def prepare(self, config: Any) -> None:
         """Let a ``Run`` of this configuration object start from the rounds already taken."""
-        if (state := self._from_known_rounds(config)) is not None:
+        state = self.start(config) if self._is_shared else self._from_known_rounds(config)
+        if state is not None:
             remember_initial_state(self.model, config, state)
+
+    def _started(self, config: Any) -> list[Any]:
+        """Return the initial state, and those after the rounds that earlier tests have taken."""
+        if not (self._is_shared and _is_immutable(config)):
+            return [self.model.start(config)]
+        # Equal values can differ, as 1, 1.0 and True do.
+        key = self.model.start, self.model.recovery, repr(config), config
+        keys = [each for each, _ in shared_warm_ups]
+        if key in keys:
+            _, states = shared_warm_ups.pop(keys.index(key))
+            states = [_with_config(each, config) for each in states]
+        else:
+            states = [self.model.start(config)]
+        while len(shared_warm_ups) > MAX_SHARED_WARM_UPS or _shared_objects() > MAX_SHARED_OBJECTS:
+            del shared_warm_ups[0]
+        shared_warm_ups.append((key, states))
+        return states
 
     def _known_states(self, cold: Any) -> list[Any]:
         """Take over a recent warm-up that differs at most in boot times: only users start hosts."""
@@ -87,6 +120,18 @@ class WarmUps:
         if _has_started_no_container(plane, getattr(last, "plane", last)):
             return _with_config(last, config, machines=machines)
         return run_fair_round(self.model, _with_config(state, config, machines=machines))
+
+
+def _is_immutable(config: Any) -> bool:
+    try:
+        hash(config)
+    except TypeError:
+        return False
+    return True
+
+
+def _shared_objects() -> int:
+    return sum(len(control_plane_of(states[-1]).store.keys) for _, states in shared_warm_ups)
 
 
 def _cluster(config: Any) -> Any:

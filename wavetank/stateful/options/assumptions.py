@@ -66,7 +66,7 @@ def assumption_space(
         if durations and cluster is not None and not cluster.real_components:
             raise BadInput("durations: needs manifests or config, since it names their workloads")
         return None
-    warm_ups = WarmUps(model)
+    warm_ups = WarmUps(model, is_shared=True)
     vary = wanted = read_option(machine, "vary", ())
     is_plain = is_plain_test(machine)
     leaders = None
