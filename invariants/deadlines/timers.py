@@ -8,7 +8,8 @@ resumes at the next timer, so its later runs can shift by less than its period.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Container, Hashable, Iterator
+from operator import itemgetter
 
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.api.kinds import store_prefix
@@ -32,7 +33,6 @@ from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.kubelet import (
     HEARTBEAT_QUEUE_KEY,
     HEARTBEAT_SECONDS,
-    kubelet_controller,
     kubelet_process_name,
 )
 
@@ -67,25 +67,31 @@ def _has_server_returned(before: ControlPlane, after: ControlPlane) -> bool:
 
 def seconds_until_all_polled(plane: ControlPlane) -> int:
     """Return the seconds until every poll has run once more."""
+    latest_first = sorted(pending_timers(plane), key=itemgetter(0), reverse=True)
     delays = (
-        delay
-        for delay, process, key in _pending_timers(plane)
-        if _is_polling_timer(plane, process, key)
+        delay for delay, process, key in latest_first if _is_polling_timer(plane, process, key)
     )
-    return max(delays, default=0)
+    return next(delays, 0)
 
 
-def seconds_until_timers(plane: ControlPlane) -> tuple[int, ...]:
+def seconds_until_timers(
+    plane: ControlPlane, without: Container[tuple[str, Hashable]] = ()
+) -> tuple[int, ...]:
     """Return the seconds until each timer that can have an effect, in ascending order.
 
-    This is valid only if every poll has run since the last change.
+    This is valid only if every poll has run since the last change. ``without`` has the process name
+    and the key of further timers to leave out.
     """
     delays: set[int] = set()
     processes = {}
     for name, process in plane.processes.items():
+        if not process.later:
+            continue
         # `later` holds the timers of a process, as (due time, work queue key).
         non_polling = tuple(
-            timer for timer in process.later if not _is_polling_timer(plane, process, timer[1])
+            timer
+            for timer in process.later
+            if (name, timer[1]) not in without and not _is_polling_timer(plane, process, timer[1])
         )
         if len(non_polling) < len(process.later):
             processes[name] = evolve(process, later=non_polling)
@@ -95,7 +101,7 @@ def seconds_until_timers(plane: ControlPlane) -> tuple[int, ...]:
     return tuple(sorted(delays))
 
 
-def _pending_timers(plane: ControlPlane) -> Iterator[tuple[int, Process, Hashable]]:
+def pending_timers(plane: ControlPlane) -> Iterator[tuple[int, Process, Hashable]]:
     """Yield each timer as (seconds until it fires, its process, its work queue key)."""
     for process in plane.processes.values():
         for due_time, key in process.later:
@@ -126,8 +132,8 @@ def _is_heartbeat_steady(plane: ControlPlane, kubelet: Process) -> bool:
         return False
     if node in plane.cut:
         return True
-    cached = plane.view(kubelet_controller(node)).get(Node, node)
-    if cached is not None and cached.status.ready != "True":  # the next one reports it Ready
+    cached = plane.informers[f"Node@{node}"][kubelet.name].objects.get(node)
+    if cached is not None and cached.obj.status.ready != "True":  # the next one reports it Ready
         return False
     return can_send_heartbeat(plane, node)
 

@@ -66,7 +66,7 @@ def unwatched_counts(quota: ResourceQuota) -> list[str]:
     return [name for name in hard if name.startswith("count/") and name not in watched]
 
 
-def _is_stuck_terminating(pod: Pod, now: int) -> bool:
+def is_stuck_terminating(pod: Pod, now: int) -> bool:
     """Return whether a pod is no longer charged (``QuotaV1Pod``, pkg/quota/v1/evaluator/core)."""
     due = pod.metadata.deletion_timestamp
     return due is not None and now > due + (pod.metadata.deletion_grace_period_seconds or 0)
@@ -85,7 +85,7 @@ def compute_quota_usage(view: View, quota: ResourceQuota) -> QuotaUsage:
         totals.update(dict.fromkeys(names, 0))
         for obj in view.list(kind, quota.metadata.namespace):
             if matches_quota_scopes(quota, obj):
-                is_stuck = isinstance(obj, Pod) and _is_stuck_terminating(obj, view.now)
+                is_stuck = isinstance(obj, Pod) and is_stuck_terminating(obj, view.now)
                 usage = {object_count_entry(row): 1} if is_stuck else quota_usage_of(obj, row)
                 totals.update({name: totals[name] + usage.get(name, 0) for name in names})
     return totals

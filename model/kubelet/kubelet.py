@@ -350,6 +350,21 @@ def sync_running_pod(
     return Reconciled(min(due)) if due else None
 
 
+def is_only_refreshed(machine: Machine, pod: Pod, now: int) -> bool:
+    """Return whether :func:`sync_running_pod` requeues a pod only to refresh its volumes."""
+    sandbox = machine.pods.get(pod.metadata.uid)
+    if sandbox is None or is_deleting(pod) or not has_refreshable_volume(pod):
+        return False
+    return (
+        machine.shutdown_since is None
+        and sandbox.stops_since is None
+        and sandbox.resize != DEFERRED
+        and seconds_to_active_deadline(pod, sandbox, now) is None
+        and not any(containers_to_start(pod, sandbox.containers))
+        and not any(seconds_until_probe_changes(pod, sandbox, now))
+    )
+
+
 def _starts_of(sandbox: Sandbox) -> list[tuple[int | None, int]]:
     return [(run.started_at, run.restarts) for run in sandbox.containers]
 

@@ -23,15 +23,11 @@ def _has_pending_requeue(plane: ControlPlane, process: Process) -> bool:
     ):
         return True
     # ``later`` holds the delayed keys, as (due time, key).
-    if process.name not in ("replicaset-controller", "daemonset-controller"):
-        return bool(process.later)
-    is_waiting = not all(getattr(each, "fulfilled", False) for each in memory.values())
-    # it is waiting to observe its own write
-    is_waiting = is_waiting or any(key in process.written for _, key in process.later)
-    owners = (*plane.objects("ReplicaSet"), *plane.objects("DaemonSet"))
-    return bool(process.later) and (
-        is_waiting or any(each.spec.min_ready_seconds for each in owners)
-    )
+    if process.name == "daemonset-controller" and any(
+        each.spec.min_ready_seconds for each in plane.objects("DaemonSet")
+    ):
+        return bool(process.later)  # a muted timer may mark when a pod becomes available
+    return any(key not in process.muted for _, key in process.later)
 
 
 def is_idle(plane: ControlPlane, controller: Controller) -> bool:

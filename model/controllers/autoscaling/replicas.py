@@ -98,6 +98,12 @@ def _is_cpu_initializing(pod: Pod, now: int) -> bool:
     return ready.status == "False" and start_time + INITIAL_READINESS_DELAY > ready_changed
 
 
+def is_cpu_sample_settled(pod: Pod, now: int) -> bool:
+    """Return whether time alone can no longer change whether the pod's CPU usage counts."""
+    initialized_at = (pod.status.start_time or 0) + CPU_INITIALIZATION_PERIOD
+    return _is_cpu_initializing(pod, now) == _is_cpu_initializing(pod, initialized_at)
+
+
 def replicas_for_utilization(
     of: ReplicaCalculatorInput, requests: Mapping[str, int], target: int
 ) -> ReplicaProposal | str:

@@ -22,6 +22,7 @@ from attrs import frozen
 from wavetank.core.runs.guards import GuardCache, Memo
 from wavetank.core.runs.job_progress import AwaitedJobs
 from wavetank.core.runs.outages import ActiveOutages
+from wavetank.core.runs.resyncs import seconds_until_last_resync
 from wavetank.invariants.deadlines.fair_time import MAX_ELECTION_ROUNDS, is_retry_only_step
 from wavetank.invariants.deadlines.repairs import control_plane_of, control_plane_repairs
 from wavetank.invariants.deadlines.timers import (
@@ -134,6 +135,9 @@ class FairSchedule:
 
     limit_jump: Callable[[int], int] = int
     """Is given the seconds of a jump. Returns fewer if a condition with a deadline may change."""
+
+    skips_resyncs = False
+    """Whether a wait also skips the periodic syncs that can have no effect (``resyncs.py``)."""
 
     pass_start: Any = None
     """The state in which the last pass began."""
@@ -363,12 +367,21 @@ class FairSchedule:
                 self._note_changes()
                 tick = self._tick(remaining)
             else:
-                tick = self._tick(min((remaining, *self._timer_delays()[:1])))
+                tick = self._tick(self._idle_seconds(remaining))
             if self.before_time_passes is None:
                 yield tick
             else:
                 step = self.before_time_passes(tick.seconds)
                 yield step if isinstance(step, Action) else PassTime(step)
+
+    def _idle_seconds(self, limit: int) -> int:
+        """Return how many seconds can pass at once, up to ``limit``."""
+        seconds = min((limit, *self._timer_delays()[:1]))
+        plane = self._plane
+        if not self.skips_resyncs or seconds == limit or plane.clock < self._polled_at:
+            return seconds
+        limit = min((limit, *self._delays_without_timer()))
+        return max(seconds, seconds_until_last_resync(plane, self._changed_at, limit))
 
     def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
         """Yield steps until the effects of what has happened so far have played out.
@@ -428,10 +441,16 @@ class FairSchedule:
         plane = self._plane
         is_polling = plane.clock < self._polled_at
         waits = self._memoized(pending_timer_delays if is_polling else seconds_until_timers, plane)
+        ends = self._delays_without_timer()
+        return tuple(sorted((*waits, *ends))) if ends else waits
+
+    def _delays_without_timer(self) -> list[int]:
+        """Return the seconds until each outage ends, or a container begins or ceases to listen."""
+        plane = self._plane
         ends = [*self.outages.ends_in(plane.clock).values()]
         if self.observes_listening and plane.config.scripts_containers:
             ends += _listening_delays(plane)
-        return tuple(sorted((*waits, *ends))) if ends else waits
+        return ends
 
     def _has_changed(self, plane: ControlPlane) -> bool:
         return self._last_plane is None or has_cluster_changed(self._last_plane, plane)

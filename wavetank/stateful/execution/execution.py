@@ -168,6 +168,10 @@ class Execution(Generic[W]):
         schedule = schedule_class(self.run.model, lambda: self.run.state)
         schedule.share_memos(lambda state: self.step_cache.memo_of(state))
         schedule.observes_listening = True
+        # A search injects faults at each timer, and the checker's deadlines count time up to one.
+        schedule.skips_resyncs = is_plain_test(self.machine) and all(
+            each.within_seconds is None for each in self.run.checker.invariants
+        )
         schedule.limit_jump = self._limit_jump
         schedule.routes_before_ready = self.definitions.has_request_claim and not is_real
         schedule.outages.durations = self.setup.fault_seconds
