@@ -366,12 +366,6 @@ def is_user_declared(invariant: Invariant) -> bool:
     return not invariant.check.__module__.startswith(_BUILTIN_PACKAGE_PREFIX)
 
 
-def reads_as_client(function: Callable[..., Any], component: str) -> bool:
-    """Return whether it is a user's function about Kubernetes, which sees what kubectl shows."""
-    module = getattr(function, "__module__", None) or "wavetank."
-    return component in _COMPONENTS_WITH_CLOCK and not module.startswith("wavetank.")
-
-
 def _is_same_function(left: Callable[..., Any], right: Callable[..., Any]) -> bool:
     """Return whether both are the same function of one module, which may have been re-imported."""
     if left.__module__ != right.__module__:
@@ -454,10 +448,10 @@ def _register_invariant(
         if "only" in options:
             filters = (options[each] for each in ("sees", "by", "of", "only"))
             options["only"] = build_exact_filter(function, *filters, sees_all=kind is Kind.HISTORY)
-    if reads_as_client(function, component):
-        from wavetank.invariants.shown_queries import show_objects_to_invariants  # not for Raft
+    if is_users and component in _COMPONENTS_WITH_CLOCK:
+        from wavetank.invariants import query_hooks  # not for Raft
 
-        show_objects_to_invariants()
+        query_hooks.listen_to_users_queries(query_hooks.warn_of_missing_events)
     if yields and (is_users or not isgeneratorfunction(function)):
         is_monitor = kind is Kind.HISTORY
         has_result = is_monitor or kind is Kind.EVENTUALLY

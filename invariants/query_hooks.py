@@ -1,4 +1,4 @@
-"""Intercepts the queries that a user's code makes of a cluster, to record or to present them."""
+"""Records the queries that a user's code makes, for reports and warnings. No result is changed."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from functools import wraps
 from types import FrameType
 from typing import Any, NamedTuple
+from warnings import warn_explicit
 
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS, ClusterQueries
@@ -21,7 +22,7 @@ STALE_QUERY = "stale_containers"
 _MODEL_SHARED_QUERIES = ("objects", "get", "pods_on_node")
 """Queries that the model also uses. They count only if the user's code calls them."""
 
-_PRESENTED_QUERIES = (*WORKLOAD_QUERIES, *_MODEL_SHARED_QUERIES)
+_OBJECT_QUERIES = (*WORKLOAD_QUERIES, *_MODEL_SHARED_QUERIES)
 
 _UNRECORDED_MODULES = ("wavetank.model.", "wavetank.core.traces.objects_read", __name__)
 
@@ -49,6 +50,12 @@ class Query(NamedTuple):
             return tuple(self.state.get("Pod", each.pod) for each in self.result)
         return self.result if isinstance(self.result, tuple) else (self.result,)
 
+    def kind(self) -> str:
+        """Return the kind of the objects that a query for objects returns."""
+        if self.name not in ("objects", "get"):
+            return "Pod"
+        return kind_name(self.args[0] if self.args else self.options["kind"])
+
     def subject(self) -> Any:
         """Return the workload or Service that the query names, or None."""
         if self.name not in (*WORKLOAD_QUERIES, *SERVICE_QUERIES):
@@ -69,7 +76,7 @@ QueryListener = Callable[[Query, FrameType], None]
 """Is given each query, and the frame that made it."""
 
 _listeners: list[QueryListener] = []
-_presenters: list[Callable[[Query, FrameType], Any]] = []
+_user_listeners: list[QueryListener] = []
 _originals: dict[str, Any] = {}
 _listener_counts: Counter[str] = Counter()
 
@@ -104,31 +111,33 @@ def _watch(names: Sequence[str]) -> None:
             setattr(ClusterQueries, name, _watched(name))
 
 
-def present_queries_with(presenter: Callable[[Query, FrameType], Any]) -> None:
-    """From now on, let ``presenter`` give the result of each query for objects in a user's code."""
-    if not _presenters:
-        _present_lookups()
-    if presenter not in _presenters:
-        _presenters.append(presenter)
-        _watch(_PRESENTED_QUERIES)
+def listen_to_users_queries(listener: QueryListener) -> None:
+    """From now on, call ``listener`` after each query for objects in a user's own code."""
+    if listener not in _user_listeners:
+        _user_listeners.append(listener)
+        _watch(_OBJECT_QUERIES)
 
 
-def _present_lookups() -> None:
-    """Present ``object`` like ``get``. The model calls it often, so the wrapper does little."""
-    from wavetank.model.cluster.cluster import ControlPlane  # listeners do not need it
+def warn_of_missing_events(query: Query, caller: FrameType) -> None:
+    """Warn if a user's code asks for the Events, which only a test's state has."""
+    plane = getattr(query.state, "plane", query.state)
+    if query.kind() == "Event" and not plane.config.complete and plane.past_events is None:
+        warn_explicit(
+            f"{caller.f_code.co_name} sees no Events of the simulated components, because a state "
+            "does not store them; query self.state in a machine, or cluster.state in a plain test",
+            UserWarning,
+            caller.f_code.co_filename,
+            caller.f_lineno,
+            registry=caller.f_globals.setdefault("__warningregistry__", {}),
+        )
 
-    lookup = ControlPlane.object
 
-    @wraps(lookup)
-    def present_object(self: ControlPlane, kind: Any, key: str) -> Any:
-        result = lookup(self, kind, key)
-        frame = _caller(sys._getframe(1))
-        if result is not None and not frame.f_globals.get("__name__", "").startswith("wavetank."):
-            for present in _presenters:
-                result = present(Query("get", self, (kind, key), {}, result), frame)
-        return result
-
-    ControlPlane.object = present_object  # type: ignore[method-assign]
+def _state_of_run(state: Any) -> Any:
+    """Return the state of which a test has got this copy. Reports find a step by its identity."""
+    original = getattr(getattr(state, "plane", state).past_events, "state", None)
+    if not hasattr(state, "plane"):
+        original = getattr(original, "plane", original)
+    return original if original == state else state
 
 
 def _caller(frame: FrameType) -> FrameType:
@@ -170,16 +179,11 @@ def _watched(name: str) -> Callable[..., Any]:
         module = frame.f_globals.get("__name__", "")
         if module.startswith(ignored):
             return result
-        call = shown = Query(name, state, args, options, result)
-        if name in _PRESENTED_QUERIES and not module.startswith("wavetank."):
-            for present in _presenters:
-                result = present(shown, frame)
-                if result is not shown.result:
-                    shown = Query(name, state, args, options, result)
-            if _listeners and result_size(shown) != result_size(call):
-                call = shown  # otherwise the listeners get the same objects as they are stored
+        if name in _OBJECT_QUERIES and not module.startswith("wavetank."):
+            for listener in _user_listeners:
+                listener(Query(name, state, args, options, result), frame)
         for listener in _listeners:
-            listener(call, frame)
+            listener(Query(name, _state_of_run(state), args, options, result), frame)
         return result
 
     return notify

@@ -78,7 +78,7 @@ def pod_left_the_endpoints(
     old_pod, new_pods = seen.before or seen.obj, () if seen.verb == "deleted" else (seen.obj,)
     return [
         (key_of(each), seen.uid)
-        for each in after.objects(Service.kind)
+        for each in after.stored_objects(Service.kind)
         if endpoint_conditions(each, old_pod)[0]
         and not any(endpoint_conditions(each, pod)[0] for pod in backend_pods(each, new_pods))
     ]

@@ -117,8 +117,8 @@ def kube_proxy_rules_converge(plane: ControlPlane) -> Iterator[str]:
     stale rules.
     """
     frontends = {}
-    for service in plane.objects(Service.kind):
-        slices = slices_of(service, plane.objects(EndpointSlice.kind))
+    for service in plane.stored_objects(Service.kind):
+        slices = slices_of(service, plane.stored_objects(EndpointSlice.kind))
         for destination, port, is_local in service_frontends(service):
             frontends[destination] = (port, slices, is_local)
     for node, machine in plane.machines.items():

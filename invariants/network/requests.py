@@ -68,8 +68,10 @@ def _add_listed_addresses(members: PodUidsByService, listed: EndpointSlice) -> P
 
 
 def _initially_selected_pods(plane: ControlPlane) -> PodUidsByService:
-    members = _add_selected_pods(FrozenMap(), plane.objects(Service.kind), plane.objects(Pod.kind))
-    return reduce(_add_listed_addresses, plane.objects(EndpointSlice.kind), members)
+    members = _add_selected_pods(
+        FrozenMap(), plane.stored_objects(Service.kind), plane.objects(Pod.kind)
+    )
+    return reduce(_add_listed_addresses, plane.stored_objects(EndpointSlice.kind), members)
 
 
 @ghost("network", start=_initially_selected_pods, sees=(ApiEvent,))
@@ -86,7 +88,7 @@ def pods_ever_selected(
         return _add_selected_pods(members, (obj,), after.objects(Pod.kind))
     if seen.before is not None and seen.before.metadata.labels == obj.metadata.labels:
         return members
-    return _add_selected_pods(members, after.objects(Service.kind), (obj,))
+    return _add_selected_pods(members, after.stored_objects(Service.kind), (obj,))
 
 
 @transition(
@@ -129,7 +131,9 @@ def _local_policies(versions: Iterable[Service]) -> LocalPolicies:
 
 @with_qualified_name
 @ghost(
-    "network", start=lambda plane: _local_policies(plane.objects(Service.kind)), sees=(ApiEvent,)
+    "network",
+    start=lambda plane: _local_policies(plane.stored_objects(Service.kind)),
+    sees=(ApiEvent,),
 )
 def always_local_policies(
     local: LocalPolicies, before: ControlPlane, seen: ApiEvent, after: ControlPlane
@@ -238,7 +242,9 @@ class SessionAffinityState:
 
 
 def _initial_affinity(plane: ControlPlane) -> SessionAffinityState:
-    return reduce(_with_affinity_timeout, plane.objects(Service.kind), SessionAffinityState())
+    return reduce(
+        _with_affinity_timeout, plane.stored_objects(Service.kind), SessionAffinityState()
+    )
 
 
 @ghost("network", start=_initial_affinity, sees=(Requested, RulesWritten, ApiEvent))

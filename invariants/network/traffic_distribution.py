@@ -38,8 +38,8 @@ def zone_of(plane: ControlPlane, node: str) -> str:
 )
 def traffic_distribution_sets_zone_hints(plane: ControlPlane) -> Iterator[str]:
     """Each ready endpoint of a Service with trafficDistribution gets a hint for its own zone."""
-    for service in filter(prefers_same_zone, plane.objects(Service.kind)):
-        for endpoint_slice in slices_of(service, plane.objects(EndpointSlice.kind)):
+    for service in filter(prefers_same_zone, plane.stored_objects(Service.kind)):
+        for endpoint_slice in slices_of(service, plane.stored_objects(EndpointSlice.kind)):
             for endpoint in endpoint_slice.endpoints:
                 zone = zone_of(plane, endpoint.node_name)
                 hints = endpoint.rest.get("hints") or {}

@@ -85,7 +85,7 @@ def webhook_service_has_ready_pod(plane: ControlPlane) -> Iterator[str]:
     # (namespace, Service name, port name) for each port that has a ready pod.
     served = {
         (each.metadata.namespace, each.metadata.labels.get(SERVICE_NAME_LABEL), port.name)
-        for each in plane.objects(EndpointSlice.kind)
+        for each in plane.stored_objects(EndpointSlice.kind)
         if any(e.target_ref is not None and e.target_ref.uid in ready for e in each.endpoints)
         for port in each.ports
     }

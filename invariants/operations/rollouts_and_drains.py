@@ -83,7 +83,7 @@ def service_keeps_ready_pod_during_operations(
         if event.verb != "deleted" and (is_healthy(event.obj) or is_terminal(event.obj)):
             continue  # a pod that has completed is not an outage
         namespace, labels = event.obj.metadata.namespace, event.obj.metadata.labels
-        for service in after.objects(Service.kind):
+        for service in after.stored_objects(Service.kind):
             selector = LabelSelector(service.spec.selector)
             if service.metadata.namespace != namespace or not service.spec.selector:
                 continue

@@ -17,7 +17,6 @@ from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.codec import field_codecs
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.api.kind_table import KIND_TABLE
-from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.queries import Queries
 from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
 from wavetank.model.frozen_map import FrozenMap
@@ -97,10 +96,6 @@ def _query_hint(obj: object, name: str) -> str:
 
 def _untyped_field_hint(obj: object, name: str) -> str:
     """Return a hint for a Kubernetes field that has no attribute, or ""."""
-    if isinstance(obj, ObjectMeta) and _normalize_name(name) == "resourceversion":
-        return (
-            "; a test can use .rest['resourceVersion'], and a controller view.resource_version(obj)"
-        )
     for part in ("", *_NESTED_FIELDS_TO_SEARCH):
         for key in _untyped_fields(getattr(obj, part, None) if part else obj):
             if _normalize_name(key) == _normalize_name(name):

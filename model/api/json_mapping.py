@@ -56,8 +56,8 @@ NO_UNTYPED_FIELDS: UntypedFields = FrozenMap()
 class ApiStruct:
     """The base class of all API types that have a JSON object as their encoding.
 
-    ``rest`` holds the JSON that the model does not interpret. It is the last field of every
-    subclass.
+    ``rest`` holds the JSON that the model does not interpret. It is the last compared field of
+    every subclass.
     """
 
     rest: UntypedFields = attrs.field(

@@ -66,6 +66,14 @@ class Queries:
         """Return the object with exactly this key, or None. Raises like :meth:`_list`."""
         raise NotImplementedError
 
+    def _listed(self, kind: AnyKind, system: bool) -> tuple[Any, ...]:
+        """Return the objects that :meth:`objects` selects from."""
+        return self._list(kind)
+
+    def _unstored(self, kind: AnyKind) -> tuple[Any, ...]:
+        """Return the objects of a kind that a cluster has outside its store."""
+        return ()
+
     def _named(self, kinds: tuple[str, ...], name: str) -> list[Any]:
         """Return the objects of these kinds with this name or key. Raises like :meth:`_list`."""
         return [obj for kind in kinds for obj in _index_by_name(self._list(kind)).get(name, ())]
@@ -135,16 +143,17 @@ class Queries:
         - ``labels``: only those with these labels (``{"app": "web"}``) or a ``LabelSelector``.
         - ``owner``: only those with an owner reference to this object. A Deployment owns
           ReplicaSets; use :meth:`pods_of` for its pods.
-        - ``system``: in a test, also those that any cluster has, such as the Service
-          ``kubernetes``. Their own ``labels`` and :meth:`get` always find them.
+        - ``system``: also those that any cluster has, such as the Service ``kubernetes``.
+          Their own ``labels`` and :meth:`get` always find them.
         """
-        found = self._list(kind)
+        selector = None if labels is None else to_label_selector(labels)
+        needs_label = selector is not None and not matches(selector, FrozenMap())
+        found = self._listed(kind, system or needs_label)
         if namespace:
             found = tuple([obj for obj in found if obj.metadata.namespace == namespace])
             if not found:
                 self._check_namespace(kind_name(kind), namespace)
-        if labels is not None:
-            selector = to_label_selector(labels)
+        if selector is not None:
             found = tuple([obj for obj in found if matches(selector, obj.metadata.labels)])
         if owner is not None:
             uid = self._owner_uid(kind_name(kind), owner)
@@ -168,6 +177,8 @@ class Queries:
         if namespace:
             key = qualified_key(key, namespace)
         found = self._lookup(kind, key)
+        if found is None and (unstored := self._unstored(kind)):
+            found = next(iter(_index_by_name(unstored).get(key, ())), None)
         if found is not None or "/" in key or _is_cluster_scoped(kind_name(kind)):
             return found
         found = self._find(key, (kind_name(kind),))

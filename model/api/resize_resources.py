@@ -8,6 +8,7 @@ spec; the model's kubelet lists them only for a pod that has been resized.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import TypeAlias
 
 from wavetank.model.api.container_status import ContainerStatus
@@ -101,6 +102,12 @@ def _spec_with_max_resources(pod: Pod, *, with_desired: bool) -> PodSpec:
     """
     spec, status = pod.spec, pod.status
     listed = {s.name: s.rest for s in status.init_container_statuses + status.container_statuses}
+    if spec.resources is None and all(
+        _with_status_resources(listed[each.name], each.resources) == listed[each.name]
+        for each in spec.init_containers + spec.containers
+        if each.name in listed
+    ):
+        return spec  # the usual case: no resize is under way
 
     def size(desired: ResourceRequirements, rest: UntypedFields) -> ResourceRequirements:
         actual = nested_object(rest, ACTUAL)
@@ -134,6 +141,7 @@ def _max_resources(one: Mapping[str, int], other: Mapping[str, int]) -> dict[str
     return {name: max(one.get(name, 0), other.get(name, 0)) for name in {**one, **other}}
 
 
+@lru_cache(maxsize=1024)
 def _with_status_resources(
     rest: UntypedFields, resources: ResourceRequirements | None
 ) -> UntypedFields:

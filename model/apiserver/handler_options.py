@@ -20,8 +20,8 @@ class HandlerOptions:
     - ``release``: the Kubernetes release to emulate.
     - ``dry_run``: do everything except the write.
     - ``in_full``: also do what no simulated component observes and what would only lengthen runs.
-      Services get addresses and ports, a bound pod gets the PodScheduled condition, and a pod that
-      is deleted immediately is marked in a separate write before it is removed.
+      Services get addresses and ports, and a pod that is deleted immediately is marked in a
+      separate write before it is removed.
     - ``whole``: the kind has no status subresource, which is possible for custom kinds.
     - ``admission``: the admission configuration.
     - ``row``: the request's custom kind; None for a built-in kind or if the CRD is unknown.

@@ -64,10 +64,7 @@ def init_ip_families(spec: ServiceSpec, was: ServiceSpec) -> ServiceSpec | tuple
 
 
 def default_service_on_read(service: Service) -> Service:
-    """Fill in the fields that follow from ``clusterIP``, as ``defaultOnReadService`` does.
-
-    Services that simulated clients create are stored without them, headless ones too.
-    """
+    """Fill in the fields that follow from ``clusterIP``, as ``defaultOnReadService`` does."""
     spec = service.spec
     if not spec.cluster_ip or all(key in spec.rest for key in (IP_FAMILIES_FIELD, POLICY, IPS)):
         return service

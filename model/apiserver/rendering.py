@@ -17,9 +17,7 @@ from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.job_selector import default_job_labels
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, freeze
-from wavetank.model.api.node import Node
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.api.structural.prune_and_default import prepare_for_response
 from wavetank.model.api.structural.schema import StructuralSchema
@@ -116,7 +114,7 @@ def render_object(
     is_custom = isinstance(obj, CustomResource)
     if schema is not None:
         data = prepare_for_response(data, schema)
-    if isinstance(obj, Lease | Node | Pod):
+    if isinstance(obj, Lease):
         add_derived_fields(data)
     metadata = data["metadata"]
     metadata.pop("resourceVersion", None)

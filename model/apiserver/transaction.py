@@ -9,6 +9,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Any
 
+from wavetank.model.api.json_conditions import with_condition_statuses
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import with_resource_version
 from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
@@ -69,12 +70,14 @@ class PreparedTxn:
 def prepare_create_txn(obj: Any) -> PreparedTxn:
     """Return the transaction that creates ``obj`` if its key does not exist."""
     key = store_key_of(obj)
+    obj = with_condition_statuses(obj)
     return PreparedTxn("created", obj, _compare_and_swap_txn(key, 0, Put(key, obj)))
 
 
 def prepare_update_txn(found: KeyValue, obj: Any) -> PreparedTxn:
     """Return the transaction that replaces ``found`` with ``obj`` if it has not changed."""
     key = found.key
+    obj = with_condition_statuses(obj)
     return PreparedTxn(
         "updated", obj, _compare_and_swap_txn(key, found.mod_revision, Put(key, obj))
     )

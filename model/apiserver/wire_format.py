@@ -13,7 +13,7 @@ from typing import Any
 
 from wavetank.model.api.batch import CronJob, JobSpec
 from wavetank.model.api.codec import encode
-from wavetank.model.api.json_mapping import ABSENT
+from wavetank.model.api.json_mapping import ABSENT, freeze
 from wavetank.model.api.pod import PodStatus
 from wavetank.model.api.schema.always_serialized import always_serialized_fields
 from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
@@ -51,7 +51,7 @@ def to_stored_form(obj: Any) -> Any:
     """Return a freshly decoded object without the fields that ``expand_to_wire_format`` adds."""
     if obj.kind == "Job" and obj.spec.rest.get("manualSelector") is False:
         return evolve(obj, spec=with_untyped_field(obj.spec, "manualSelector", None))
-    if obj.kind == "Pod" and "podIPs" in obj.status.rest:
+    if obj.kind == "Pod" and (obj.status.pod_ip or obj.status.rest.get("podIPs")):
         return evolve(obj, status=_sync_pod_ips(obj.status))
     if not isinstance(obj, CronJob):
         return obj
@@ -67,11 +67,11 @@ def to_stored_form(obj: Any) -> Any:
 
 
 def _sync_pod_ips(status: PodStatus) -> PodStatus:
-    """Sync ``podIP``, which wins, with ``podIPs``; keep the list only if it adds information."""
-    first, *others = (each.get("ip", "") for each in status.rest["podIPs"])
-    if (first and not others) or status.pod_ip not in ("", first):
-        status = evolve(status, rest=status.rest.discard("podIPs"))
-    return evolve(status, pod_ip=status.pod_ip or first)
+    """Sync ``podIP``, which wins, with ``podIPs``."""
+    first = next((each.get("ip", "") for each in status.rest.get("podIPs") or ()), "")
+    if status.pod_ip in ("", first):
+        return evolve(status, pod_ip=first)
+    return evolve(status, rest=status.rest.set("podIPs", freeze([{"ip": status.pod_ip}])))
 
 
 def _remove_field(data: dict[str, Any], path: list[str]) -> None:

@@ -99,6 +99,12 @@ class FullState(ClusterQueries):
     def _list(self, kind: AnyKind) -> tuple[Any, ...]:
         return self.plane._list(kind)
 
+    def _listed(self, kind: AnyKind, system: bool) -> tuple[Any, ...]:
+        return self.plane._listed(kind, system)
+
+    def _unstored(self, kind: AnyKind) -> tuple[Any, ...]:
+        return self.plane._unstored(kind)
+
     def _pods_by_name(self, name: str, namespace: str | None) -> tuple[Any, ...]:
         return self.plane._pods_by_name(name, namespace)
 

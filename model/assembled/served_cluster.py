@@ -2,7 +2,7 @@
 
 ``wavetank serve``, the operator hunts and the conformance harness all build their cluster with
 :func:`complete_cluster_config`. Objects that only clients read are listed by
-:func:`bootstrap_objects`, so that a server can store them when they are first requested.
+``cluster/system_objects.py``, so that a server can store them when they are first requested.
 """
 
 from __future__ import annotations
@@ -15,16 +15,13 @@ from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES, Namespace
 from wavetank.model.api.node import Node
-from wavetank.model.api.object_codec import decode_object, encode_object, prepare_for_storage
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quota import PriorityClass
-from wavetank.model.api.rbac import ClusterRole
 from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.untyped_fields import with_missing_defaults
 from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION
 from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
-from wavetank.model.apiserver.admission.priority import SYSTEM_PRIORITIES
 from wavetank.model.apiserver.body_decoding import without_gated_fields
 from wavetank.model.apiserver.complete_cluster import disabled_feature_gates
 from wavetank.model.apiserver.kubelet_fields import node_address
@@ -35,7 +32,6 @@ from wavetank.model.cluster.sizes import LONG_HASH_DIGITS, WATCH_CACHE_CAPACITY
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.controllers.endpoint_mirroring import SKIP_MIRROR_LABEL
-from wavetank.model.controllers.role_aggregation import with_aggregated_rules
 from wavetank.model.controllers.root_ca import root_ca_config_map
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -172,26 +168,3 @@ def _kubernetes_service() -> Iterator[dict[str, Any]]:
         "endpoints": [{"addresses": [_API_SERVER_ADDRESS], "conditions": {"ready": True}}],
         "ports": [port],
     }
-
-
-def bootstrap_objects(kind: str) -> Iterator[dict[str, Any]]:
-    """Yield the objects of a kind that are in effect without being stored, as JSON data.
-
-    These are the default roles and bindings, and the system PriorityClasses.
-    """
-    if kind == PriorityClass.kind:
-        for name, value in SYSTEM_PRIORITIES.items():
-            type_meta = {"apiVersion": "scheduling.k8s.io/v1", "kind": kind}
-            yield type_meta | {"metadata": {"name": name}, "value": value}
-        return
-    from wavetank.model.apiserver.default_roles import default_rbac_objects  # slow to load
-
-    for obj in default_rbac_objects():
-        if obj.kind == kind:
-            data = encode_object(
-                with_aggregated_rules(obj, ()) if kind == ClusterRole.kind else obj
-            )
-            metadata = data["metadata"]
-            metadata.setdefault("labels", {})["kubernetes.io/bootstrapping"] = "rbac-defaults"
-            metadata["annotations"] = {"rbac.authorization.kubernetes.io/autoupdate": "true"}
-            yield data

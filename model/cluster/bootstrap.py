@@ -39,7 +39,7 @@ def are_webhooks_served(plane: ControlPlane) -> bool:
     """Return whether each in-cluster webhook that fails closed has a ready endpoint."""
     served = {
         (each.metadata.namespace, each.metadata.labels.get(SERVICE_NAME_LABEL))
-        for each in plane.objects(EndpointSlice)
+        for each in plane.stored_objects(EndpointSlice.kind)
         if any(endpoint.ready for endpoint in each.endpoints)
     }
     return all(

@@ -125,7 +125,7 @@ def relevant_state_fields(plane: ControlPlane) -> tuple[Any, ...]:
         processes=_without_spent_timers(plane),
     )
     fields = attrs.fields(ControlPlane)
-    return tuple(getattr(plane, f.name) for f in fields if f.name not in EXCLUDED_FIELDS)
+    return tuple(getattr(plane, f.name) for f in fields if f.eq and f.name not in EXCLUDED_FIELDS)
 
 
 def _without_spent_timers(plane: ControlPlane) -> Any:

@@ -9,7 +9,7 @@ process name.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 from operator import attrgetter
 from sys import intern
@@ -29,7 +29,7 @@ from wavetank.model.api.kind_names import (
     unknown_kind_error,
 )
 from wavetank.model.api.kinds import store_key, store_prefix
-from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS, ClusterQueries, valid_names_hint
 from wavetank.model.api.service import Endpoint
 from wavetank.model.apiserver.admission.config import Admission
@@ -62,6 +62,7 @@ from wavetank.model.cluster.store_index import (
     stored_named,
     stored_slices,
 )
+from wavetank.model.cluster.system_objects import unstored_system_objects, without_system_objects
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue, prefix_range
 from wavetank.model.evolve import evolve
@@ -250,6 +251,7 @@ class ControlPlane(ClusterQueries):
     - ``etcd_snapshots``: the snapshots that users have saved of a replicated etcd, oldest first.
     - ``known_missing``: the kind and key of each deleted Namespace and ServiceAccount, sorted.
     - ``worker_stops``: by node, the stops of workers that users have caused.
+    - ``past_events``: in the state that a test gets, returns the Events of its run. Not compared.
     """
 
     config: KubeConfig
@@ -281,13 +283,15 @@ class ControlPlane(ClusterQueries):
     etcd_snapshots: tuple[Store, ...] = ()
     known_missing: tuple[tuple[str, str], ...] = ()
     worker_stops: FrozenMap[NodeName, PlannedStop] = FrozenMap()
+    past_events: Callable[[], tuple[Any, ...]] | None = field(
+        default=None, eq=False, repr=False, metadata={"digest": False}
+    )
 
     def _short_repr(self) -> str:
         """Stand in for ``repr``, which pytest calls for every failed ``assert`` on a state."""
         return f"<ControlPlane with {len(self.store.keys)} objects>"
 
     def __copy__(self) -> ControlPlane:
-        """Return this frozen state, whose identity links it to its test and the test's Events."""
         return self
 
     def __deepcopy__(self, memo: object) -> ControlPlane:
@@ -307,7 +311,7 @@ class ControlPlane(ClusterQueries):
         return None if found is None else found.value
 
     def stored_objects(self, kind: str) -> tuple[Any, ...]:
-        """Like :meth:`objects`, for a kind name that comes from data and may be undefined."""
+        """Return the objects in etcd, system objects too. The kind name may be undefined."""
         return _objects_under(self.store.keys, store_prefix(kind))
 
     def stored_object(self, kind: str, key: str) -> Any:
@@ -321,6 +325,21 @@ class ControlPlane(ClusterQueries):
         return _objects_under(
             self.store.keys, _STORAGE_PREFIXES.get(kind) or self._custom_prefix(kind)
         )
+
+    def _listed(self, kind: AnyKind, system: bool) -> tuple[Any, ...]:
+        found = self._list(kind)
+        has_events = self.past_events is not None and kind_name(kind) == "Event"
+        if not (system or has_events):
+            return without_system_objects(self.config, found)
+        if unstored := self._unstored(kind):
+            return tuple(FrozenMap((key_of(each), each) for each in unstored + found).values())
+        return found
+
+    def _unstored(self, kind: AnyKind) -> tuple[Any, ...]:
+        name = kind_name(kind)
+        if name == "Event" and self.past_events is not None:
+            return self.past_events()
+        return unstored_system_objects(name)
 
     def _prefix(self, kind: AnyKind) -> str:
         return _STORAGE_PREFIXES.get(kind) or self._custom_prefix(kind)

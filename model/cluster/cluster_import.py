@@ -25,8 +25,9 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
+from wavetank.model.apiserver.admission.tolerations import tolerating_node_loss
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
-from wavetank.model.apiserver.kubelet_fields import internal_address
+from wavetank.model.apiserver.kubelet_fields import internal_address, registered_node
 from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.index import InformerCache
@@ -76,7 +77,8 @@ def import_running_cluster(
 
     ``cast`` is the registry from which the controllers to run are selected.
     """
-    imported = (*config.nodes, *(config.running or ()))
+    nodes = [registered_node(node, index) for index, node in enumerate(config.nodes)]
+    imported = (*nodes, *(config.running or ()))
     keyed = ((store_key_of(obj), with_resource_version(obj, REVISION)) for obj in imported)
     keys = FrozenMap({key: KeyValue(key, obj, REVISION, REVISION, 1) for key, obj in keyed})
     store = Store(REVISION, keys, compact_revision=REVISION)
@@ -91,7 +93,7 @@ def import_running_cluster(
             return InformerCache.of(watch_cache.list(stream))
         return informer_cache(kind).of_node(node)
 
-    machines = _build_machines(config, informer_cache(Pod.kind), now)
+    machines = _build_machines(config, nodes, informer_cache(Pod.kind), now)
     selected = [n for n in cast.playing(config.controllers) if n not in config.disabled_controllers]
     processes = {name: _initial_process(cast[name], config) for name in selected}
     for node, machine in machines.items():
@@ -157,6 +159,8 @@ def store_adopted_objects(
     for obj in objects:
         uid, ids = ids.uid()
         obj = _with_stored_owner(store, evolve(obj, status=type(obj.status)()), recorded)
+        if isinstance(obj, Pod):
+            obj = evolve(obj, spec=tolerating_node_loss(obj.spec))
         meta = evolve(obj.metadata, uid=Uid(uid), generation=1, creation_timestamp=now)
         store = store.put(store_key_of(obj), evolve(obj, metadata=meta))
         prefix, dash, suffix = meta.name.rpartition("-")
@@ -198,14 +202,14 @@ def _deliver_initial_events(
 
 
 def _build_machines(
-    config: KubeConfig, pods: InformerCache, now: Moment
+    config: KubeConfig, nodes: Iterable[Node], pods: InformerCache, now: Moment
 ) -> FrozenMap[str, Machine]:
     """Build the nodes' machines.
 
     Pods that share their containers and status share one sandbox template.
     """
     machines, templates = {}, dict[tuple[int, int], Sandbox]()
-    for index, node in enumerate(config.nodes):
+    for index, node in enumerate(nodes):
         address = internal_address(node, index)
         machine = Machine(node, config.bad_images, gone=is_node_unreachable(node), address=address)
         sandboxes = {}

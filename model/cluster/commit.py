@@ -79,6 +79,9 @@ def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
         amount = node.status.capacity.get(name)
         if amount == node.status.allocatable.get(name) != capacity.get(name):
             capacity = capacity.discard(name) if amount is None else capacity.set(name, amount)
+    for name, size in increased.items():
+        if "/" not in name and size > capacity.get(name, size):
+            capacity = capacity.set(name, size)
     if not increased and capacity is machine.node.status.capacity:
         return plane
     status = evolve(

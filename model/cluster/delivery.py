@@ -104,7 +104,7 @@ def _is_endpoint_for(plane: ControlPlane, sandbox: Sandbox, port: int) -> bool:
     pod = plane.object(Pod.kind, sandbox.key)
     return bool(pod and containers_serving(pod, port)) or any(
         endpoint.target_ref and endpoint.target_ref.uid == sandbox.uid
-        for listed in plane.objects(EndpointSlice.kind)
+        for listed in plane.stored_objects(EndpointSlice.kind)
         if port in (0, *(each.port for each in listed.ports))
         for endpoint in listed.endpoints
     )

@@ -311,7 +311,7 @@ class _Search:
         plane = self._plane
         policies = plane.objects(NetworkPolicy)
         source = network_policy_peer(plane, pod) if pod and policies else None
-        denial = source and find_dns_denial(policies, source, plane.objects(Namespace))
+        denial = source and find_dns_denial(policies, source, plane.stored_objects(Namespace.kind))
         for path in self._router.paths_from_pods(target, (node,)):
             call = evolve(path, name=name, source=source or path.source)
             if denial:

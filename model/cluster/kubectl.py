@@ -17,6 +17,7 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.job_selector import default_job_labels
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -295,7 +296,7 @@ def _with_cluster_set_fields(stored: Any, manifest: Any) -> Any:
         labels = stored.spec.template.labels.update(template.labels)
         template = evolve(template, metadata=evolve(template.metadata, labels=labels))
         spec = evolve(manifest.spec, selector=stored.spec.selector, template=template)
-        return evolve(manifest, spec=spec)
+        return default_job_labels(evolve(manifest, spec=spec))
     stored_rest = getattr(getattr(stored, "spec", None), "rest", None) or FrozenMap()
     kept = {name: stored_rest[name] for name in CONTROLLER_SET_FIELDS if name in stored_rest}
     if not kept:

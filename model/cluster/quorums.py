@@ -60,7 +60,7 @@ def owning_workloads(plane: ControlPlane, pod: Pod) -> Iterator[Any]:
 def _is_discoverable_peer(plane: ControlPlane, pod: Pod) -> bool:
     published = [
         service.spec.publish_not_ready_addresses
-        for service in plane.objects(Service.kind)
+        for service in plane.stored_objects(Service.kind)
         if service.spec.cluster_ip == "None"
         and service.metadata.namespace == pod.metadata.namespace
         and matches(LabelSelector(service.spec.selector), pod.metadata.labels)

@@ -133,7 +133,7 @@ class RequestChanges:
                 # A missing rule is a failure only once the proxy is idle.
                 chains = after.machines[name.removeprefix(KUBE_PROXY_PREFIX)].forwarding.chains
                 yield from self._edited
-                yield from _without_rules(after.objects(Service), chains)
+                yield from _without_rules(after.stored_objects(Service.kind), chains)
 
     def _with_time(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
         """Yield the Services with health checks, or pods that stop or begin or cease to respond."""

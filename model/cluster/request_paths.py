@@ -374,7 +374,7 @@ class Router:
     @cached_property
     def _stored_view(self) -> View:
         return View(
-            _ROUTING_KINDS, tuple(_cache_of(self._plane.objects(k)) for k in _ROUTING_KINDS)
+            _ROUTING_KINDS, tuple(_cache_of(self._plane.stored_objects(k)) for k in _ROUTING_KINDS)
         )
 
 

@@ -54,7 +54,7 @@ def _has_only_dead_endpoints(plane: ControlPlane, hook: UntypedFields, behaviour
     service = nested_object(hook, "clientConfig", "service")
     nodes = [
         endpoint.node_name
-        for each in plane.objects(EndpointSlice)
+        for each in plane.stored_objects(EndpointSlice.kind)
         if each.metadata.namespace == string_field(service, "namespace")
         and each.metadata.labels.get(SERVICE_NAME_LABEL) == string_field(service, "name")
         for endpoint in each.endpoints

@@ -23,6 +23,7 @@ from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, with_ready_condition
 from wavetank.model.api.selectors import Taint
+from wavetank.model.apiserver.kubelet_fields import PRESSURE_REASONS, with_pressure
 from wavetank.model.apiserver.requests import Delete, Request
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
@@ -212,8 +213,8 @@ def _mark_unresponsive_nodes(
             for each in conditions:
                 if each.status == "Unknown":
                     continue  # it keeps its lastTransitionTime (``tryUpdateNodeHealth``)
-                if each.type.endswith("Pressure"):
-                    conditions = with_condition(conditions, each.type, "Unknown", view.now)
+                if each.type in PRESSURE_REASONS:
+                    conditions = with_pressure(conditions, each.type, "Unknown", view.now)
             yield view.update_status(evolve(node, status=evolve(status, conditions=conditions)))
         elif said != "Unknown":
             continue

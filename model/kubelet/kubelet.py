@@ -19,6 +19,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active, is_terminal
 from wavetank.model.api.resize_resources import DEFERRED
 from wavetank.model.api.volume_attachment import with_volumes_in_use
+from wavetank.model.apiserver.kubelet_fields import PRESSURE_REASONS, with_pressure
 from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
@@ -199,6 +200,9 @@ def heartbeat(view: View, *, must_register: bool = False) -> Program[Effect, Any
         )
     if node.status.ready != "True":
         ready = with_condition(updated.status.conditions, NODE_READY, "True", view.now)
+        for each in ready:
+            if each.type in PRESSURE_REASONS and each.status == "Unknown":
+                ready = with_pressure(ready, each.type, "False", view.now)
         updated = evolve(updated, status=evolve(updated.status, conditions=ready))
     if updated != node:
         yield view.update_status(updated)

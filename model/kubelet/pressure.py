@@ -13,10 +13,11 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from wavetank.model.api.defaults import qos_class
-from wavetank.model.api.meta import condition, with_condition
+from wavetank.model.api.meta import condition
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import Taint, tolerates
+from wavetank.model.apiserver.kubelet_fields import with_pressure
 from wavetank.model.client.effects import Effect, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -140,7 +141,7 @@ def with_pressure_conditions(node: Node, short: Iterable[str], now: int) -> Node
         existing = condition(conditions, name)
         status = "True" if name in short else "False"
         if status != ("False" if existing is None else existing.status):
-            conditions = with_condition(conditions, name, status, now)
+            conditions = with_pressure(conditions, name, status, now)
     return evolve(node, status=evolve(node.status, conditions=conditions))
 
 

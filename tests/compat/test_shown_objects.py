@@ -210,3 +210,8 @@ def test_a_former_pickle_keeps_the_defaults_that_it_has_stated():
     loaded = load_former_pickle("model.machines.behaviour:Behaviour", opens_after=0, stops_in=unset)
     assert loaded.as_declaration().named_fields() == {"opens_after": 0}
     assert type(loaded.stops_in) is int
+
+
+def test_pickles_of_shown_states_and_objects_load():
+    assert pickle.loads(b"cwavetank.stateful.execution.shown_state\n_unpickle\n(I1\ntR.") == 1
+    assert pickle.loads(b"cwavetank.invariants.shown_equality\nequated_with\n(I1\nI2\ntR.") == 2

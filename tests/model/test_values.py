@@ -136,7 +136,7 @@ def test_every_api_type_takes_rest_as_its_last_argument():
     types = reachable([ApiStruct], type.__subclasses__)
     ours = [e for e in types if "__slots__" in vars(e) and e.__module__.startswith("wavetank.")]
     assert len(ours) > 100
-    last = {each: attrs.fields(each)[-1] for each in ours}
+    last = {each: [field for field in attrs.fields(each) if field.eq][-1] for each in ours}
     assert not [cls for cls, field in last.items() if field.name != "rest" or field.kw_only]
 
 

@@ -61,13 +61,13 @@ def failing_rollout(config: KubeConfig, owner: Any) -> Run[Any] | None:
 
 
 def _is_routed(plane: ControlPlane) -> bool:
-    return not any(map(plane.failing_requests, plane.objects(Service)))
+    return not any(map(plane.failing_requests, plane.stored_objects(Service.kind)))
 
 
 def _failing_requests(run: Run[Any]) -> Iterator[Action]:
     """Yield the requests to a cluster IP that fail now although a pod could serve them."""
     plane: ControlPlane = run.state
-    for service in plane.objects(Service):
+    for service in plane.stored_objects(Service.kind):
         for failure in plane.failing_requests(service):
             if failure.path != CLUSTER_IP or not any(serving_pod_keys(plane, service)):
                 continue

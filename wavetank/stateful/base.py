@@ -38,7 +38,6 @@ from wavetank.stateful.execution.script_replay import (
     script_replay_context,
 )
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
-from wavetank.stateful.execution.shown_state import hand_out_state
 from wavetank.stateful.hypothesis_hooks import (
     begin_execution,
     check_invariants,
@@ -74,7 +73,6 @@ def _execution_property(name: str, source: str) -> Any:
             return vars(machine)[name]
         machine._wavetank.uses.note(ANY_READ)
         machine._wavetank.needs_whole_cluster(f"reads self.{name}")
-        hand_out_state(machine._wavetank)
         return getattr(machine._wavetank, source)
 
     def assign(machine: object, value: Any) -> None:
@@ -214,8 +212,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         """The present state of the model. It is immutable."""
         if (rule_run := self._wavetank.rule_run) is not None:
             rule_run.note_read(sys._getframe(1))
-        hand_out_state(self._wavetank)
-        state: W = self._wavetank.uses.view(self._wavetank.read_state())
+        state: W = self._wavetank.uses.view(self._wavetank.read_state(with_events=True))
         guard = self._wavetank.setup.guard
         # wavetank's own claims tell the guard what they depend on.
         if guard is None or sys._getframe(1).f_globals.get("__name__", "").startswith("wavetank."):

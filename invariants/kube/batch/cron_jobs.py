@@ -55,7 +55,9 @@ def _may_reject_jobs(plane: ControlPlane, cron: CronJob) -> bool:
     if "." in cron.metadata.name and cron.spec.job_template.spec.completion_mode == "Indexed":
         return True  # the name is a part of each pod's hostname
     namespace = cron.metadata.namespace
-    terminating = (each.metadata.name for each in plane.objects("Namespace") if is_deleting(each))
+    terminating = (
+        each.metadata.name for each in plane.stored_objects("Namespace") if is_deleting(each)
+    )
     return namespace in terminating or has_quota_on(plane, namespace, "count/jobs.batch")
 
 

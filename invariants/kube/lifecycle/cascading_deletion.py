@@ -67,7 +67,7 @@ def gc_removes_dangling_owner_references(
     """
     for collector in (each for each in GARBAGE_COLLECTORS if has_process(plane, each)):
         watched = sorted(watched_streams(plane, collector).intersection(KINDS))
-        for obj in (each for kind in watched for each in plane.objects(kind)):
+        for obj in (each for kind in watched for each in plane.stored_objects(kind)):
             references = obj.metadata.owner_references
             if asleep and (collector, f"{obj.kind} {key_of(obj)}") in asleep:
                 continue

@@ -46,7 +46,7 @@ def namespace_deletion_completes(plane: ControlPlane) -> Iterator[str]:
 
     This applies if the namespace controller runs.
     """
-    for namespace in plane.objects(Namespace.kind):
+    for namespace in plane.stored_objects(Namespace.kind):
         if not is_deleting(namespace) or namespace.metadata.finalizers:
             continue
         name = namespace.metadata.name

@@ -43,7 +43,7 @@ def pod_has_long_grace_period(
 )
 def terminating_namespace_contents_are_deleted(plane: ControlPlane) -> Iterator[str]:
     """Every pod in a terminating namespace is deleted and, once no pod is left, all else."""
-    for namespace in plane.objects("Namespace"):
+    for namespace in plane.stored_objects("Namespace"):
         name = namespace.metadata.name
         if not is_deleting(namespace) or "kubernetes" not in namespace.spec.finalizers:
             continue

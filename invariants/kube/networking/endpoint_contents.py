@@ -98,7 +98,10 @@ def placeholder_lost_its_owner(
 ) -> TriggerResult:
     """A Service's only slice is a placeholder that was orphaned, or belongs to its predecessor."""
     key = event.key if event.kind == Service.kind else managing_service_key(event.obj)
-    service, slices = after.object(Service.kind, key or ""), after.objects(EndpointSlice.kind)
+    service, slices = (
+        after.object(Service.kind, key or ""),
+        after.stored_objects(EndpointSlice.kind),
+    )
     if service is None or not has_only_placeholder_slice(service, slices):
         return False
     if (
@@ -131,7 +134,7 @@ def endpointslice_ports_and_metadata_converge(
     has_nodes = is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, "Node")
     for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
         pods = backend_pods(service, plane.objects(Pod.kind))
-        for each in plane.objects(EndpointSlice.kind):
+        for each in plane.stored_objects(EndpointSlice.kind):
             if not is_slice_of_service(each, service):
                 continue
             errors = list(find_slice_content_errors(service, each, pods, exact=False))

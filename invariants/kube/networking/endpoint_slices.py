@@ -123,7 +123,7 @@ def _find_stalled_service_errors(plane: ControlPlane, stalled: set[str]) -> Iter
 
 
 def _find_outdated_slices(plane: ControlPlane, services: Iterable[Service]) -> Iterator[str]:
-    slices = plane.objects(EndpointSlice.kind)
+    slices = plane.stored_objects(EndpointSlice.kind)
     for service in services:
         is_empty = has_only_placeholder_slice(service, slices)
         if is_empty and not backend_pods(service, _pods_expected_in_slices(plane, service, [])):
@@ -204,7 +204,7 @@ def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
     A slice that is being deleted counts as different.
     """
     first_locations: dict[tuple[str, str], object] = {}
-    for each in plane.objects(EndpointSlice.kind):
+    for each in plane.stored_objects(EndpointSlice.kind):
         service = _service_key(each)
         for endpoint in each.endpoints:
             location = each.ports, endpoint.target_ref, controller_of(each), is_deleting(each)
@@ -255,7 +255,7 @@ def endpoint_moved_or_write_was_untracked(
 )
 def endpointslices_have_no_duplicate_address(plane: ControlPlane) -> Iterator[str]:
     """No address is in two EndpointSlices of one Service at the same time."""
-    yield from _find_duplicate_endpoints(plane.objects(EndpointSlice.kind))
+    yield from _find_duplicate_endpoints(plane.stored_objects(EndpointSlice.kind))
 
 
 @memoize_last_call

@@ -105,7 +105,7 @@ def endpoints_object_converges_to_pods(plane: ControlPlane, asleep: MissedKeys) 
     for service in managed_services(plane, ENDPOINTS_CONTROLLER, asleep):
         endpoints = plane.object("Endpoints", key_of(service))
         yield from find_endpoints_errors(service, endpoints, plane.objects(Pod.kind), exact=False)
-    for obj in plane.objects("Endpoints"):
+    for obj in plane.stored_objects("Endpoints"):
         is_managed = ENDPOINTS_MANAGED_BY_LABEL.items() <= dict(obj.metadata.labels).items()
         if is_managed and not is_deleting(obj) and plane.object(Service.kind, key_of(obj)) is None:
             yield f"Endpoints {key_of(obj)} has outlived its Service"

@@ -149,7 +149,7 @@ def service_cluster_ips_do_not_leak(plane: ControlPlane) -> Iterator[str]:
     """If the repair loops run, the number of allocated cluster IPs eventually equals the number
     used.
     """
-    addresses = [service.spec.cluster_ip for service in plane.objects(Service.kind)]
+    addresses = [service.spec.cluster_ip for service in plane.stored_objects(Service.kind)]
     used_ipv4 = {address for address in addresses if "." in address}
     for allocation in plane.objects("RangeAllocation"):
         if allocation.metadata.name == IP_RANGE_NAMES["IPv4"] and len(allocation.given) != len(

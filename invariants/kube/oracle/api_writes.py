@@ -136,7 +136,9 @@ class HttpExchange:
     def listed(self, kind: str) -> dict[str, Any]:
         """Return the objects of a kind by name, except those of other namespaces."""
         objects = (
-            e for e in self.plane.objects(kind) if e.metadata.namespace in ("", self.namespace)
+            e
+            for e in self.plane.stored_objects(kind)
+            if e.metadata.namespace in ("", self.namespace)
         )
         return {each.metadata.name: encode_object(each) for each in objects}
 

@@ -117,7 +117,7 @@ def managed_services(
 
     ``asleep`` holds the pairs of a controller and a key for which it may have missed an event.
     """
-    for service in plane.objects(Service.kind):
+    for service in plane.stored_objects(Service.kind):
         if is_deleting(service) or not has_managed_endpoints(service):
             continue
         namespace = plane.object("Namespace", service.metadata.namespace)

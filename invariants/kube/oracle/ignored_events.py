@@ -76,7 +76,7 @@ def objects_synced_by(
     """Return the live objects of this kind, except those whose sync the controller may miss."""
     return [
         each
-        for each in plane.objects(kind)
+        for each in plane.stored_objects(kind)
         if not is_deleting(each) and (controller, key_of(each)) not in missed
     ]
 

@@ -268,7 +268,9 @@ def _owners_missing_an_orphan(
     if controller_of(obj) or controller_of(old) or obj.metadata.labels != old.metadata.labels:
         return
     for (owner_kind, kind), adopter in _ADOPTING_CONTROLLERS.items():
-        for owner in plane.objects(owner_kind) if (adopter, kind) == (controller, obj.kind) else ():
+        for owner in (
+            plane.stored_objects(owner_kind) if (adopter, kind) == (controller, obj.kind) else ()
+        ):
             if selector_matches(owner.spec.selector, obj.metadata.labels):
                 yield controller, key_of(owner)
 

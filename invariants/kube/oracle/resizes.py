@@ -11,6 +11,7 @@ from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.quantity import parse_resource_quantity
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import memoize_recent_calls
 
 
 def pending_resize_reason(pod: Pod) -> str:
@@ -18,6 +19,7 @@ def pending_resize_reason(pod: Pod) -> str:
     return next((c.reason for c in pod.status.conditions if c.type == "PodResizePending"), "")
 
 
+@memoize_recent_calls(1024)
 def spec_with_max_resources(pod: Pod, *, with_desired: bool = True) -> PodSpec:
     """Return the spec with the largest of the desired, allocated and actual resources.
 
@@ -43,12 +45,13 @@ def spec_with_max_resources(pod: Pod, *, with_desired: bool = True) -> PodSpec:
         status: Any = reported.get(container.name, {})
         return evolve(container, resources=reserved(container.resources, status))
 
-    return evolve(
+    largest = evolve(
         spec,
         containers=tuple(map(resized, spec.containers)),
         init_containers=tuple(map(resized, spec.init_containers)),
         resources=spec.resources and reserved(spec.resources, pod.status.rest),
     )
+    return spec if largest == spec else largest
 
 
 def _max_resource_amounts(desired: FrozenMap[str, int], *reported: Any) -> FrozenMap[str, int]:

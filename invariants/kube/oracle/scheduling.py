@@ -134,7 +134,7 @@ def _nodes_passing_filters(plane: ControlPlane, pod: Pod) -> list[str]:
         if each.spec.node_name and not is_terminal(each)
     ]
     allowed = {each.metadata.name for each in filter_nodes_by_volumes(plane, pod, nodes.values())}
-    namespaces = namespace_labels(plane.objects("Namespace"))
+    namespaces = namespace_labels(plane.stored_objects("Namespace"))
     return [
         name
         for name, node in nodes.items()

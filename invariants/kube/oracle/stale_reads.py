@@ -169,7 +169,7 @@ class ControllerWrite:
         """Return the possible versions of each object of a kind, except the written one."""
         plane, writer = self.plane, self.seen.by
         known = (
-            *plane.objects(kind),
+            *plane.stored_objects(kind),
             *(e for e in delivered_objects(plane, writer) if e.kind == kind),
         )
         # Each entry of replaced is (process, kind, key, old version).
@@ -227,7 +227,7 @@ def delivered_dependents(
 
     The status of a workload whose pods never stop changing may always lag behind them.
     """
-    stored = [each for each in plane.objects(kind) if is_controlled_by(each, owner)]
+    stored = [each for each in plane.stored_objects(kind) if is_controlled_by(each, owner)]
     delivered = [
         e
         for e in delivered_objects(plane, process)

@@ -217,7 +217,7 @@ def quota_status_converges_to_actual_usage(plane: ControlPlane) -> Iterator[str]
     """
 
     def list_charged(kind: str) -> Iterator[Any]:
-        return objects_as_charged(plane.objects(kind), plane.clock)
+        return objects_as_charged(plane.stored_objects(kind), plane.clock)
 
     for quota in plane.objects(ResourceQuota.kind):
         yield from (

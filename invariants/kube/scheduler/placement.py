@@ -308,7 +308,7 @@ def find_placement_conflict(plane: ControlPlane, pod: Pod, name: str) -> str | N
         evolve(nodes[name], spec=NodeSpec()),
         nodes,
         placed,
-        namespace_labels(plane.objects("Namespace")),
+        namespace_labels(plane.stored_objects("Namespace")),
     )
 
 

@@ -13,7 +13,6 @@ from ipaddress import ip_network
 from typing import Any
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.api_defaults import add_default_tolerations
 from wavetank.invariants.kube.oracle.api_objects import (
     describe_field_differences,
     field_schema_of,
@@ -145,11 +144,10 @@ def write_stores_requested_fields_and_defaults(
             else _content_differences(exchange.expected, thaw(exchange.seen.new))
         )
     elif exchange.sends_object and exchange.requested is not None:
-        expected, found = (
-            _without_derived_conditions(each, exchange)
-            for each in (exchange.expected, exchange.response)
+        errors += (
+            *_content_differences(exchange.expected, exchange.response),
+            *_metadata_errors(exchange),
         )
-        errors += (*_content_differences(expected, found), *_metadata_errors(exchange))
     # A merge patch of only the metadata changes no content, in any version of the kind.
     if (
         exchange.sent.type == "merge"
@@ -159,27 +157,8 @@ def write_stores_requested_fields_and_defaults(
         for event in after.store.events_after(before.store.revision):
             if event.previous and event.current.value.kind == exchange.old["kind"]:
                 old, new = (encode_object(each.value) for each in (event.previous, event.current))
-                if old["kind"] == "Pod" and not subresource:
-                    add_default_tolerations(old["spec"])
                 errors += _content_differences(old | {"metadata": new["metadata"]}, new)
     yield from (f"{exchange.seen.sentence()}, but {each}" for each in errors)
-
-
-def _without_derived_conditions(obj: Any, exchange: HttpExchange) -> Any:
-    """Drop the conditions that follow the phase, if the request changes that of a started pod.
-
-    The model derives them on every read. In Kubernetes, they stay until the kubelet's next write.
-    """
-    is_started = obj["kind"] == "Pod" and value_at_path(exchange.old, "status.startTime")
-    if not is_started or value_at_path(exchange.old, "status.phase") == value_at_path(
-        exchange.expected, "status.phase"
-    ):
-        return obj
-    derived = ("PodReadyToStartContainers", "Initialized", "ContainersReady")
-    kept = [
-        each for each in value_at_path(obj, "status.conditions", ()) if each["type"] not in derived
-    ]
-    return apply_merge_patch(obj, {"status": {"conditions": kept}})
 
 
 def _update_ownership_errors(exchange: HttpExchange) -> Iterator[str]:
@@ -385,7 +364,7 @@ def service_allocations_match_services(
     """After each request, exactly the cluster IPs and node ports of the Services are allocated."""
     if not observed[0].sent.collection.endswith("/services"):
         return
-    services = [encode_object(each) for each in after.objects("Service")]
+    services = [encode_object(each) for each in after.stored_objects("Service")]
     addresses = [
         ip for each in services for ip in value_at_path(each, "spec.clusterIPs", ()) if ip != "None"
     ]

@@ -24,7 +24,9 @@ _UNMIRRORED_KEY_SUFFIXES = ("/last-applied-configuration", "/last-change-trigger
 
 def _live_objects_as_json(plane: ControlPlane, kind: str) -> dict[str, Any]:
     """Return the objects of this kind that are not being deleted, as JSON by key."""
-    objects = (each for each in plane.objects(kind) if each.metadata.deletion_timestamp is None)
+    objects = (
+        each for each in plane.stored_objects(kind) if each.metadata.deletion_timestamp is None
+    )
     return {key_of(each): encode_object(each) for each in objects}
 
 

@@ -167,7 +167,7 @@ def informer_caches_converge(plane: ControlPlane) -> Iterator[str]:
                     yield f"the cache of {name} still has the deleted {kind} {key}"
                 elif stored != cached.obj:
                     yield f"the cache of {name} still has a stale copy of {kind} {key}"
-            missing = len(plane.objects(kind)) - len(informer.objects)
+            missing = len(plane.stored_objects(kind)) - len(informer.objects)
             if missing > 0:
                 yield f"the cache of {name} is missing {format_count(missing, f'{kind} object')}"
 

@@ -59,7 +59,9 @@ def _may_be_unaware_of_dependent(plane: ControlPlane, obj: Any) -> bool:
     if not config.stale_controller_consistency and plane.clock > EXPECTATIONS_TIMEOUT:
         return True
     reference = controller_of(obj)
-    if reference and reference.uid not in (e.metadata.uid for e in plane.objects(reference.kind)):
+    if reference and reference.uid not in (
+        e.metadata.uid for e in plane.stored_objects(reference.kind)
+    ):
         return True  # the owner's deletion clears its expectations, even during a sync
     is_from_config = any(key_of(each) == key_of(obj) for each in (*config.objects, *config.edits))
     return is_from_config or was_fault_injected(plane, *config.faults)
@@ -90,7 +92,7 @@ def controller_creates_no_duplicate_dependents(
         purpose, owner = _dependent_purpose(new), controller_of(new)
         if purpose is None or owner is None or new.kind not in event.view.kinds:
             continue
-        for other in after.objects(new.kind):
+        for other in after.stored_objects(new.kind):
             if controller_of(other) != owner or key_of(other) == key_of(new):
                 continue
             if _dependent_purpose(other) != purpose:

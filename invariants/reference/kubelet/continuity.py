@@ -37,7 +37,7 @@ from wavetank.model.machines.container import IMAGE_CHANGED
 from wavetank.model.machines.machine import Sandbox
 
 _KUBELET_STATUS_FIELDS = ("observedGeneration", "message", "resources", "allocatedResources")
-_KUBELET_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
+_KUBELET_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
 
 
 @transition("kube", source="kuberuntime_manager.go: computePodActions", when=machines)
@@ -179,7 +179,7 @@ def _container_history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
         yield f"its startTime is not {sandbox.start_time}"
     ready = condition(pod.status.conditions, "Ready")
     if not is_terminal(pod) and (
-        ready is None or ready.last_transition_time != sandbox.ready_since
+        ready is None or sandbox.ready_since not in (None, ready.last_transition_time)
     ):
         yield f"its Ready condition lacks the lastTransitionTime {sandbox.ready_since}"
     for status, run in zip(statuses, sandbox.containers, strict=True):

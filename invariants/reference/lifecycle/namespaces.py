@@ -58,7 +58,7 @@ def namespace_is_emptied_despite_blocking_finalizer(plane: ControlPlane) -> Iter
     """
     process = plane.processes[NAMESPACE_CONTROLLER]
     postponed = {key for due, key in process.later if due - plane.now(process) > MAX_POLL_DELAY}
-    for namespace in plane.objects(Namespace.kind):
+    for namespace in plane.stored_objects(Namespace.kind):
         name = namespace.metadata.name
         if is_deleting(namespace) and NAMESPACE_FINALIZER in namespace.spec.finalizers:
             contents = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]

@@ -58,7 +58,7 @@ def hints_did_not_apply(
     if not last_cross_zone_request("", before, event, after):
         return previous
     service = after.object(Service.kind, event.service)
-    slices = slices_of(service, after.objects(EndpointSlice.kind))
+    slices = slices_of(service, after.stored_objects(EndpointSlice.kind))
     zones = ((e.rest.get("zone"), zone_of(after, e.node_name)) for s in slices for e in s.endpoints)
     client_node = after.machines[event.entry].node
     return (

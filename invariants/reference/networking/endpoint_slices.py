@@ -85,7 +85,7 @@ def _ready_endpoints_of_stopped_pods(
         for sandbox in machine.pods.values()
         if sandbox.state == "stopped"
     }
-    for each in plane.objects(EndpointSlice.kind) if stopped else ():
+    for each in plane.stored_objects(EndpointSlice.kind) if stopped else ():
         for endpoint in each.endpoints:
             uid = Uid("") if endpoint.target_ref is None else endpoint.target_ref.uid
             if endpoint.ready and uid in stopped:

@@ -251,6 +251,6 @@ def unseen_revisions(
     owner = event.view.get(StatefulSet, str(event.key))
     if owner is None:
         return uids
-    if event.view.list(kind) != before.objects(kind):
+    if event.view.list(kind) != before.stored_objects(kind):
         return uids | {owner.metadata.uid}
     return uids - {owner.metadata.uid} if uids else uids

@@ -69,7 +69,7 @@ def is_binding_on_fresh_state(before: ControlPlane, seen: ApiEvent) -> bool:
         and _resource_demands(pod) == _resource_demands(seen.obj)
         and placement_facts(attempt.placed) == placement_facts(stored)
         and node_facts(attempt.nodes.values()) == node_facts(before.objects(Node.kind))
-        and attempt.namespaces == namespace_labels(before.objects("Namespace"))
+        and attempt.namespaces == namespace_labels(before.stored_objects("Namespace"))
     )
 
 

@@ -66,6 +66,7 @@ core/v1/ConfigMapEnvSource optional
 core/v1/ConfigMapKeySelector optional
 core/v1/ConfigMapProjection optional
 core/v1/ConfigMapVolumeSource optional defaultMode
+core/v1/ContainerStatus started
 core/v1/DownwardAPIVolumeFile mode
 core/v1/DownwardAPIVolumeSource defaultMode
 core/v1/EndpointAddress nodeName

@@ -53,7 +53,10 @@ from wavetank.model.apiserver.admission.quota import charge_quota
 from wavetank.model.apiserver.admission.runtime_class import admit_runtime_class
 from wavetank.model.apiserver.admission.service_account import admit_service_account
 from wavetank.model.apiserver.admission.storage_in_use import admit_storage_protection
-from wavetank.model.apiserver.admission.tolerations import with_default_tolerations
+from wavetank.model.apiserver.admission.tolerations import (
+    with_default_tolerations,
+    with_restored_tolerations,
+)
 from wavetank.model.apiserver.admission.topology_labels import admit_topology_labels
 from wavetank.model.apiserver.admission.webhook_dispatch import (
     call_mutating_webhooks,
@@ -84,7 +87,7 @@ _MUTATING_PLUGINS: PluginTable = {
     },
     (Pod.kind, UPDATE): {
         config.PRIORITY_PLUGIN: with_stored_priority,
-        config.DEFAULT_TOLERATIONS_PLUGIN: with_default_tolerations,
+        config.DEFAULT_TOLERATIONS_PLUGIN: with_restored_tolerations,
     },
     (Pod.kind, RESIZE_SUBRESOURCE): {config.LIMIT_RANGER_PLUGIN: with_default_limits},
     (Node.kind, CREATE): {config.NODE_TAINT_PLUGIN: with_not_ready_taint},

@@ -113,7 +113,7 @@ def plugins(enable: Iterable[str] = (), disable: Iterable[str] = ()) -> tuple[st
     )
 
 
-LIFECYCLE_ONLY_ADMISSION = Admission((NAMESPACE_LIFECYCLE_PLUGIN,))
+LIFECYCLE_ONLY_ADMISSION = Admission((NAMESPACE_LIFECYCLE_PLUGIN, DEFAULT_TOLERATIONS_PLUGIN))
 """Admission for simulated clients in a cluster without limits, quotas, classes or webhooks."""
 
 POLICY_ENFORCING_ADMISSION = Admission(
@@ -121,6 +121,7 @@ POLICY_ENFORCING_ADMISSION = Admission(
         NAMESPACE_LIFECYCLE_PLUGIN,
         LIMIT_RANGER_PLUGIN,
         PRIORITY_PLUGIN,
+        DEFAULT_TOLERATIONS_PLUGIN,
         RUNTIME_CLASS_PLUGIN,
         MUTATING_WEBHOOK_PLUGIN,
         VALIDATING_WEBHOOK_PLUGIN,
@@ -130,15 +131,10 @@ POLICY_ENFORCING_ADMISSION = Admission(
 )
 """Admission for simulated clients in a cluster with limits, quotas, classes or webhooks.
 
-Their pods tolerate a lost node implicitly, without the default tolerations. Webhooks with no
-configured behaviour allow everything.
+Webhooks with no configured behaviour allow everything.
 """
 
-CLIENT_ONLY_PLUGINS = (
-    DEFAULT_TOLERATIONS_PLUGIN,
-    NODE_TAINT_PLUGIN,
-    STORAGE_PROTECTION_PLUGIN,
-)
+CLIENT_ONLY_PLUGINS = (NODE_TAINT_PLUGIN, STORAGE_PROTECTION_PLUGIN)
 """Plugins whose effect the controllers' objects have implicitly, or get from a controller."""
 
 

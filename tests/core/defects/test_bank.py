@@ -15,8 +15,6 @@ from wavetank.core.defects.bank import (
 from wavetank.core.defects.defect import Anomaly, Defect, Replacement
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
-from wavetank.invariants.shown_equality import equated_with
-from wavetank.model.api.pod import PodStatus
 from wavetank.model.raft import commit
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Entry, Log
@@ -140,11 +138,3 @@ def test_no_built_in_defect_changes_a_module_whose_caches_are_kept() -> None:
     }
     assert changed
     assert not changed & _TABLE_MODULES
-
-
-def test_a_defect_does_not_make_the_comparison_of_shown_objects_wrap_itself() -> None:
-    equated_with(PodStatus(), PodStatus())
-    comparison = PodStatus.__eq__
-    with put_back(defect_named("R1")):
-        equated_with(PodStatus(), PodStatus())
-    assert PodStatus.__eq__ is comparison

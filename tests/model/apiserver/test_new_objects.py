@@ -142,27 +142,21 @@ def test_duplicate_field_produces_a_warning(client: Client) -> None:
     assert 'duplicate field \\"data.k\\"' in client.answer("POST", maps, text).headers["Warning"]
 
 
-def test_pod_on_a_kubelet_is_served_with_all_its_conditions(client: Client) -> None:
+def test_a_pod_status_is_served_as_it_was_written(client: Client) -> None:
     client.ask("POST", PODS, pod())
     running = {"name": "c", "ready": False, "state": {"running": {}}, "image": "web:1"}
     reported = {"startTime": "2026-01-01T00:00:00Z", "phase": "Running", "podIP": "10.0.1.2"}
     said = {"status": {**reported, "containerStatuses": [running | {"restartCount": 0}]}}
     _, now = client.ask("PATCH", f"{PODS}/web/status", said, MERGE)
-    conditions = {each["type"]: each["status"] for each in now["status"]["conditions"]}
-    assert conditions == {
-        "PodReadyToStartContainers": "True",
-        "Initialized": "True",
-        "Ready": "False",
-        "ContainersReady": "False",
-        "PodScheduled": "True",
-    }
+    assert "conditions" not in now["status"]
     assert now["status"]["podIPs"] == [{"ip": "10.0.1.2"}]
 
 
-def test_derived_pod_conditions_that_a_client_writes_back_are_not_a_change(client: Client) -> None:
+def test_pod_conditions_that_a_client_writes_back_are_not_a_change(client: Client) -> None:
     client.ask("POST", PODS, pod())
     running = {"name": "c", "ready": True, "state": {"running": {}}, "image": "web:1"}
     status = {"startTime": "2026-01-01T00:00:00Z", "containerStatuses": [running]}
+    status["conditions"] = [{"type": "Ready", "status": "True"}]
     _, read = client.ask("PATCH", f"{PODS}/web/status", {"status": status}, MERGE)
     _, written = client.ask("PUT", f"{PODS}/web/status", read)
     assert written["metadata"]["resourceVersion"] == read["metadata"]["resourceVersion"]

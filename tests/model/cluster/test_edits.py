@@ -58,7 +58,7 @@ def apply_patch(plane, kind, key, body, *options):
 
 
 IMAGE = {"spec": {"containers": [{"name": "web", "image": "web:2"}]}}
-TOLERATE = [{"op": "add", "path": "/spec/tolerations", "value": [{"operator": "Exists"}]}]
+TOLERATE = [{"op": "add", "path": "/spec/tolerations/-", "value": {"operator": "Exists"}}]
 TAINT = {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}], "unschedulable": True}}
 EDITS = {
     "label": ("Pod", POD, {"metadata": {"labels": {"app": None}}}, (), "metadata.labels"),

@@ -73,7 +73,8 @@ MAX_BUSY_PASSES, MIN_BUSY_PASSES = 30, 2
 """Number of successive passes with work, besides one for each pod, that count as a livelock.
 
 A fault can keep controllers undoing each other's work for as long as it is in place. Time then
-passes, and the number falls to the minimum while the livelock lasts.
+passes, and the number falls to the minimum while the livelock lasts. Without a fault, only a
+cluster that is still busy after ``MAX_PASSES`` is in a livelock: a controller has a hot loop.
 """
 
 QUIESCENCE_SECONDS = 330
@@ -162,6 +163,7 @@ class FairSchedule:
         self._last_plane: ControlPlane | None = None
         self._changed_at = self._polled_at = self._changes = 0
         self._livelocks = 0
+        self._has_hot_loop = False
         self._passes = 0, 0, 0
 
     def share_memos(self, memo_of: Callable[[Any], Memo | None]) -> None:
@@ -217,7 +219,8 @@ class FairSchedule:
             return
         no_op_passes, others = 0, self._other_rounds()
         is_disturbed = bool(self.outages.held or self.outages.late)
-        livelocks, self._livelocks = self._livelocks if is_disturbed else 0, 0
+        livelocks = self._livelocks if is_disturbed or self._has_hot_loop else 0
+        self._livelocks = 0
         pods, busy_passes = len(self._plane.objects("Pod")), 0
         max_busy_passes = max(MIN_BUSY_PASSES, (MAX_BUSY_PASSES + pods) >> 2 * livelocks)
         for _ in range(MAX_PASSES + pods):
@@ -238,11 +241,14 @@ class FairSchedule:
                         break
                 else:
                     break
-            elif is_disturbed and not no_op_passes:
+            elif not no_op_passes:
                 busy_passes += 1
-                if busy_passes >= max_busy_passes:
+                if busy_passes >= max_busy_passes and (is_disturbed or livelocks):
                     self._livelocks = livelocks + 1
                     break
+        else:
+            self._has_hot_loop = busy_passes >= max_busy_passes
+            self._livelocks = int(self._has_hot_loop)
         self._idle_state = self._current()
 
     @property

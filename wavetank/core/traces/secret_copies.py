@@ -103,7 +103,7 @@ def _play(
         plane = control_plane_of(run.state)
         yield is_taken, plane.clock, plane.store.revision, plane.pods, len(run.findings)
         for kind in ("Deployment", "StatefulSet", "DaemonSet"):
-            for each in plane.objects(kind):
+            for each in plane.stored_objects(kind):
                 workloads[kind, each.spec.template, each.status.collision_count] = None
     if not run.findings and any(each.kind is Kind.EVENTUALLY for each in checked):
         yield len(run.settle(trace.loop))

@@ -192,7 +192,7 @@ def _plan_service_disruptions(
     """For a Service whose pods share one node, yield its loss. For two nodes, yield both drains."""
     at_risk: dict[tuple[NodeName, ...], Counter[str]] = {}
     pods = [pod for pod in plane.objects(Pod.kind) if pod.status.ready and not is_terminal(pod)]
-    for service in plane.objects(Service.kind):
+    for service in plane.stored_objects(Service.kind):
         serving = _selected_pods(service, pods)
         nodes = tuple(sorted({NodeName(pod.spec.node_name) for pod in serving}))
         # Draining every node at once is not realistic.
@@ -215,7 +215,7 @@ def find_single_pod_services(plane: ControlPlane) -> set[str]:
     pods = plane.objects(Pod.kind)
     return {
         kind_and_key_of(each)
-        for each in plane.objects(Service.kind)
+        for each in plane.stored_objects(Service.kind)
         if len(_selected_pods(each, pods)) == 1
     }
 

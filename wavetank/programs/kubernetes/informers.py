@@ -14,13 +14,8 @@ from functools import partial
 
 from attrs import define, evolve, field
 
-from wavetank.model.api.codec import encode
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
-from wavetank.model.api.kind_table import KINDS
-from wavetank.model.api.object_codec import decode_object
-from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.admission.tolerations import missing_tolerations
+from wavetank.model.api.json_mapping import FrozenJson
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_to_completion
 from wavetank.model.apiserver.forwarding import built_in_route
 from wavetank.model.apiserver.http import is_watch, serve_http
@@ -30,7 +25,7 @@ from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.program import start_program
 from wavetank.model.semantic_types import ProcessName
-from wavetank.programs.kubernetes.programs import ATTACH_DETACH, NODE_LIFECYCLE
+from wavetank.programs.kubernetes.programs import ATTACH_DETACH
 from wavetank.programs.kubernetes.volumes import convert_for_attach_detach
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import (
@@ -195,15 +190,7 @@ class ListWatchServer:
     def _shown(self, kind: str, obj: FrozenJson) -> FrozenJson:
         if self._name.startswith(ATTACH_DETACH):
             return convert_for_attach_detach(kind, obj)
-        return self._shown_pod(obj) if kind == Pod.kind else obj
-
-    def _shown_pod(self, pod: FrozenJson) -> FrozenJson:
-        """Show taint-based eviction the default tolerations, which the model leaves implicit."""
-        if not self._name.startswith(NODE_LIFECYCLE):
-            return pod
-        added = missing_tolerations(decode_object(thaw(pod), row=KINDS[Pod.kind]))
-        tolerations = (*pod["spec"].get("tolerations", ()), *(freeze(encode(e)) for e in added))
-        return pod.set("spec", pod["spec"].set("tolerations", tolerations))
+        return obj
 
 
 def _event_resource_version(event: WatchEvent) -> int:

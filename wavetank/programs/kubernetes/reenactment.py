@@ -156,7 +156,7 @@ class _GeneratedNameIndex:
         self.groups: dict[tuple[str, str], list[str]] = {}
 
     def note(self, plane: ControlPlane) -> None:
-        objects = (obj for kind in _GENERATED_KINDS for obj in plane.objects(kind))
+        objects = (obj for kind in _GENERATED_KINDS for obj in plane.stored_objects(kind))
         owned = {obj.metadata.uid: obj for obj in objects if obj.metadata.owner_references}
         owners = {uid: obj.metadata.owner_references[0] for uid, obj in owned.items()}
         for uid, obj in sorted(owned.items()):

@@ -67,7 +67,7 @@ def with_absolute_url(request: IncomingRequest, origin: str) -> IncomingRequest:
 def canonical_host(plane: ControlPlane, host: str) -> str:
     """Return ``NAME.NAMESPACE.svc`` or ``.pod`` for an address in the cluster, else the host."""
     host = host.lower().removesuffix(".").removesuffix(".cluster.local")
-    for each in plane.objects("Service"):
+    for each in plane.stored_objects("Service"):
         name = f"{each.metadata.name}.{each.metadata.namespace}"
         if host in (each.spec.cluster_ip, name, name.removesuffix(".default")):
             return f"{name}.svc"

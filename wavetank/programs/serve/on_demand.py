@@ -19,11 +19,11 @@ from attrs import evolve
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.rendering import HttpResponse
-from wavetank.model.assembled.served_cluster import bootstrap_objects
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.events import EVENT_OBSERVATION_TYPES, events_for_observation
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.system_objects import bootstrap_objects
 from wavetank.model.interface import Observation
 from wavetank.programs.serve.container_outputs import ContainerCreatedObjects
 from wavetank.programs.serve.event_recorder import EVENT_TTL_S, MAX_EVENTS, EventRecorder

@@ -11,7 +11,6 @@ from wavetank.model.api.kind_names import QueryError
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Service
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.evolve import evolve
 from wavetank.report.timeline import Timeline
 
@@ -65,7 +64,7 @@ class AvailabilityTracker:
 
     def _service_keys(self, number: int) -> list[str]:
         plane = self._timeline.control_plane(number)
-        return list(map(key_of, without_system_objects(plane.config, plane.objects(Service))))
+        return list(map(key_of, plane.objects(Service)))
 
     def _keys_with_changed_endpoints(self) -> set[str]:
         return {

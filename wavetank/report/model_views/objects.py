@@ -93,7 +93,8 @@ _BOOKKEEPING_FIELDS = (
     "Generation",
     "Time",
     "startedAt",
-    "podIP",
+    *("podIP", "podIPs", "hostIP", "hostIPs"),
+    *("[PodReadyToStartContainers]", "[Initialized]", "[ContainersReady]"),
     "deletionGracePeriodSeconds",
     "fullyLabeledReplicas",
 )
@@ -113,7 +114,7 @@ def describe_changes(before: Any, after: Any) -> str:
         ),
     )
     changes = [each for each in changes if each[0] != "metadata.resourceVersion"]
-    major = [each for each in changes if not each[0].endswith(_BOOKKEEPING_FIELDS)] or changes
+    major = [each for each in changes if not _is_bookkeeping(*each)] or changes
     major = [each for each in major if "containerStatuses" not in each[0]] or major
     parts = [
         f"{path}: {_short_value(now)}"
@@ -124,6 +125,13 @@ def describe_changes(before: Any, after: Any) -> str:
     if len(major) > MAX_FIELDS_SHOWN:
         parts.append(format_count(len(major) - MAX_FIELDS_SHOWN, "more field"))
     return "; ".join(parts)
+
+
+def _is_bookkeeping(path: str, was: Any, now: Any) -> bool:
+    """Return whether a change only accompanies another, such as that of Ready or ``nodeName``."""
+    if path.endswith("Pressure]"):
+        return "True" not in (was, now)
+    return path.endswith(_BOOKKEEPING_FIELDS) or (path.endswith("[PodScheduled]") and now == "True")
 
 
 def _pair_children(path: str, was: Any, now: Any) -> list[Difference] | None:

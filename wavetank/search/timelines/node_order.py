@@ -27,7 +27,7 @@ def node_rank(
     """
     services = group_pairs(
         (key, endpoint.node_name)
-        for each in plane.objects(EndpointSlice)
+        for each in plane.stored_objects(EndpointSlice.kind)
         if (key := slice_service_key(each)) in claimed
         for endpoint in each.endpoints
     )

@@ -68,7 +68,7 @@ def _unfinished_work(plane: ControlPlane) -> Iterator[str]:
         for job in jobs:
             if job.metadata.uid not in owners and not job.status.conditions:
                 yield f"Job {key_of(job)} has no pod"
-    for namespace in filter(is_deleting, plane.objects("Namespace")):
+    for namespace in filter(is_deleting, plane.stored_objects("Namespace")):
         yield f"Namespace {key_of(namespace)} is terminating"
     if plane.node_operations:
         yield "a node operation has not finished"

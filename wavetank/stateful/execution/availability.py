@@ -135,7 +135,7 @@ class AvailabilityMeter:
                     self._worst.fewest_pods[name] = min(
                         self._worst.fewest_pods.get(name, pods), pods
                     )
-        for service in plane.objects("Service"):
+        for service in plane.stored_objects("Service"):
             if service.spec.selector:
                 name = f"Service {short_name(key_of(service))}"
                 self._record(name, not plane.failing_requests(service), is_final_jump)

@@ -36,7 +36,7 @@ from wavetank.stateful.execution.scripts import (
     RuleLog,
     is_test_failure,
 )
-from wavetank.stateful.execution.shown_state import show_states
+from wavetank.stateful.execution.state_reads import note_reads_of, state_with_events
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
 from wavetank.stateful.execution.unsimulated_use import note_lifted_gates
 from wavetank.stateful.execution.written_secrets import WrittenSecrets
@@ -143,7 +143,8 @@ class Execution(Generic[W]):
         if is_plain_test(machine):  # a machine's summary says so
             note_lifted_gates(self.gaps, setup.read_objects)
         self.events = EventLog()
-        show_states(self)
+        self.handed_out: tuple[Any, Any] = None, None  # a state, and its copy with Events
+        note_reads_of(self)
         self.has_seen_blocked_drain = False
         self.random_waits = self.steps_before_read = self.skipped_actions = 0
         self.steps_before_claim: int | None = None
@@ -377,11 +378,12 @@ class Execution(Generic[W]):
         """Record that the user's code reads the present state."""
         self.steps_before_read = len(self.run.actions)
 
-    def read_state(self) -> Any:
+    def read_state(self, *, with_events: bool = False) -> Any:
         """Return the state for a claim or for the user's code. On a slice, it is watched."""
         self.note_read()
         watcher = self.setup.watcher
-        return self.run.state if watcher is None else watcher.view(self.run.state)
+        state = state_with_events(self) if with_events else self.run.state
+        return state if watcher is None else watcher.view(state)
 
     def needs_whole_cluster(self, reason: str) -> None:
         """Record that the user's code depends on every object. This ends a run on a slice."""

@@ -19,7 +19,6 @@ from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS, valid_names_hint
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.semantic_types import ObjectKey
@@ -168,9 +167,7 @@ def _pods_by_label(pods: tuple[Pod, ...]) -> dict[tuple[str, ...], list[Pod]]:
 @memoize_recent_calls(16)
 def _select(subjects: Subjects, plane: ControlPlane) -> Selection:
     kind = kind_name(subjects.kind)
-    objects = {
-        key_of(each): each for each in without_system_objects(plane.config, plane.objects(kind))
-    }
+    objects = {key_of(each): each for each in plane.objects(kind)}
     if not (keys := _matching(objects, subjects.pattern)):
         hint = valid_names_hint(subjects.pattern, objects)
         raise BadInput(f"{subjects.pattern!r:.100} matches no {kind} at the start{hint}")

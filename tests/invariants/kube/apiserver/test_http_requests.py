@@ -171,7 +171,7 @@ STATUS_FAULTS = [
         "settle",
         "kubelet.status.generate_api_pod_status",
         "phase=phase,",
-        "phase=phase, rest=NO_UNTYPED_FIELDS,",
+        "phase=phase, rest=UntypedFields(),",
     ),
     (
         "workload_dependent_has_owner_and_template",

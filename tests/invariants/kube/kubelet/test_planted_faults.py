@@ -52,7 +52,7 @@ FAULTS = {
         POD | {"finalizer": True},
         "settle; delete_pod False; settle",
         ("kubelet.status",
-         "terminal_pod_status", '"Succeeded" if succeeded else "Failed"', '"Succeeded"'),
+         "_with_terminal_phase", '"Succeeded" if succeeded else "Failed"', '"Succeeded"'),
         "the exit codes are",
     ),
     "kubelet_synced_pod_matches_stored_pod": (

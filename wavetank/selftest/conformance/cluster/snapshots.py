@@ -111,7 +111,7 @@ def take_snapshot(
         if _is_ignored_field(path, also) or value is None:
             return
         if isinstance(value, list):
-            if key == "tolerations":  # the model's pods have these tolerations implicitly
+            if key == "tolerations":  # admission adds these, and no controller
                 value = [each for each in value if each.get("tolerationSeconds") != 300]
             if key == "taints":  # concurrent workers add the control plane's taints in any order
                 value = sorted(

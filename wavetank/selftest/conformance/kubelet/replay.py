@@ -17,7 +17,6 @@ from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.kubelet_fields import add_derived_fields
 from wavetank.model.assembled.served import served_model
 from wavetank.model.cluster import containers
 from wavetank.model.cluster.clock import PassTime, pending_timer_delays
@@ -192,7 +191,7 @@ class KubeletReplay(CheckedCluster):
             obj, before = current.get(subject), self._last_observed.get(subject)
             if obj is not before and obj != before:
                 if obj is not None and not isinstance(obj, dict):
-                    add_derived_fields(obj := encode_object(obj))
+                    obj = encode_object(obj)
                 self.seen.append((self.second, subject, obj))
         self._last_observed = current
 

@@ -1,0 +1,72 @@
+"""Gives a test its state with the Events of its run, and notes what the test reads from it."""
+
+from __future__ import annotations
+
+from functools import partial
+from types import FrameType
+from typing import TYPE_CHECKING, Any
+from weakref import WeakSet, ref
+
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.query_hooks import Query, listen_to_users_queries, warn_of_missing_events
+from wavetank.model.api.event import Event
+from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.evolve import evolve
+from wavetank.stateful.execution.unsimulated_use import note_read
+from wavetank.stateful.options.named_parts import names_in_code
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.execution import Execution
+
+_latest_execution: WeakSet[Execution[Any]] = WeakSet()
+"""The execution that warns of what an ``@always`` invariant reads and nothing simulates."""
+
+
+class _RunEvents:
+    """Returns the Events that have led to the ``state`` of a run. They are computed on demand."""
+
+    def __init__(self, execution: Execution[Any]) -> None:
+        self.execution = ref(execution)
+        self.state = execution.run.state
+        self._run = execution.run
+        self._steps = len(execution.run.actions)
+        self._log = execution.events
+
+    def __call__(self) -> tuple[Event, ...]:
+        return self._log.objects(self._run, self._steps)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return partial, (tuple, self())
+
+
+def note_reads_of(execution: Execution[Any]) -> None:
+    """Start to note users' queries. A process without a test is spared this."""
+    listen_to_users_queries(_note_query)
+    listen_to_users_queries(warn_of_missing_events)
+    _latest_execution.clear()
+    _latest_execution.add(execution)
+
+
+def state_with_events(execution: Execution[Any]) -> Any:
+    """Return the present state, or an equal one that also has the run's Events."""
+    state = execution.run.state
+    if not isinstance(state, ClusterQueries):
+        return state
+    if execution.handed_out[0] is not state:
+        plane = control_plane_of(state)
+        linked = evolve(plane, past_events=_RunEvents(execution))
+        execution.handed_out = state, linked if plane is state else evolve(state, plane=linked)
+    return execution.handed_out[1]
+
+
+def _note_query(query: Query, _caller: FrameType) -> None:
+    plane = control_plane_of(query.state)
+    events = plane.past_events
+    if isinstance(events, _RunEvents):
+        execution = events.execution()
+    else:
+        execution = next(iter(_latest_execution), None)
+    if execution is not None:
+        found = () if query.result is None else query.results()
+        names = names_in_code(type(execution.machine))
+        note_read(execution.gaps, plane, query.kind(), found, names)
