@@ -110,6 +110,18 @@ def test_each_kind_of_machine_fails_because_of_its_stored_case(stored, name, che
     assert failure.value.wavetank_trace.invariant == check
 
 
+def test_a_stored_failure_keeps_its_parts_when_it_is_stored_again(stored, monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.phases.shrinking.MAX_SHRINK_STEPS", 0)
+    machine, database = stored(FOURTH, "RandomRun")
+    machine.fix_seconds = 0
+    for _ in range(2):
+        with pytest.raises((AssertionError, SkipTest)) as failure:
+            run_machine_test(machine, only_reuse(database))
+        trace = failure.value.wavetank_trace
+        assert trace.config.extra_controllers == ()
+    assert machine.replay_trace(trace).outcome == "same"
+
+
 def test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed(stored):
     machine, database = stored(FOURTH, "Timeline")
     machine.faults = {"crash_node": 0}

@@ -9,15 +9,19 @@ from tests.conformance_list.cluster import Cluster
 from tests.conformance_list.objects import NODES, manifest, node
 
 
+def write_cluster(folder, objects):
+    path = folder / "cluster.yaml"
+    initial = (*map(node, NODES), manifest("Namespace", "other"), *objects)
+    path.write_text("\n---\n".join(map(json.dumps, initial)))
+    return path
+
+
 @pytest.fixture
 def start(tank_simulation, tmp_path):
     """``start(*objects, **options)``: a plain test on two nodes, with these initial objects."""
 
     def start_cluster(*objects, **options):
-        path = tmp_path / "cluster.yaml"
-        initial = (*map(node, NODES), manifest("Namespace", "other"), *objects)
-        path.write_text("\n---\n".join(map(json.dumps, initial)))
-        return Cluster(tank_simulation(path, **options))
+        return Cluster(tank_simulation(write_cluster(tmp_path, objects), **options))
 
     return start_cluster
 

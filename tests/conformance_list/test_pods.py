@@ -14,12 +14,13 @@ from tests.conformance_list.objects import (
 WEB = "Pod/web"
 
 
-def test_290_pods_generation_500_updates(start):
+def test_290_pods_generation_500_updates(cluster):
     """After many updates in a row, the kubelet observes the last generation.
 
     It makes 19 updates instead of 499.
     """
-    cluster = start(pod("web", activeDeadlineSeconds=5000))
+    cluster.apply(pod("web", activeDeadlineSeconds=5000))
+    cluster.wait_for_ready(1)
     for number in range(1, 20):
         cluster.patch(WEB, {"spec": {"activeDeadlineSeconds": 5000 - number}})
     assert cluster.get(WEB)["metadata.generation"] == 20

@@ -1,13 +1,19 @@
-"""A test reads what kubectl shows, in a cluster that has the parts which it uses."""
+"""A test reads what kubectl shows, in a complete cluster."""
 
 import json
 
 import pytest
+from hypothesis import Phase
+from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant
 
-from wavetank import Endpoints, condition, encode_object
+from tests.stateful.apps import counterexample
+from wavetank import condition, encode_object
+from wavetank.manifests.inventory.further_parts import ALL_PARTS, parts_of
+from wavetank.report.viewer.session import empty_trace
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine, requests_succeed
 from wavetank.stateful.options.setup import load_machine_setup
+from wavetank.stateful.options.trace_defaults import StoredParts, defaults_of_trace
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
 
@@ -169,25 +175,45 @@ def test_an_ephemeral_volume_has_a_claim_as_long_as_its_pod(start):
     assert cluster.run_until(lambda state: not state.objects("PersistentVolumeClaim"), within=60)
 
 
-def test_a_machine_gets_only_the_controllers_that_its_code_names(tmp_path):
-    def read(state):
-        return state.objects(Endpoints) + state.objects("Node")[0].spec.taints
+def test_a_machine_gets_the_cluster_of_a_plain_test(tank_simulation, tmp_path):
+    class Silent(KubeMachine):
+        manifests = write(tmp_path, CONTROLLER, SERVICE)
 
-    class Lean(KubeMachine):
-        manifests = write(tmp_path, workload(), SERVICE)
+    config = load_machine_setup(Silent).start.config
+    plain = tank_simulation(Silent.manifests).state.config
+    assert parts_of(config) == ALL_PARTS
+    for name in ("objects", "assumed_objects", "extra_controllers", "extra_informers"):
+        assert getattr(config, name) == getattr(plain, name)
+
+
+@pytest.mark.parametrize("is_small", [False, True])
+@pytest.mark.parametrize("parts", [(), ("Endpoints", "EndpointSlice"), ("kube-root-ca.crt",)])
+def test_a_trace_replays_with_the_parts_that_it_had(tmp_path, parts, is_small):
+    class Silent(KubeMachine):
+        manifests = write(tmp_path, CONTROLLER, SERVICE)
+
+    saved = load_machine_setup(Silent, StoredParts(frozenset(parts), is_small)).start.config
+    defaults = defaults_of_trace(empty_trace("kube", saved, None, []))
+    assert load_machine_setup(Silent, defaults).start.config == saved
+
+
+@pytest.mark.filterwarnings("ignore")
+def test_a_new_stored_failure_never_replays_with_fewer_parts(tmp_path):
+    processes = set()
+
+    class Failing(KubeMachine):
+        manifests = write(tmp_path, SERVICE)
+        fix_seconds = 0
 
         @invariant()
-        def has_service(self):
-            assert self.state.objects("Service")
+        def never(self):
+            processes.add(self.state.config.extra_controllers)
+            assert not processes
 
-    class Reader(Lean):
-        @invariant()
-        def has_one(self):
-            assert len(read(self.state)) <= 1
-
-    lean, reader = (load_machine_setup(each).start.config for each in (Lean, Reader))
-    assert lean.extra_controllers == lean.assumed_objects == lean.extra_informers == ()
-    assert reader.extra_controllers == ("endpoint-controller", "cordon-taint-controller")
+    database = InMemoryExampleDatabase()
+    counterexample(Failing, database=database, derandomize=False)
+    counterexample(Failing, database=database, derandomize=False, phases=[Phase.reuse])
+    assert len(processes) == 1
 
 
 def test_the_resource_version_and_the_bootstrap_objects_can_be_read(start):

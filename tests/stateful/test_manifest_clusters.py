@@ -87,6 +87,7 @@ def test_a_trace_saved_without_the_taint_controller_replays(app, monkeypatch):
         for module in ("configuration", "default_cluster"):
             name = f"wavetank.manifests.inventory.{module}.spread_honours_taints"
             patch.setattr(name, lambda spec: False)
+        patch.setattr("wavetank.stateful.options.cluster_defaults.ALL_PARTS", ())
         trace = counterexample(machine())
     assert trace.config.extra_controllers == ()
     assert machine().replay_trace(trace).outcome == "same"

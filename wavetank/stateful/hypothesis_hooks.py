@@ -58,7 +58,7 @@ from wavetank.stateful.phases.stored_timelines import (
     draw_case_opening,
     play_timeline_of_case,
 )
-from wavetank.stateful.phases.stored_uses import uses_of_stored_run
+from wavetank.stateful.phases.stored_uses import use_parts_of_stored_case, uses_of_stored_run
 from wavetank.stateful.phases.timelines import has_timelines, may_have_timelines
 from wavetank.stateful.phases.without_runner import (
     search_timelines_if_skipped,
@@ -115,6 +115,9 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
     cleanup(conditions.close)
     conditions.enter_context(case_conditions(machine.defect, type(machine)))
     machine._wavetank_test.note_case()
+    if machine._wavetank_test.setup().assumptions is not None:
+        with exclude_from_deadline():
+            use_parts_of_stored_case(machine._wavetank_test)
     setup = machine._wavetank_test.setup()
     start: RunStart | Assumptions | None = None
     opening: tuple[Action, ...] = ()

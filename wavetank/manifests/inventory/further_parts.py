@@ -1,16 +1,11 @@
 """Adds the parts of a complete cluster to a test's: controllers, informers and system objects.
 
-A part that only reacts to certain objects is added when the test has or writes one. A part that
-acts in any cluster costs steps in every run: a plain test gets all of those, and a machine those
-that its code names.
+Every test gets the parts that act in any cluster. A part that only reacts to certain objects is
+added when the test has or writes one:
 
-These parts depend on what the test has:
-
-- An Endpoints object adds its controller, and the mirroring to EndpointSlices.
-- Claims and volumes are protected if the code or the manifests name their kind.
+- An Endpoints object adds the mirroring to EndpointSlices.
 - All kinds are garbage collected if an object or a patch has ``ownerReferences``, and otherwise
   only those that controllers own.
-- EndpointSlices have zones if the code names that kind, or a Service asks for topology hints.
 """
 
 from __future__ import annotations
@@ -55,7 +50,7 @@ CONTROLLERS_BY_NAME = {
 ALL_PARTS = frozenset(
     {*CONTROLLERS_BY_NAME, API_SERVICE, "Namespace", "EndpointSlice", "ReplicationController"}
 )
-"""The names by which code asks for a part."""
+"""The parts of a new run. A stored one may have fewer."""
 
 _CONTROLLERS_BY_WRITTEN_KIND = {
     "Endpoints": (CORE_ENDPOINTS_CONTROLLER, SLICE_MIRRORING_CONTROLLER),
@@ -76,6 +71,18 @@ def has_fixed_parts(config: KubeConfig) -> bool:
     return any((config.complete, config.is_imported, config.controllers, config.real_components))
 
 
+def parts_of(config: KubeConfig) -> frozenset[str]:
+    """Return the parts with which a cluster was completed."""
+    found = {name for name, e in CONTROLLERS_BY_NAME.items() if e.name in config.extra_controllers}
+    if REPLICATION_MANAGER.name in config.extra_controllers:
+        found.add("ReplicationController")
+    if "Node" in config.extra_informers:
+        found.add("EndpointSlice")
+    for each in config.assumed_objects:
+        found.add(each.kind if isinstance(each, Namespace | ServiceAccount) else each.metadata.name)
+    return ALL_PARTS & found
+
+
 def complete_fields(
     config: KubeConfig,
     named: Collection[str] = (),
@@ -84,7 +91,7 @@ def complete_fields(
 ) -> dict[str, Any]:
     """Return the fields that have to change for the parts that a test uses, with their values.
 
-    ``named`` are the names in its code, and ``coming`` the objects that it is about to apply.
+    ``named`` are some of ``ALL_PARTS``, and ``coming`` the objects that it is about to apply.
     The parts in ``omitted`` are left out even if they are named.
     """
     if has_fixed_parts(config):

@@ -10,10 +10,11 @@ from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
+from wavetank.manifests.inventory.further_parts import ALL_PARTS
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.assumptions.assumptions import AssumptionSpace
-from wavetank.stateful.options.named_parts import with_named_parts
+from wavetank.stateful.options.named_parts import with_parts
 
 
 class ClusterDefaults:
@@ -47,8 +48,8 @@ class ClusterDefaults:
         return with_zone_nodes(cluster)
 
     def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
-        """Return the cluster with the controllers and system objects that the test uses."""
-        return with_named_parts(machine, cluster, read)
+        """Return the cluster with the controllers and system objects of a complete one."""
+        return with_parts(machine, cluster, read, ALL_PARTS)
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
         """Return ``config`` with this control plane, or with the default if it has failover."""

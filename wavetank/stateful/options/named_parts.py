@@ -1,9 +1,9 @@
-"""Gives a test the parts of a complete cluster that its manifests and its code use."""
+"""Gives a test the parts of a complete cluster, and finds the names in its code."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -13,16 +13,15 @@ from wavetank.core.extensions import user_invariants_for
 from wavetank.core.models import model_named
 from wavetank.manifests import Manifests
 from wavetank.manifests.approximations import REPLICATION_CONTROLLER, as_replication_controller
-from wavetank.manifests.inventory.further_parts import ALL_PARTS, complete_fields, has_fixed_parts
+from wavetank.manifests.inventory.further_parts import complete_fields, has_fixed_parts
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.stateful.options.watched_system_objects import (
     SYSTEM_PARTS,
     omitted_parts,
-    requested_parts,
 )
-from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE, is_plain_test
+from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE
 from wavetank.stateful.support.side_effects import SharedState
 
 _names: WeakKeyDictionary[type[Any], frozenset[str]] = WeakKeyDictionary()
@@ -46,20 +45,18 @@ def names_in_code(machine: Any) -> frozenset[str]:
     return _names[machine]
 
 
-def with_named_parts(machine: Any, cluster: KubeConfig, manifests: Manifests) -> KubeConfig:
-    """Return the cluster with all parts for a plain test, and with those that a machine uses."""
-    names = names_in_code(machine)
-    named = ALL_PARTS if is_plain_test(machine) else names
-    if "system=" in names:
-        named |= requested_parts(names)
-    if REPLICATION_CONTROLLER in named and not (cluster.running or cluster.controllers):
+def with_parts(
+    machine: Any, cluster: KubeConfig, manifests: Manifests, parts: Collection[str]
+) -> KubeConfig:
+    """Return the cluster with these parts, except the system objects that the user watches."""
+    if REPLICATION_CONTROLLER in parts and not (cluster.running or cluster.controllers):
         objects = (
             as_replication_controller(obj) if kind_and_key_of(obj) in manifests.converted else obj
             for obj in cluster.objects
         )
         cluster = evolve(cluster, objects=tuple(objects))
-    omitted = omitted_parts(machine, cluster, names)
-    return evolve(cluster, **complete_fields(cluster, named, omitted=omitted))
+    omitted = omitted_parts(machine, cluster, names_in_code(machine))
+    return evolve(cluster, **complete_fields(cluster, parts, omitted=omitted))
 
 
 def describe_omitted_parts(machine: Any, cluster: KubeConfig) -> Iterator[str]:

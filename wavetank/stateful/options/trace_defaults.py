@@ -5,7 +5,9 @@
 - In format 10, ``config`` outranks the manifests, a sole host has no standby, the order of the
   hosts does not choose the leaders, and a zone that a pod cannot leave gets a second node.
 - Format 11 has precise outages, and a pool for the workloads that require a zone.
+- Format 12 has the further controllers and system objects that the machine's code named.
 - Format 13 has a larger watch window, long hashes, and larger nodes in unlucky placements.
+  It has all further parts, unless it repeats a case that an earlier release has stored.
 
 The format is inferred from the trace's switches, because saving a trace again keeps only those.
 """
@@ -14,11 +16,18 @@ from __future__ import annotations
 
 from typing import Any
 
+from attrs import frozen
+
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.control_plane import has_failover, with_control_plane
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
+from wavetank.manifests.inventory.further_parts import (
+    CONTROLLERS_BY_NAME,
+    has_fixed_parts,
+    parts_of,
+)
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.zone_nodes import with_second_nodes
@@ -26,7 +35,9 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import switches_of, with_switches
 from wavetank.search.assumptions.assumptions import AssumptionSpace
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
+from wavetank.stateful.options.named_parts import names_in_code, with_parts
 from wavetank.stateful.options.recorded_pod_names import with_pod_names_of
+from wavetank.stateful.options.watched_system_objects import SYSTEM_PARTS, requested_parts
 
 
 def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
@@ -34,9 +45,13 @@ def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     cluster = cluster_config(trace.config)
     if cluster is None:
         return PRESENT_DEFAULTS
-    if switches_of(given or KubeConfig()) <= switches_of(cluster):
-        return PRESENT_DEFAULTS if cluster.long_hash_digits else _SmallSizes()
-    return _EarlierDefaults(trace, cluster)
+    if not switches_of(given or KubeConfig()) <= switches_of(cluster):
+        return _EarlierDefaults(trace, cluster)
+    parts = parts_of(cluster)
+    lacks_controllers = CONTROLLERS_BY_NAME.keys() - SYSTEM_PARTS.keys() - parts
+    if cluster.long_hash_digits and (has_fixed_parts(cluster) or not lacks_controllers):
+        return PRESENT_DEFAULTS
+    return StoredParts(parts, is_small=not cluster.long_hash_digits)
 
 
 def _format_of_rules(cluster: KubeConfig) -> int:
@@ -58,16 +73,34 @@ def with_nodes_of_format(trace_format: int, config: Any, loaded: ManifestModel) 
     return with_cluster_config(config, nodes=nodes)
 
 
-class _SmallSizes(ClusterDefaults):
+@frozen
+class StoredParts(ClusterDefaults):
+    """A cluster with the ``recorded`` parts, and those that 0.8.0 found by their names.
+
+    A case in the example database records none.
+    """
+
+    recorded: frozenset[str] = frozenset()
+    is_small: bool = False
+
     def has_real_sizes(self) -> bool:
-        return False
+        return not self.is_small
+
+    def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
+        names = names_in_code(machine)
+        if "system=" in names:
+            names |= requested_parts(names)
+        return with_parts(machine, cluster, read, self.recorded | names)
 
 
-class _EarlierDefaults(_SmallSizes):
+class _EarlierDefaults(ClusterDefaults):
     def __init__(self, trace: Trace, cluster: KubeConfig) -> None:
         self._trace = trace
         self._cluster = cluster
         self._format = _format_of_rules(cluster)
+
+    def has_real_sizes(self) -> bool:
+        return False
 
     def with_rules(self, config: Any) -> Any:
         return with_switches(config, switches_of(self._cluster))

@@ -82,6 +82,7 @@ class CaseFailure:
 class MachineTest:
     """One test of a ``machine`` class.
 
+    - ``defaults``: those of a new run, or of the stored one that it replays.
     - ``source``: why Hypothesis is running it.
     - ``timelines``: the outcome of their search, or None if it has not run.
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
@@ -112,7 +113,7 @@ class MachineTest:
         self, machine: type[ModelMachine[Any]], defaults: ClusterDefaults = PRESENT_DEFAULTS
     ) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
-        self._defaults = defaults
+        self.defaults = defaults
         self.timelines: MachineOutcome | None = None
         self.failed_timeline: MachineOutcome | None = None
         self.last_failure: CaseFailure | None = None
@@ -143,13 +144,18 @@ class MachineTest:
         self.case_uses: dict[bytes, Use] = {}
         self.knows_uses = False
 
+    def set_up_again(self, defaults: ClusterDefaults) -> None:
+        """Give later instances a new set-up, with these defaults."""
+        self.defaults = defaults
+        self._setup = None
+        self.setups = Setups(self._given_setup)
+        self.case_steps = StepCache()
+        self.determinism = DeterminismCheck()
+
     def allow(self, allowed: Use) -> None:
         """Give later instances a set-up for exactly these uses."""
         if (allowed ^ self.uses.allowed) & self.uses.relevant:
-            self._setup = None
-            self.setups = Setups(self._given_setup)
-            self.case_steps = StepCache()
-            self.determinism = DeterminismCheck()
+            self.set_up_again(self.defaults)
         self.uses.allowed = allowed
         self.uses.is_chosen = True
 
@@ -185,7 +191,7 @@ class MachineTest:
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(self.machine, self._defaults, self.uses)
+                self._setup = load_machine_setup(self.machine, self.defaults, self.uses)
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):

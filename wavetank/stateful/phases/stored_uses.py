@@ -10,6 +10,7 @@ from collections.abc import Callable
 from copy import copy
 from typing import Any, TypeVar
 
+from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.control import BuildContext, current_build_context
 from hypothesis.errors import StopTest
@@ -21,8 +22,11 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.assumptions.durations import BOOT
 from wavetank.stateful.execution.scripts import is_test_failure
+from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
+from wavetank.stateful.options.trace_defaults import StoredParts
 from wavetank.stateful.phases.context import CaseSource, MachineTest, running
 from wavetank.stateful.statistics import separate_totals
+from wavetank.stateful.support.example_database import VersionedDatabase
 from wavetank.stateful.support.uses import NO_USE, Use
 from wavetank.stateful.traces.machine_replay import replay_on_machine
 
@@ -83,15 +87,43 @@ def uses_of_stored_run(test: MachineTest, possible: Use) -> Use:
     return next((each for each in combinations if _fails(test, each)), test.uses.allowed)
 
 
-def _fails(test: MachineTest, allowed: Use) -> bool:
-    """Run the present case on a copy of the test, where Hypothesis does not see the result."""
+def use_parts_of_stored_case(test: MachineTest) -> None:
+    """Give the test the cluster of 0.8.0, if the present case was stored there and still fails.
+
+    With further controllers, the same draws would choose other steps.
+    """
+    if test.knows_uses or test.defaults is not PRESENT_DEFAULTS or not test.is_stored_case():
+        return
+    database = settings().database
+    is_earlier = isinstance(database, VersionedDatabase) and database.has_earlier_cases
+    # A blob does not tell its release, but is known to fail.
+    is_blob = hasattr(test.machine, "_hypothesis_internal_use_reproduce_failure")
+    if (is_earlier or is_blob) and _fails(test, defaults=StoredParts()):
+        if is_blob and _fails(test, defaults=ClusterDefaults()):
+            return
+        test.set_up_again(StoredParts())
+        if isinstance(database, VersionedDatabase):
+            database.saves_earlier_cases = True
+
+
+def _fails(
+    test: MachineTest, allowed: Use | None = None, defaults: ClusterDefaults | None = None
+) -> bool:
+    """Run the present case on a copy of the test, where Hypothesis does not see the result.
+
+    Unless uses are ``allowed``, the copy finds them itself.
+    """
     trial = copy(test)
     trial.uses = copy(test.uses)
-    trial.allow(allowed)
+    trial.case_uses = {}
+    if defaults is not None:
+        trial.set_up_again(defaults)
+    if allowed is not None:
+        trial.allow(allowed)
     trial.source = CaseSource.STORED_FAILURES
     trial.timeline_plans = {}
     trial.last_failure = None
-    trial.knows_uses = True
+    trial.knows_uses = allowed is not None
     context: Any = current_build_context()
     data = context.data.for_choices(context.data.prefix)
     try:

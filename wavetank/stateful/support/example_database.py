@@ -1,8 +1,10 @@
-"""Lets Hypothesis find the examples that releases before 0.4.0 stored for a machine.
+"""Lets Hypothesis find the examples that earlier releases stored for a machine.
 
 The database key of a machine depends on its signature, which was that of ``__init__`` and is that
 of ``ModelMachine.__new__`` since 0.4.0. Examples are saved under the present key, and read and
 deleted under both.
+
+Up to 0.8.0, a machine's cluster had fewer parts. Later examples end with a mark.
 """
 
 from __future__ import annotations
@@ -17,27 +19,40 @@ from hypothesis.database import ExampleDatabase
 
 _FORMER_SIGNATURE = Signature(return_annotation="None")
 
+_MARK = b"\x69all parts"
+"""A choice of nine bytes in Hypothesis's encoding, so that any reader can decode the example."""
 
-class _DatabaseWithFormerKey(ExampleDatabase):
-    """A view of a database in which ``key`` also has the examples of ``former_key``."""
+
+class VersionedDatabase(ExampleDatabase):
+    """A view of a database in which ``key`` also has the examples of ``former_key``.
+
+    It ``has_earlier_cases`` once it has returned a failure without the mark. While a test repeats
+    one on the earlier cluster, the view ``saves_earlier_cases``.
+    """
 
     def __init__(self, database: ExampleDatabase, key: bytes, former_key: bytes) -> None:
         super().__init__()
         self._database, self._key, self._former_key = database, key, former_key
+        self.has_earlier_cases = False
+        self.saves_earlier_cases = False
 
     def _keys(self, key: bytes) -> list[bytes]:
         """Hypothesis appends suffixes to a test's key, such as ``.secondary``."""
         return list(dict.fromkeys((key, key.replace(self._key, self._former_key))))
 
     def save(self, key: bytes, value: bytes) -> None:
-        self._database.save(key, value)
+        self._database.save(key, value if self.saves_earlier_cases else value + _MARK)
 
     def fetch(self, key: bytes) -> Iterable[bytes]:
-        return {value for each in self._keys(key) for value in self._database.fetch(each)}
+        values = {value for each in self._keys(key) for value in self._database.fetch(each)}
+        if not key.endswith(b".pareto"):  # those examples have passed
+            self.has_earlier_cases |= not all(each.endswith(_MARK) for each in values)
+        return {each.removesuffix(_MARK) for each in values}
 
     def delete(self, key: bytes, value: bytes) -> None:
         for each in self._keys(key):
             self._database.delete(each, value)
+            self._database.delete(each, value + _MARK)
 
 
 def read_former_database_keys(base: type) -> None:
@@ -64,7 +79,7 @@ def read_former_database_keys(base: type) -> None:
             former = build_test(machine, **options)
         finally:
             del machine.__signature__
-        database = _DatabaseWithFormerKey(wanted.database, _key_of(test), _key_of(former))
+        database = VersionedDatabase(wanted.database, _key_of(test), _key_of(former))
         test._hypothesis_internal_use_settings = settings(wanted, database=database)
         return test
 
