@@ -185,6 +185,7 @@ def start_test(folder, checkout, sources, options):
         (folder / name).write_text(text)
     environment = os.environ | {"PYTHONPATH": str(checkout), "PYTHONHASHSEED": "0"}
     environment |= {"WAVETANK_FIX_SECONDS": "0", "PYTHONDONTWRITEBYTECODE": ""}
+    environment["WAVETANK_FULL_REPORTS"] = "1"
     environment.pop("CI", None)  # it selects another Hypothesis profile
 
     def limit_cpu():

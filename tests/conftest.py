@@ -106,6 +106,14 @@ def no_fixes() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session", autouse=True)
+def full_reports() -> Iterator[None]:
+    """A session of pytest that a test starts prints every line, unless the test undoes this."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("WAVETANK_FULL_REPORTS", "1")
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
 def no_workers() -> Iterator[None]:
     """Timelines stay in the process whose functions a test has patched, and log no progress."""
     with pytest.MonkeyPatch.context() as patch:

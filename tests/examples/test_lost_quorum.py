@@ -13,4 +13,4 @@ def test_three_zones_keep_the_quorum(tmp_path):
     (tmp_path / "lost_quorum.py").write_text(EXAMPLE.replace('"cp3": "zone-b"', '"cp3": "zone-c"'))
     code, output = run("pytest -q lost_quorum.py --tank-jobs 1", tmp_path)
     assert code == 0, output
-    assert "complete: all 3 single disturbances" in output
+    assert "complete: all 3 single faults or operations" in output

@@ -32,7 +32,7 @@ def test_runbook_fails_until_it_is_fixed(source, tmp_path):
     assert_same_cause_when_respelled(tmp_path / source.name, output)
     code, output = run_preloaded(f"patch -p0 < {name}.diff && {test}", tmp_path)
     assert code == 0, output
-    assert re.search(r"(?m)^  inside rules: all \d+ ", output), output
+    assert re.search(r"(?m)^  complete: .*all \d+ [\w ,]+ at \d+ injection points ", output), output
     assert "Warning" not in output
     if source == FIRST_TEST:
         assert_documented(output)

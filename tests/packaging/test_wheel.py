@@ -142,7 +142,7 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
     assert "LOADED: []" in done.stdout, done.stdout
     modules = (
         *("compat", "compat.imports", "compat.members"),
-        *("core", "core.support", "core.support.added_invariants"),
+        *("core", "core.support", "core.support.added_invariants", "core.support.brief"),
         *("core.support.context_variables", "core.support.deprecation"),
         *("core.support.errors", "core.support.failure_listener", "core.support.fix_limit"),
         *("core.support.interrupts", "core.support.jobs", "core.support.log_commands"),

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 import pytest
 from hypothesis import seed, settings
 
+from wavetank.core.support.brief import briefly
 from wavetank.engine.client import TimelineOutcome
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import KubeMachine, runner
@@ -77,7 +78,7 @@ def app(tmp_path):
     return base
 
 
-def run_test(machine, examples=1, number=0, is_verbose=True, **more):
+def run_test(machine, examples=1, number=0, is_verbose=True, *, is_brief=False, **more):
     """Run the machine's TestCase with almost no random search, and return its summary."""
     case = seed(number)(machine).TestCase if "database" not in more else machine.TestCase
     wanted = {"max_examples": examples, "stateful_step_count": 1, "database": None} | more
@@ -86,7 +87,8 @@ def run_test(machine, examples=1, number=0, is_verbose=True, **more):
         case().runTest()
     finally:
         totals = pop_totals()
-    return "\n".join(line for each in totals for line in each.describe(is_verbose=is_verbose))
+    lines = [line for each in totals for line in each.describe(is_verbose=is_verbose)]
+    return "\n".join(briefly(lines) if is_brief else lines)
 
 
 @pytest.fixture

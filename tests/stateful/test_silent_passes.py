@@ -177,7 +177,7 @@ def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
         def a_pod_serves(self):
             assert self.state.serving_pods("web")
 
-    assert_documented(run_test(Shop, is_verbose=False))
+    assert_documented(run_test(Shop, is_verbose=False, is_brief=True))
 
 
 @pytest.mark.slow

@@ -44,6 +44,7 @@ from wavetank.core.extensions import (
     lookup_level,
 )
 from wavetank.core.models import model_named
+from wavetank.core.support.brief import briefly, wants_full_reports
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.script_words import Notation
@@ -291,7 +292,8 @@ def print_coverage_gaps(result: Any) -> None:
     coverage = result.coverage
     if result.unanswered and result.fault_free and result.fault_free.cluster.is_blocked:
         coverage = evolve(coverage, untested_fields=())  # they would bury the one cause
-    print_lines(coverage.lines() if result.fault_free else ())
+    lines = coverage.lines() if result.fault_free else ()
+    print_lines(lines if is_verbose() or wants_full_reports() else briefly(lines))
     for doubt in result.doubts:
         print_line(doubt, style="bold")
     if result.never_found:

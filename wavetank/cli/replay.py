@@ -26,6 +26,7 @@ from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.scene import diff_cards
+from wavetank.core.support.brief import wants_full_reports
 from wavetank.core.support.bundled_files import is_bundled, resolve_renamed
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
@@ -52,6 +53,7 @@ from wavetank.report.step_text import describe_recovery_phase, format_rule_calls
 from wavetank.report.terminal import (
     STALE_TRACE_ADVICE,
     VERDICT_TEXT,
+    brief_trace,
     explanation_to_json,
     format_explanation,
     format_failed_check,
@@ -167,8 +169,9 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
             print_line(f"warning: {outcome.warning}", style="bold")
         elif outcome.outcome == "holds" and trace.verdict != "held":
             print_line("This trace no longer fails. It was saved with these steps:", style="bold")
-        failed = format_failed_check(trace) if outcome.outcome in ("same", "unchecked") else []
-        for line in (*map(escape_output, failed), *format_explanation(trace)):
+        shown = trace if is_verbose() or wants_full_reports() else brief_trace(trace)
+        failed = format_failed_check(shown) if outcome.outcome in ("same", "unchecked") else []
+        for line in (*map(escape_output, failed), *format_explanation(shown)):
             if escape_output(line) != line:  # only the diff of a fix is not escaped yet
                 print_diff(line)
             else:

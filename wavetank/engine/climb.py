@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from wavetank.core.support.brief import with_brief
 from wavetank.engine.client import Client, F, TimelineOutcome
-from wavetank.engine.coverage import Coverage
+from wavetank.engine.coverage import OTHER_TIMINGS, Coverage
 from wavetank.engine.progress import show_progress
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.thresholds import with_fewest_assumptions
@@ -49,6 +50,8 @@ def climb(client: Client[F], order: SearchOrder, coverage: Coverage) -> Timeline
     coverage.climbed = search.played
     if coverage.scope is not None and search.played:
         timelines = format_count(search.played, "variation")
-        coverage.scope.sampled.append(f"{timelines} of the timelines nearest to a failure")
+        coverage.scope.sampled.append(
+            with_brief(f"{timelines} of the timelines nearest to a failure", OTHER_TIMINGS)
+        )
         coverage.scope.largest_set = max(coverage.scope.largest_set, search.largest)
     return outcome

@@ -7,10 +7,16 @@ from typing import Any
 
 from attrs import define, field
 
+from wavetank.core.support.brief import detail, labelled
 from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.engine.slices import Reduction
 from wavetank.invariants.plurals import format_count
 from wavetank.search.timelines.search import TimelineCoverage
+
+OTHER_TIMINGS = "other timings"
+OTHER_PLACEMENTS = "other placements"
+COMBINATIONS = "combinations"
+"""What a brief summary calls the sampled runs. Several stages share each phrase."""
 
 
 @define
@@ -40,15 +46,15 @@ class SearchScope:
             not_tried.append(f"random {self.drawn}")
         size = format_count(self.largest_set, "disturbance")
         exception = ", except in random runs" if runs else ""
-        not_tried.append(f"more than {size} in one run{exception}")
-        not_tried += [] if has_built_ins else ["wavetank's built-in invariants"]
+        not_tried.append(detail(f"more than {size} in one run{exception}"))
+        not_tried += [] if has_built_ins else [detail("wavetank's built-in invariants")]
         more = ["a higher max_examples tries more"] if self.is_cut_short else []
-        yield from (f"complete: {each}" for each in self.complete)
-        yield from (f"sampled: {each}" for each in self.sampled)
-        yield f"sampled: {'; '.join([random, *more])}"
-        yield f"not tried: {'; '.join(not_tried)}"
+        yield from (labelled("complete", [each]) for each in self.complete)
+        yield from (labelled("sampled", [each]) for each in self.sampled)
+        yield detail(labelled("sampled", [random, *more]))
+        yield labelled("not tried", not_tried)
         if self.assumed:
-            yield f"assumed: {'; '.join(self.assumed)}"
+            yield labelled("assumed", self.assumed)
 
 
 @define(kw_only=True)

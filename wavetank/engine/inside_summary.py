@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from attrs import define, field
 
+from wavetank.core.support.brief import with_brief
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.timelines.inside_rules import InjectionCounts
@@ -100,7 +101,22 @@ class InsideCoverage:
             phrases.append(f"{format_count(self.random, 'sample')} in random runs")
         if self.first.left or self.other_assumptions.left or self.repairs.left or self.pairs.left:
             phrases.append("a higher max_examples tries more")
-        return "; ".join(phrases)
+        return with_brief("; ".join(phrases), *self._describe_briefly())
+
+    def _describe_briefly(self) -> Iterator[str]:
+        if first := self.first:
+            start = ", called in the initial state" if self.tried_from_start else ""
+            label = "sampled" if first.left or first.is_sample else "complete"
+            yield f"{label}: {first} {self.counts.describe('injection point')}{start}"
+        if self.other_assumptions:
+            label = "sampled" if self.other_assumptions.played else "not tried"
+            yield f"{label}: injections with other durations or placements"
+        if self.repairs.played:
+            yield "sampled: shorter faults"
+        if self.pairs.played:
+            yield "sampled: combinations"
+        if self.random:
+            yield f"sampled: {format_count(self.random, 'fault')} inside rules"
 
 
 def _progress(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from wavetank.core.support.brief import with_brief
 from wavetank.engine.coverage import SearchScope
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.durations import short_name
@@ -27,7 +28,12 @@ def add_job_runs(
             scope.complete.append(phrase)
         _add_retries(scope, main)
     if any(each.has_left_job_running for each in searches):
-        scope.not_tried.append("the end of a Job that outlasted its timeline")
+        scope.not_tried.append(
+            with_brief(
+                "the end of a Job that outlasted its timeline",
+                "the end of a Job that outlasted the run",
+            )
+        )
     if any(each.has_repeated for each in searches):
         scope.assumed.append("CronJobs go on repeating once two periods end alike")
 
@@ -38,7 +44,12 @@ def _add_retries(scope: SearchScope, main: Collection[TimelineCoverage]) -> None
     attempts = max(1, *(each.most_attempts for each in main))
     if played:
         sequences = format_count(played, "sequence")
-        scope.sampled.append(f"{sequences} of disturbances that also hit a Job's retries")
+        scope.sampled.append(
+            with_brief(
+                f"{sequences} of disturbances that also hit a Job's retries",
+                "faults during a Job's retries",
+            )
+        )
     scope.not_tried.append(
         f"sequences that hit more than {format_count(attempts, 'attempt')} of a Job"
     )

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from functools import partial
 
+from wavetank.core.support.brief import with_brief
 from wavetank.engine.client import Client, F, TimelineOutcome
-from wavetank.engine.coverage import Coverage
+from wavetank.engine.coverage import COMBINATIONS, Coverage
 from wavetank.engine.thresholds import with_fewest_assumptions
 from wavetank.engine.timelines import first_failure, outcome_of
 from wavetank.invariants.plurals import format_count
@@ -45,7 +46,7 @@ def _add_to_summary(coverage: Coverage, searches: list[LineageSearch]) -> None:
     sets, largest = sum(each.sets for each in searches), max(each.largest for each in searches)
     if coverage.scope is not None and largest >= MIN_DISTURBANCES:
         coverage.scope.sampled.append(
-            f"{format_count(sets, 'set')} of up to {largest} disturbances"
+            with_brief(f"{format_count(sets, 'set')} of up to {largest} disturbances", COMBINATIONS)
         )
         coverage.scope.largest_set = largest
 

@@ -8,6 +8,7 @@ from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from time import monotonic
 
+from wavetank.core.support.brief import with_brief
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.support.status_line import status_line_of_test
 
@@ -41,9 +42,10 @@ class _Progress:
             return
         self._show = self._show or self._stack.enter_context(status_line_of_test())
         began = monotonic()
-        text = self._describe_total() + describe()
+        total = self._describe_total()
+        text = total + describe()
         self._due = began + max(REFRESH_SECONDS, (monotonic() - began) / MAX_TIME_SHARE)
-        self._show(self._prefix + text)
+        self._show(with_brief(self._prefix + text, self._prefix + (total.rstrip("; ") or text)))
 
 
 _PROGRESS: ContextVar[_Progress | None] = ContextVar("progress", default=None)

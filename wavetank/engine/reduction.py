@@ -25,6 +25,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.support.brief import briefly, detail, with_brief
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client, F, TimelineOutcome
@@ -62,7 +63,10 @@ WHOLE_CLUSTER_SHARE = 0.2
 MAX_NAMED = 4
 """Most workloads that the summary names in one list."""
 
-FAILED_ONLY_ON_SLICE = "a timeline failed on a slice, but not on the whole cluster"
+FAILED_ONLY_ON_SLICE = with_brief(
+    "a timeline failed on a slice, but not on the whole cluster",
+    "a run failed on a part of the cluster, but not on the whole cluster",
+)
 
 
 def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> TimelineOutcome[F]:
@@ -81,7 +85,9 @@ def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> 
     if isinstance(found, TimelineOutcome):
         return found
     if workloads >= MIN_WORKLOADS_FOR_NOTE:
-        coverage.reduction = (f"no workload was left out of the timelines, because {found}",)
+        coverage.reduction = (
+            detail(f"no workload was left out of the timelines, because {found}"),
+        )
     return search(client, coverage)
 
 
@@ -99,17 +105,24 @@ def _search_etcd_slice(
     except OutsideSlice as outside:
         if not (reason := outside.reads.everything):
             return _search_etcd_slice(client, coverage, search, evolve(sliced, reads=outside.reads))
-        coverage.reduction = (f"the timelines ran on the whole cluster, because the test {reason}",)
+        coverage.reduction = (
+            detail(f"the timelines ran on the whole cluster, because the test {reason}"),
+        )
         return None
     outcome, sample = _play_first_singles(client)
     nodes = control_plane_of(client.setups.under().start.state).nodes
     scheduler = ", the scheduler" if sliced.reads.host_readiness else ""
     coverage.reduction = (
-        f"these timelines ran on a slice with etcd, the API servers{scheduler} and "
-        f"{len(kept.nodes):,} of {format_count(len(nodes), 'kubelet')}, without workloads or "
-        "controllers",
-        f"the whole cluster had {sample} single disturbances and the random runs "
-        "(reduce = False searches it)",
+        detail(
+            f"these timelines ran on a slice with etcd, the API servers{scheduler} and "
+            f"{len(kept.nodes):,} of {format_count(len(nodes), 'kubelet')}, without workloads or "
+            "controllers"
+        ),
+        with_brief(
+            f"the whole cluster had {sample} single disturbances and the random runs "
+            "(reduce = False searches it)",
+            "sampled: runs with workloads",
+        ),
     )
     return outcome
 
@@ -186,7 +199,7 @@ def _continue_on_whole(
     elif plan.contention.reasons:
         assert coverage.timelines is not None
         coverage.reduction = (
-            f"{describe_slice(plan)}: {coverage.timelines.describe()}",
+            detail(f"{describe_slice(plan)}: {coverage.timelines.describe()}"),
             *_describe_contention(plan),
         )
     else:
@@ -218,10 +231,16 @@ def _sample_whole(client: Client[F], coverage: Coverage, whole: Reduction) -> Ti
         lost = format_count(plan.lost_nodes, "node")
         room = f"leave it enough room with up to {lost} lost, if they start on their usual nodes"
     coverage.reduction = (
-        f"these timelines ran on {describe_slice(plan)}",
-        f"the other {format_count(len(plan.others), 'workload')} {room}; with them, {count} "
-        "single disturbances were played, and nothing else (reduce = False searches the whole "
-        "cluster)",
+        with_brief(
+            f"these timelines ran on {describe_slice(plan)}",
+            f"sampled: the whole cluster (the search ran on {describe_slice(plan)})",
+        ),
+        with_brief(
+            f"the other {format_count(len(plan.others), 'workload')} {room}; with them, {count} "
+            "single disturbances were played, and nothing else (reduce = False searches the whole "
+            "cluster)",
+            "assumed: the other workloads leave enough room",
+        ),
     )
     return outcome
 
@@ -239,11 +258,12 @@ def describe_slice(plan: SlicePlan) -> str:
 
 def _describe_contention(plan: SlicePlan) -> Iterator[str]:
     reasons, rivals = " and ".join(plan.contention.reasons), plan.disturbed_rivals
-    yield f"the timelines above ran with all other workloads too, because {reasons}"
+    yield detail(f"the timelines above ran with all other workloads too, because {reasons}")
     if spared := len(plan.others) - len(rivals):
-        yield (
+        yield with_brief(
             f"{len(rivals):,} of those were disturbed{_listed(rivals)}, and {spared:,} were not "
-            "(reduce = False disturbs them all)"
+            "(reduce = False disturbs them all)",
+            f"not tried: faults and operations on {format_count(spared, 'other workload')}",
         )
 
 
@@ -278,9 +298,10 @@ def _describe_failure_on_slice(
     if timeline is None or outcome.failure is None:
         return ""
     return (
-        f"a claim fails on {describe_slice(plan)} ({timeline.describe() or 'no disturbance'}), "
+        f"a claim fails on {briefly([describe_slice(plan)])[0]} "
+        f"({timeline.describe() or 'no disturbance'}), "
         "but that did not happen with the other workloads, which may only have changed the "
-        "placement; test the slice's manifests alone to see the failure"
+        "placement; test that part's manifests alone to see the failure"
     )
 
 

@@ -6,7 +6,8 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import TypeAlias
 
-from wavetank.engine.coverage import SearchScope
+from wavetank.core.support.brief import briefly, detail, with_brief
+from wavetank.engine.coverage import COMBINATIONS, OTHER_PLACEMENTS, OTHER_TIMINGS, SearchScope
 from wavetank.engine.job_summary import add_job_runs
 from wavetank.engine.search_order import SearchOrder
 from wavetank.invariants.plurals import format_count
@@ -26,6 +27,7 @@ from wavetank.search.timelines.search import SearchStage, TimelineCoverage
 _Coverages: TypeAlias = Mapping[Assumptions, TimelineCoverage]
 
 _LATER_STAGES = {SearchStage.VARIATIONS: "other timing", SearchStage.PAIRS: "pair"}
+_BRIEF_STAGES = {SearchStage.VARIATIONS: OTHER_TIMINGS, SearchStage.PAIRS: COMBINATIONS}
 
 
 def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
@@ -36,14 +38,21 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     _add_singles(scope, space, order, played)
     if order.unequal:
         count = f"{slow_peers:,} of {len(order.unequal):,}"
-        scope.sampled.append(f"{_name_singles(played)} with one slow pod or host ({count} choices)")
+        scope.sampled.append(
+            with_brief(
+                f"{_name_singles(played)} with one slow pod or host ({count} choices)",
+                OTHER_TIMINGS,
+            )
+        )
     _add_later_stages(scope, space, played)
     scope.largest_set = 2 if any(each.played[SearchStage.PAIRS] for each in played.values()) else 1
     has_placements = space.worst.moves or space.placements or space.leaders.others
     is_drawn = {"durations": space.varying(), "placements": has_placements}
     scope.drawn = " and ".join(name for name, is_varied in is_drawn.items() if is_varied)
     if any(each.least < each.most for _, _, each in space.variables()):
-        scope.assumed.append(space.describe_ranges())
+        scope.assumed.append(
+            with_brief(space.describe_ranges(), ", ".join(briefly(space.describe_each_range())))
+        )
     else:
         scope.assumed.append(space.describe_durations(LUCKIEST) or "durations as declared")
     scope.assumed += space.leaders.describe_assumed()
@@ -53,7 +62,9 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
         [each for key, each in played.items() if key not in order.main],
     )
     if DURATIONS not in space.vary:
-        scope.not_tried.append("other durations of pods" if space.varying() else "other durations")
+        scope.not_tried.append(
+            detail("other durations of pods" if space.varying() else "other durations")
+        )
     if PLACEMENT not in space.vary:
         scope.not_tried.append(
             "other placements of pods" if space.leaders.varied else "other placements"
@@ -98,20 +109,34 @@ def _add_singles(
         key in order.main and not each.left[SearchStage.VARIATIONS] for key, each in played.items()
     )
     if first.singles and not has_all_timings:
-        singles += " in an idle cluster"
-    scope.complete.append(", ".join((singles, *conditions)))
+        singles = with_brief(f"{singles} in an idle cluster", singles)
+    phrases = (singles, *conditions)
+    scope.complete.append(with_brief(", ".join(phrases), ", ".join(briefly(phrases))))
     if count := sum(bool(each.placement) for each in done):
         same = _name_singles(played, "the same disturbances")
-        scope.complete.append(f"{same} {_describe_placements(space, count)}")
+        brief = f"the same from {format_count(count, 'worst-case placement')} of pods"
+        brief += ", with slow start-up" if space.varying() else ""
+        scope.complete.append(with_brief(f"{same} {_describe_placements(space, count)}", brief))
     if begun := len(played) - len(done):
         others = format_count(begun, "other corner or placement", "other corners and placements")
-        scope.sampled.append(f"single disturbances in {others}")
+        scope.sampled.append(
+            with_brief(f"single disturbances in {others}", OTHER_TIMINGS, OTHER_PLACEMENTS)
+        )
     if between:
         points = format_count(between, "point")
-        scope.sampled.append(f"{_name_singles(with_leaders)} at {points} between the corners")
+        scope.sampled.append(
+            with_brief(
+                f"{_name_singles(with_leaders)} at {points} between the corners", OTHER_TIMINGS
+            )
+        )
     untried = (not any(e in played or e in order.not_converged for e in each) for each in by_corner)
     if left := sum(untried):
-        scope.not_tried.append(f"{format_count(left, 'corner')} of the durations")
+        scope.not_tried.append(
+            with_brief(
+                f"{format_count(left, 'corner')} of the durations",
+                f"{format_count(left, 'combination')} of durations",
+            )
+        )
     scope.is_cut_short = any(
         e not in done and e not in order.not_converged for e in (*corners, *played)
     )
@@ -134,9 +159,13 @@ def _add_leaders(
         count = f"all {total:,}" if done == total else f"{done:,} of {total:,}"
         durations = ", the others with slow start-up only" if space.varying() else ""
         runs = _name_singles(played, "the single disturbances in an idle cluster")
-        scope.complete.append(f"{runs} from {count} {placements}{durations}")
+        scope.complete.append(detail(f"{runs} from {count} {placements}{durations}"))
     if begun:
-        scope.sampled.append(f"single disturbances from {begun:,} of {total:,} {placements}")
+        scope.sampled.append(
+            with_brief(
+                f"single disturbances from {begun:,} of {total:,} {placements}", "other leaders"
+            )
+        )
     if left := total - done - begun:
         scope.not_tried.append(f"{left:,} of {total:,} {placements}")
     scope.is_cut_short |= done < total
@@ -153,7 +182,8 @@ def _describe_corners(space: AssumptionSpace, done: int, total: int) -> str:
     text = f"in {count} corners of the durations"
     if names:
         text += f" (shortest or longest {names})"
-    return text
+    some = "" if done == total and has_few_corners(space) else f"{count} combinations of "
+    return with_brief(text, f"with {some}shortest and longest durations")
 
 
 def _describe_placements(space: AssumptionSpace, count: int) -> str:
@@ -179,20 +209,20 @@ def _add_later_stages(scope: SearchScope, space: AssumptionSpace, played: _Cover
         lucky.append("the usual leaders")
         unlucky.append("other leaders")
     where = f" with {' and '.join(lucky)}" if lucky else ""
-    complete, sampled = [], []
     for stage, title in _LATER_STAGES.items():
         if first.left[stage]:
-            sampled.append(f"{first.format_progress(stage)} {title}s")
-        elif first.played[stage] == 1:
-            complete.append(f"the one {title}")
-        elif first.played[stage]:
-            complete.append(f"all {first.played[stage]:,} {title}s")
-    scope.complete += (each + where for each in complete)
-    scope.sampled += (each + where for each in sampled)
-    scope.is_cut_short |= bool(sampled)
+            text = f"{first.format_progress(stage)} {title}s{where}"
+            scope.sampled.append(with_brief(text, _BRIEF_STAGES[stage]))
+            scope.is_cut_short = True
+        elif count := first.played[stage]:
+            text = f"all {count:,} {title}s" if count > 1 else f"the one {title}"
+            scope.complete.append(detail(text + where) if where else text)
     counts = {title: sum(e.played[stage] for e in others) for stage, title in _LATER_STAGES.items()}
     if some := [format_count(count, title) for title, count in counts.items() if count]:
-        scope.sampled.append(f"{' and '.join(some)} with {' or '.join(unlucky)}")
+        brief = (_BRIEF_STAGES[stage] for stage, title in _LATER_STAGES.items() if counts[title])
+        scope.sampled.append(
+            with_brief(f"{' and '.join(some)} with {' or '.join(unlucky)}", *brief)
+        )
 
 
 def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:

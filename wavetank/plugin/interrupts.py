@@ -1,7 +1,8 @@
 """Keeps the failures of wavetank's tests when pytest is interrupted or killed.
 
-A failure is saved and shown as soon as it is found. SIGTERM acts like Ctrl-C, and the controller of
-pytest-xdist passes both on to its workers. Other tests of the project keep pytest's behaviour.
+A failure is saved as soon as it is found, and shown early if a long search follows. SIGTERM acts
+like Ctrl-C, and the controller of pytest-xdist passes both on to its workers.
+Other tests of the project keep pytest's behaviour.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from wavetank.core.support.interrupts import (
     handling_interrupts,
     sigterm_as_interrupt,
 )
-from wavetank.plugin.progress import log_at_once
+from wavetank.plugin.progress import log_at_once, log_if_slow
+from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure, note_machine
 
 if TYPE_CHECKING:
@@ -69,7 +71,7 @@ class _Listener:
             text = save_and_summarize(self._item, trace)
             if (identity := (trace.invariant, trace.actions)) not in self._shown:
                 self._shown.add(identity)
-                log_at_once(self._item, text)
+                (log_if_slow if is_brief(self._item.config) else log_at_once)(self._item, text)
 
     def on_interrupt(self) -> None:
         self._item.stash[_INTERRUPTED_KEY] = True

@@ -19,6 +19,7 @@ from attrs import evolve
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.models import model_named
+from wavetank.core.support.brief import with_brief
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
@@ -43,11 +44,17 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
 from wavetank.plugin.project import find_test, import_project_tests
 from wavetank.plugin.real import format_real_confirmation
+from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure
 from wavetank.report.drift import CORRECTED_TRACE_ADVICE, describe_drift
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.hunt_summary import format_hunt_coverage, format_hunt_summary
-from wavetank.report.terminal import STALE_TRACE_ADVICE, format_counterexample, replay_command
+from wavetank.report.terminal import (
+    STALE_TRACE_ADVICE,
+    format_brief_counterexample,
+    format_counterexample,
+    replay_command,
+)
 from wavetank.search.hunts.hunt import HuntResult
 from wavetank.search.hunts.impact_search import (
     IMPACT_TRACE_SUBFOLDER,
@@ -184,7 +191,7 @@ class TraceItem(_Item):
             pytest.skip(outcome.why)
         if defect is None:
             try:
-                _assert_counterexample_fixed(self.path, trace, outcome)
+                _assert_counterexample_fixed(self.path, trace, outcome, self.config)
             except UnexpectedResult as report:  # --pdb gets the frames of the failed check
                 raise report.with_traceback(getattr(outcome.error, "__traceback__", None)) from None
         elif outcome.outcome != "same":
@@ -202,7 +209,9 @@ class TraceItem(_Item):
         return Path(escape_output(str(self.path))), 0, escape_output(description)
 
 
-def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult) -> None:
+def _assert_counterexample_fixed(
+    path: Path, trace: Trace, outcome: ReplayResult, config: pytest.Config
+) -> None:
     """Fail unless a trace without an injected bug holds now."""
     is_stale = outcome.outcome == "not_enabled" and trace.machine is None
     if is_stale and not are_extensions_unchanged(trace):
@@ -223,7 +232,7 @@ def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult
             f"{STALE_TRACE_ADVICE if trace.machine else advice}"
         )
     if outcome.variant is not None:
-        raise UnexpectedResult("\n".join([outcome.why, *format_counterexample(trace)]))
+        raise UnexpectedResult("\n".join([outcome.why, *_format_trace(trace, config)]))
     if outcome.outcome == "other":  # the saved report would blame the wrong invariant
         evidence = (line for each in outcome.findings for line in each.evidence)
         lines = [
@@ -235,7 +244,7 @@ def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult
         raise UnexpectedResult("\n".join(lines))
     if outcome.outcome != "holds":
         message = _format_failure(
-            trace, "still violated" if outcome.outcome == "same" else outcome.why
+            trace, "still violated" if outcome.outcome == "same" else outcome.why, config
         )
         if trace.manifests:
             message += (
@@ -244,8 +253,8 @@ def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult
         raise UnexpectedResult("\n".join((message, *describe_drift(trace, outcome))))
 
 
-def _format_failure(trace: Trace, why: str) -> str:
-    return "\n".join([f"{trace.invariant}: {why}", *format_counterexample(trace)])
+def _format_failure(trace: Trace, why: str, config: pytest.Config | None = None) -> str:
+    return "\n".join([f"{trace.invariant}: {why}", *_format_trace(trace, config)])
 
 
 def _format_stale_trace(path: Path, trace: Trace, outcome: ReplayResult) -> str:
@@ -312,7 +321,7 @@ class HuntItem(_Item):
         if result.traces:
             lines = []
             for trace in result.traces:
-                lines += format_with_headline(trace)
+                lines += format_with_headline(trace, self.config)
                 lines += [] if result.interrupted else format_real_confirmation(self.config, trace)
                 if self.order.shows_harm and not result.interrupted:
                     lines += report_deviation_impact(self, trace, self.folder)
@@ -327,11 +336,17 @@ class HuntItem(_Item):
         return self.config.rootpath / "tank", 0, self.name
 
 
-def format_with_headline(trace: Trace) -> list[str]:
+def format_with_headline(trace: Trace, config: pytest.Config | None = None) -> list[str]:
     """Return a counterexample's lines, under one that gives its invariant and length."""
     title = f"{trace.invariant} is violated"
-    lines = (each for each in format_counterexample(trace) if each != f"  {title}:")
+    lines = (each for each in _format_trace(trace, config) if each != f"  {title}:")
     return [f"{title} in {format_count(len(trace.actions), 'step')}:", *lines]
+
+
+def _format_trace(trace: Trace, config: pytest.Config | None) -> list[str]:
+    if config is not None and is_brief(config):
+        return format_brief_counterexample(trace)
+    return format_counterexample(trace)
 
 
 def report_deviation_impact(item: pytest.Item, trace: Trace, folder: Path | None) -> list[str]:
@@ -360,7 +375,8 @@ def save_counterexample(item: pytest.Item, trace: Trace, folder: Path | None) ->
         item.user_properties.append(("wavetank hunt", result.complaint))
     for path in result.saved:
         shown = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
-        entry = (str(shown), replay_command(trace, path))
+        relative = replay_command(trace, path, item.config.invocation_params.dir)
+        entry = (str(shown), with_brief(replay_command(trace, path), relative))
         item.user_properties.append(("wavetank trace", entry))
         return path
     return None

@@ -22,6 +22,7 @@ from urllib.parse import quote
 
 import pytest
 
+from wavetank.core.support.brief import briefly, with_brief
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.fix_limit import (
     DEFAULT_FIX_SECONDS,
@@ -42,7 +43,8 @@ from wavetank.plugin.interrupts import (
 from wavetank.plugin.patch_file import FIXES_ATTRIBUTE, PatchFile
 from wavetank.plugin.progress import log_seconds, progress_of
 from wavetank.plugin.safe_reports import SafeReports
-from wavetank.plugin.settings import get_setting
+from wavetank.plugin.settings import get_setting, is_brief
+from wavetank.plugin.summary import add_brief_forms, print_summary
 from wavetank.plugin.trace_files import is_trace_file, trace_folder_of
 from wavetank.plugin.trace_origins import expects_failure, record_machine_inputs
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
@@ -165,6 +167,7 @@ def pytest_configure(config: pytest.Config) -> None:
         _fix_seconds(config)
         log_seconds()
         _job_settings(config)
+    is_brief(config)  # before a test can change the environment
     config.pluginmanager.register(SafeReports(config))
     if config.getoption("usepdb", False):
         from wavetank.plugin.debugger import UserFrames
@@ -399,7 +402,8 @@ def pytest_runtest_makereport(
                 lines = totals.describe(is_verbose=item.config.get_verbosity() > 0)
                 if get_setting(item.config, "real") and not totals.is_real:
                     lines.append("  no component was real: --tank-real runs KubeMachine.TestCase")
-                item.user_properties.append(("wavetank hunt", "\n".join(lines)))
+                summary = with_brief("\n".join(lines), "\n".join(briefly(lines)))
+                item.user_properties.append(("wavetank hunt", summary))
         report.user_properties = list(item.user_properties)
     if call.excinfo is not None and "wavetank.invariants.invariant" in sys.modules:
         from wavetank.plugin.violations import report_violations
@@ -408,42 +412,12 @@ def pytest_runtest_makereport(
     merging = sys.modules.get("wavetank.manifests.fixes.merging")
     if merging and (fixes := merging.pop_fixes()) and report.failed:
         setattr(report, FIXES_ATTRIBUTE, fixes)
+    if is_brief(item.config):
+        add_brief_forms(report)
     stop_if_interrupted(item, report)
     return report
 
 
-def _group_by_assumptions(lines: list[str]) -> list[str]:
-    """Merge the summary lines of plain tests that assume the same."""
-    from wavetank.model.grouping import group_by
-
-    groups = group_by(lines, lambda line: line.partition("; assumed ")[2])
-    return [
-        group[0] if len(group) == 1 else f"{len(group)} runs of plain tests; assumed {assumed}"
-        for assumed, group in groups.items()
-    ]
-
-
 def pytest_terminal_summary(terminalreporter: Any) -> None:
     """Print each hunt's summary, and each saved trace with the command that replays it."""
-    properties = [
-        (name, value)
-        for reports in terminalreporter.stats.values()
-        for report in reports
-        if getattr(report, "when", None) == "call" or getattr(report, "skipped", False)
-        for name, value in getattr(report, "user_properties", ())
-    ]
-    lines = [value for name, value in properties if name == "wavetank hunt"]
-    plain = [value for name, value in properties if name == "wavetank plain test"]
-    lines += _group_by_assumptions(plain) if plain and terminalreporter.verbosity <= 0 else plain
-    for path, command in sorted({value for name, value in properties if name == "wavetank trace"}):
-        lines += [f"saved {path}", f"  replay: {command}"]
-        lines.append(f"  view:   {command.replace(' replay ', ' show ', 1)}")
-    if lines:
-        terminalreporter.section("wavetank")
-    for line in lines:
-        terminalreporter.write_line(line)
-    # In CI, the short summary that follows repeats a whole report. Its cause is enough there.
-    for report in terminalreporter.stats.get("failed", ()):
-        text = report.longrepr
-        if isinstance(text, str) and "\n  Fix:\n" in text:
-            report.longrepr = text.partition("\n  Fix:\n")[0]
+    print_summary(terminalreporter)

@@ -7,17 +7,30 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from math import inf
+from time import monotonic
 
 import pytest
 
+from wavetank.core.support.brief import briefly
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.status_line import StatusLine, live_line, occasional_lines
+from wavetank.core.support.status_line import (
+    StatusLine,
+    live_line,
+    occasional_lines,
+    without_live_line,
+)
+from wavetank.plugin.settings import is_brief
 
 LOG_SECONDS_VARIABLE = "WAVETANK_LOG_SECONDS"
 
 DEFAULT_LOG_SECONDS = 30.0
 """The time until a test without a terminal logs its progress."""
+
+SLOW_SECONDS = 15.0
+"""A failure is shown before its report if the test is still searching after this time."""
+
+_DEFERRED_KEY = pytest.StashKey[list[tuple[float, str]]]()
 
 _STDOUT, _STDERR = 1, 2
 
@@ -40,7 +53,17 @@ def progress_of(item: pytest.Item) -> Iterator[Callable[[str], None]]:
         has_reporter = item.config.pluginmanager.has_plugin("terminalreporter")
         is_terminal = has_reporter and os.isatty(_STDOUT) and os.getenv("TERM") != "dumb"
     with _terminal_line(item.config) if is_terminal else _log_lines(item) as show:
-        yield lambda text: _ignoring_lost_output(show, escape_output(text))
+
+        def update(text: str) -> None:
+            deferred = item.stash.get(_DEFERRED_KEY, [])
+            while deferred and deferred[0][0] <= monotonic():
+                with without_live_line():
+                    log_at_once(item, deferred.pop(0)[1])
+            if is_brief(item.config):  # a terminal's line is replaced, so it keeps the stage
+                text = "".join(briefly([str(text) if is_terminal else text]))
+            show(escape_output(text))
+
+        yield partial(_ignoring_lost_output, update)
 
 
 @contextmanager
@@ -62,6 +85,11 @@ def _terminal_line(config: pytest.Config) -> Iterator[Callable[[str], None]]:
 
 def _log_lines(item: pytest.Item) -> StatusLine:
     return nullcontext(occasional_lines(partial(log_at_once, item), log_seconds() or inf))
+
+
+def log_if_slow(item: pytest.Item, text: str) -> None:
+    """Write a message only if the test still shows progress after ``SLOW_SECONDS``."""
+    item.stash.setdefault(_DEFERRED_KEY, []).append((monotonic() + SLOW_SECONDS, text))
 
 
 def log_at_once(item: pytest.Item, text: str) -> None:

@@ -17,6 +17,7 @@ import pytest
 
 from wavetank.core.support.log_commands import escape_inline_log_commands
 from wavetank.core.support.safe_text import escape_output
+from wavetank.plugin.summary import BRIEF_ATTRIBUTE
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 """pytest's colours in a comparison or a log line, which look like those in the input."""
@@ -62,7 +63,7 @@ class SafeReports:
         return None if (escaped := escape_inline_log_commands(plain)) == plain else escaped
 
     def _escape_report(self, report: Any) -> Any:
-        for name in ("longrepr", "sections", "wasxfail"):
+        for name in ("longrepr", "sections", "wasxfail", BRIEF_ATTRIBUTE):
             if _is_simulator_loaded() and hasattr(report, name):
                 setattr(report, name, self._escaped(getattr(report, name)))
         if properties := getattr(report, "user_properties", None):
@@ -75,7 +76,7 @@ class SafeReports:
     def _escaped(self, part: Any) -> Any:
         """Escape each string in a part of a report. pytest's own objects are changed in place."""
         if isinstance(part, str):
-            return escape_output(_COLOUR.sub("", part))
+            return escape_output(_COLOUR.sub("", str(part)))
         if type(part) in (list, tuple):
             return type(part)(map(self._escaped, part))
         if hasattr(part, "toterminal") and hasattr(part, "__dict__"):

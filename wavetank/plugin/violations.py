@@ -24,10 +24,11 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.plugin.items import format_with_headline, report_deviation_impact, save_counterexample
 from wavetank.plugin.real import format_real_confirmation
+from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_files import trace_folder_of
 from wavetank.plugin.trace_origins import with_origin
 from wavetank.report.explanation.failures import explain_trace
-from wavetank.report.terminal import format_explanation, format_failed_check
+from wavetank.report.terminal import brief_trace, format_explanation, format_failed_check
 
 
 def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
@@ -52,6 +53,8 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
     is_crash = is_plain and bool(counterexamples) and not _is_failed_check(error)
     if text and (is_crash or item.config.get_verbosity() >= 2):
         report.sections.insert(0, ("counterexample", text))
+    elif counterexamples and is_brief(item.config):
+        report.longrepr = text
     elif text:
         report.longrepr = f"{text}\n(-vv shows the Python traceback)"
 
@@ -59,6 +62,8 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
 def save_and_summarize(item: pytest.Item, trace: Trace) -> str:
     """Save the counterexample of a test that is still running. Return its cause and its file."""
     result = save_traces((with_origin(item, trace),), trace_folder_of(item.config))
+    if is_brief(item.config):
+        trace = brief_trace(trace)
     cause = [*format_failed_check(trace, "  "), *format_explanation(trace, "  ")]
     files = [f"  saved {os.path.relpath(path)}" for path in result.saved]
     files += [f"  {result.complaint}"] if result.complaint else []
@@ -118,7 +123,11 @@ def _save_and_format_trace(item: pytest.Item, trace: Trace) -> str:
         report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
     )
     return "\n".join(
-        [*format_with_headline(trace), *format_real_confirmation(item.config, trace), *impact_lines]
+        [
+            *format_with_headline(trace, item.config),
+            *format_real_confirmation(item.config, trace),
+            *impact_lines,
+        ]
     )
 
 

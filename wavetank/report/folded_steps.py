@@ -6,16 +6,27 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 
 from wavetank.core.scene import Fate
+from wavetank.core.support.brief import briefly
+from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import first_items, format_count
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Send
 from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.report.focus import EventRanker
-from wavetank.report.step_text import describe_recovery_phase, truncate_line
+from wavetank.report.step_text import (
+    describe_recovery_phase,
+    format_rule_calls,
+    omit_rows,
+    truncate_line,
+)
 from wavetank.report.timeline import describe_event
 
 MAX_DETAIL_LINES = 6
 """Maximum number of lines under one step, and in the list of objects that were read."""
+
+BRIEF_ROWS_AT_EACH_END = 6
+"""A long brief list keeps this many first rows, last rows and faults."""
 
 
 def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
@@ -59,7 +70,60 @@ def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
     if folded:
         count = f"{folded} of {len(step_numbers)} steps folded"
         yield f"  ({count}; wavetank replay --verbose prints all)", False
-    states = [f"{name}: {text}" for name, text in focus.states_read(len(steps) - 1)]
+    yield from _format_states_read(focus)
+
+
+def format_brief_steps(trace: Trace, *, with_effects: bool, has_calls: bool) -> Iterator[str]:
+    """Yield a line for each rule call, fault and user operation, with its second.
+
+    ``with_effects`` adds the last changes to the objects that the check has read, and their state.
+    With ``has_calls``, the report has already listed the operations of its procedures.
+    """
+    focus = EventRanker.of(trace)
+    timeline = focus.timeline
+    start = timeline.control_plane(0).clock
+    steps = timeline.steps[: len(trace.actions) + 1]
+    effects = [(n, focus.object_changes(n)) for n in range(len(steps)) if with_effects]
+    last_effects = dict([each for each in effects if each[1]][1 - BRIEF_ROWS_AT_EACH_END :])
+    rows: list[str] = []
+    faults = []
+    calls = trace.machine.calls if trace.machine else ()
+    for number, step in enumerate(steps):
+        texts = last_effects.get(number, [])
+        if step.faults:
+            faults.append(len(rows))
+        is_listed = has_calls and not step.faults and any(e.start < number <= e.stop for e in calls)
+        if (
+            step.action is not None
+            and is_disturbance(timeline.model, step.action)
+            and not is_listed
+        ):
+            texts = [step.text + step.fault_tag]
+        time = f"{timeline.control_plane(number).clock - start:>9} s"
+        if texts:
+            rows.append(truncate_line(f"{time}  {'; '.join(texts)}"))
+        rows += (time + each for each in briefly(format_rule_calls(trace, number)))
+    if timeline.recovery is None:
+        rows.append(f"{time}  the check fails")
+    else:
+        rows.append(
+            f"{time}  recovery without faults: {describe_recovery_phase(timeline.recovery)}"
+        )
+    yield "  Steps, with their last effects:" if with_effects else "  Steps:"
+    hidden = set(range(BRIEF_ROWS_AT_EACH_END, len(rows) - BRIEF_ROWS_AT_EACH_END))
+    hidden -= set(faults[:BRIEF_ROWS_AT_EACH_END])
+    yield from omit_rows(rows, hidden, f"{'...':>11}  ")
+    if with_effects:
+        yield from (line for line, _ in _format_states_read(focus, focus.states_read(0)))
+
+
+def _format_states_read(
+    focus: EventRanker, initial: Sequence[tuple[str, str]] = ()
+) -> Iterator[tuple[str, bool]]:
+    """Those that are still in their ``initial`` state come last."""
+    timeline = focus.timeline
+    read = sorted(focus.states_read(len(timeline.steps) - 1), key=initial.__contains__)
+    states = [f"{name}: {text}" for name, text in read]
     if states and not timeline.ends_in_teardown:  # which sees a later state
         yield "  the invariant read:", False
         yield from _truncated_lines(states, "    ")

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Container, Iterator, Sequence
+from itertools import groupby
+from typing import Any, TypeVar
 
 from wavetank.core.runs.recovery import RecoveryResult
+from wavetank.core.support.brief import detail
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
+
+T = TypeVar("T")
 
 MAX_LINE_LENGTH = 160
 """Maximum length of a step's line, in characters. The HTML page has the full text."""
@@ -19,7 +24,7 @@ def format_rule_calls(trace: Trace, position: int) -> list[str]:
     for call in calls:
         if call.start == position:
             lines.append(f"  rule {call.text}")
-        lines += (f"  in {call.rule}: {e.text}" for e in call.inside if e.step == position)
+        lines += (detail(f"  in {call.rule}: {e.text}") for e in call.inside if e.step == position)
     is_last = position == len(trace.actions)
     if is_last and trace.machine and trace.machine.ends and trace.machine.is_own_check:
         lines.append("  then the faults stop, the recovery phase ends, and teardown runs")
@@ -42,6 +47,16 @@ def describe_cycle(verdict: RecoveryResult[Any]) -> str:
     if verdict.certain:
         return f"{last} {'repeats' if is_single else 'repeat'} forever"
     return f"{last} {'seems' if is_single else 'seem'} to repeat forever"
+
+
+def omit_rows(rows: Sequence[T], hidden: Container[int], prefix: str = "") -> Iterator[T | str]:
+    """Yield the rows, with one line for each run of several whose indexes are ``hidden``."""
+    for is_hidden, indexes in groupby(range(len(rows)), hidden.__contains__):
+        group = [rows[index] for index in indexes]
+        if is_hidden and len(group) > 1:
+            yield f"{prefix}{len(group):,} lines omitted"
+        else:
+            yield from group
 
 
 def truncate_line(line: str) -> str:

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 from collections.abc import Iterable, Iterator
-from itertools import groupby
+from itertools import groupby, takewhile
 from pathlib import Path
 from typing import Any
+
+from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.extensions import Extension, loaded_extensions
 from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.scene import Scene
+from wavetank.core.support.brief import briefly
 from wavetank.core.support.safe_text import escape_commands, escape_output
+from wavetank.core.traces.machines import ONE_LINE_CLAIM_ATTRIBUTE, find_machine
 from wavetank.core.traces.replay import (
     ReplayStep,
     defect_of,
@@ -22,7 +27,14 @@ from wavetank.core.traces.replay import (
     invariant_level_of,
     replay_steps,
 )
-from wavetank.core.traces.trace import CAUSE_TITLE, DIFF_HEADING, FIX_TITLE, NO_FIX_TRIED, Trace
+from wavetank.core.traces.trace import (
+    CALLS_TITLE,
+    CAUSE_TITLE,
+    DIFF_HEADING,
+    FIX_TITLE,
+    NO_FIX_TRIED,
+    Trace,
+)
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.invariants.invariant import Level
 from wavetank.invariants.plurals import format_count
@@ -30,7 +42,7 @@ from wavetank.invariants.renamed import invariant_json_keys
 from wavetank.model.interface import Action
 from wavetank.report.configuration import format_configuration
 from wavetank.report.focus import EventRanker
-from wavetank.report.folded_steps import format_folded_steps
+from wavetank.report.folded_steps import format_brief_steps, format_folded_steps
 from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import (
     describe_recovery_phase,
@@ -84,6 +96,45 @@ def format_counterexample(
     ]
     violation = _format_violation(trace, small_actions)
     return [*violation, *details] if begins_with_evidence(trace) else [*details, *violation]
+
+
+def format_brief_counterexample(trace: Trace) -> list[str]:
+    """Format what has failed, its explanation, and the calls or the steps that matter.
+
+    Without a cause, the steps have to explain the failure, so more of them remain.
+    """
+    trace = brief_trace(trace)
+    has_calls = any(each.title == CALLS_TITLE for each in trace.explanation)
+    is_users = (trace.is_own_check or trace.objects_read) and should_fold_steps(trace)
+    needs_all_steps = (
+        not (has_cause(trace) or has_calls) and len(trace.actions) <= MAX_UNFOLDED_LINES
+    )
+    if not is_users or trace.loop or needs_all_steps:
+        return format_counterexample(trace)
+    lines = _format_violation(trace, [])
+    lines += format_explanation(trace, "  ", quotes_diff=True)
+    if not (has_cause(trace) and has_calls):
+        lines += format_brief_steps(trace, with_effects=not has_cause(trace), has_calls=has_calls)
+    return lines
+
+
+def brief_trace(trace: Trace) -> Trace:
+    """Return a trace for printing, whose evidence begins with its claim and repeats no cause."""
+    sections = []
+    for section in trace.explanation:
+        text = list(takewhile(lambda line: not line.startswith(DIFF_HEADING), section.lines))
+        sections.append(evolve(section, lines=(*briefly(text), *section.lines[len(text) :])))
+    trace = evolve(trace, explanation=tuple(each for each in sections if each.lines))
+    if trace.machine is None or not trace.is_own_check or not trace.evidence:
+        return trace
+    first, *rest = trace.evidence
+    check = getattr(find_machine(trace.machine), trace.invariant, None)
+    if not _SOURCE_LINE.match(first) and (source := getattr(check, ONE_LINE_CLAIM_ATTRIBUTE, "")):
+        rest.insert(0, first)
+        first = str(source)
+    for cause in (each.lines[0] for each in trace.explanation if each.title == CAUSE_TITLE):
+        rest = [e for e in rest if not (cause.endswith(e.strip()) or e.startswith(f"{cause}: "))]
+    return evolve(trace, evidence=(first, *(each.removesuffix(":") for each in rest)))
 
 
 def _format_violation(trace: Trace, small_actions: list[Action]) -> list[str]:
@@ -224,16 +275,20 @@ def format_loop(verdict: RecoveryResult[Any]) -> list[str]:
     return [f"    repeats: {each}" for each in collapse_repeats(a.sentence() for a in loop)]
 
 
-def replay_command(trace: Trace, path: Path) -> str:
-    """Return the shell command that replays a saved trace from any directory.
+def replay_command(trace: Trace, path: Path, folder: Path | None = None) -> str:
+    """Return the shell command that replays a saved trace from ``folder``, or from any directory.
 
     It includes the extension files that the trace needs, by the paths from which they were loaded.
     """
+
+    def shown(file: Path) -> str:
+        return str(file) if folder is None else os.path.relpath(file, folder.resolve())
+
     loaded = {extension.given: extension for extension in loaded_extensions()}
-    argv = ["wavetank", "replay", str(path.resolve())]
+    argv = ["wavetank", "replay", shown(path.resolve())]
     for name, _ in needed_extensions(trace.made_by):
         file = (loaded.get(name) or Extension.of(name)).path
-        argv += ["--with", name if file is None else str(file)]
+        argv += ["--with", name if file is None else shown(file)]
     return shlex.join(argv)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from attrs import evolve
 
+from wavetank.core.support.brief import briefly, detail, labelled, with_brief
 from wavetank.core.traces.places import MAX_DELAY_SECONDS, Interruption
 from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.invariants.plurals import format_count, join_first
@@ -27,11 +28,13 @@ def describe_inside_rules(
     if unrepeatable:
         covered = evolve(covered, first=evolve(covered.first, is_sample=True))
     if text := covered.describe():
-        yield f"inside rules: {text}"
+        yield with_brief(f"inside rules: {text}", *briefly([text]))
     if covered.first.left and all(covered.counts.lines.values()) and not unrepeatable:
-        yield f"lines and roles: {_describe_order(covered)}"
+        yield detail(f"lines and roles: {_describe_order(covered)}")
     gaps = [gap for name in rules for gap in _gaps(covered, name, rules[name], has_faults)]
-    gaps += (f"some places of {name}, which does not repeat itself" for name in unrepeatable)
+    gaps += (
+        f"some injection points of {name}, which does not repeat itself" for name in unrepeatable
+    )
     gaps += filter(None, (missed_lines(covered, e) for e in rules if e not in unrepeatable))
     if len(procedures := [name for name in rules if rules[name].is_procedure]) > 1:
         gaps.append(f"concurrent procedures ({' and '.join(procedures)} never overlapped)")
@@ -41,14 +44,21 @@ def describe_inside_rules(
         where = f" in {', '.join(names)}" if len(names) < len(rules) else ""
         has_procedure = any(rules[name].is_procedure for name in names)
         advice = " (a procedure gets those in user_operations)" if has_procedure else ""
-        gaps.append(f"user operations{where}{advice}")
+        gaps.append(
+            with_brief(
+                f"user operations{where}{advice}", f"user operations during {', '.join(names)}"
+            )
+        )
     with_faults = [name for name in rules if (name, FAULT) in covered.kinds]
     if names := _rules_without(covered, with_faults, Interruption.REPAIR.value):
         gaps.append(f"faults that end early in {', '.join(names)}")
     if gaps:
-        yield f"not tried inside rules: {'; '.join(gaps)}"
+        yield labelled("not tried inside rules", gaps, "not tried")
     if procedures:
-        yield f"time between calls: {_describe_delays(covered, procedures)}"
+        is_prompt = _rules_without(covered, procedures, Interruption.DELAYS.value)
+        when = "" if is_prompt else " under faults"
+        text = f"time between calls: {_describe_delays(covered, procedures)}"
+        yield with_brief(text, f"assumed: no delay between calls{when}")
 
 
 def _describe_delays(covered: InsideCoverage, procedures: Sequence[str]) -> str:
@@ -87,10 +97,13 @@ def _gaps(covered: InsideCoverage, name: str, rule: RuleOptions, has_faults: boo
     if rule.is_atomic:
         yield f"faults in {name}, which is atomic"
     elif has_faults and (name, FAULT) not in covered.kinds:
-        yield f"faults in {name}, because no run found a place for one"
+        yield f"faults in {name}, because no run found an injection point"
     elif rule.is_procedure and not has_faults:
         yield f"faults in {name}, because the machine allows none"
     if rule.is_procedure and rule.restart_after is None:
-        yield f"killing {name} (set restart_after)"
+        yield with_brief(f"killing {name} (set restart_after)", f"killing {name}")
     if rule.is_procedure and not rule.lost_replies:
-        yield f"lost requests and lost replies in {name} (set lost_replies)"
+        yield with_brief(
+            f"lost requests and lost replies in {name} (set lost_replies)",
+            f"lost replies in {name}",
+        )

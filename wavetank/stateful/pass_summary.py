@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.proofs.refinement import (
     format_refinement_coverage,
 )
 from wavetank.core.runs.run import Run
+from wavetank.core.support.brief import briefly, detail, with_brief
 from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
+from wavetank.model.grouping import group_pairs
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.stateful.execution.determinism import UNREPEATABLE
@@ -35,7 +37,12 @@ if TYPE_CHECKING:
 MAX_LISTED = 4
 """Most built-in coverage targets, and most rejections, that a summary lists."""
 
-_MODEL_NOT_CHECKED = (
+MAX_NAMED = 6
+"""Most faults, and most operations, in the first line of a brief summary."""
+
+_LABELS = ("complete", "sampled", "not tried", "assumed")
+
+_MODEL_NOT_CHECKED = detail(
     "the built-in invariants of wavetank's model were not checked; "
     "set check_model = True or pass --tank-check-model"
 )
@@ -51,12 +58,59 @@ def describe_totals(totals: MachineTotals, *, is_verbose: bool = False) -> list[
     )
     if totals.targets or not totals.defers_built_ins:
         line += f", coverage {len(totals.reached)} of {len(totals.targets)} targets"
-    details = (
+    details: tuple[str, ...] = (
         *_details(totals, is_verbose),
         *totals.notes,
         *format_refinement_coverage(totals.refinement),
     )
-    return [line, *(f"  {each}" for each in (totals.notes if totals.has_failed else details))]
+    defaults = [f"assumed: {each}" for each in sorted(totals.defaults)]
+    if totals.has_failed:
+        details = totals.notes
+        notes = [each for each in briefly(details) if each.partition(": ")[0] not in _LABELS]
+        brief = [f"{totals.machine}: {each}" for each in notes]
+    else:
+        runs = f"sampled: {format_count(totals.runs, 'random run')}"
+        facts = (_describe_limits(totals), *details, runs, *defaults)
+        brief = summarize(f"{totals.machine}: {describe_verdict(totals)}", facts)
+        details += tuple(defaults) if is_verbose else ()
+    return [with_brief(line, *brief), *(detail(f"  {each}") for each in details)]
+
+
+def summarize(headline: str, facts: Iterable[str]) -> list[str]:
+    """Return a brief summary: one line for the facts with each label, and then the other facts."""
+    lines = dict.fromkeys(briefly(facts))
+    phrases = group_pairs(each.partition(": ")[::2] for each in lines)
+    merged = [f"{label}: {'; '.join(phrases[label])}" for label in _LABELS if label in phrases]
+    others = (each for each in lines if each.partition(": ")[0] not in _LABELS)
+    return [headline, *(f"  {each}" for each in (*merged, *others))]
+
+
+def describe_verdict(totals: MachineTotals, claims: str = "") -> str:
+    """Return what has held, by default the machine's invariants, and under which faults."""
+    names = [*sorted(totals.own_invariants - totals.unevaluated), *totals.declared_claims]
+    held = [join_first(names, MAX_LISTED)] if names else []
+    if totals.has_assertions and not names:
+        held.append("its assertions")
+    if totals.invariants > len(totals.own_invariants) + len(totals.declared_claims):
+        held.append("the applicable built-in invariants")
+    faults = (
+        f"under {join_first(sorted(totals.faults), MAX_NAMED)}"
+        if totals.faults
+        else "without faults"
+    )
+    operations = [f"{name}()" for name, count in totals.calls.items() if count]
+    if totals.has_operations or not operations:  # otherwise they are the calls of those rules
+        operations += sorted(totals.operations)
+    during = f", with {join_first(operations, MAX_NAMED)}" if operations else ""
+    return f"{claims or ' and '.join(held)} held {faults}{during}"
+
+
+def _describe_limits(totals: MachineTotals) -> str:
+    if not totals.faults:
+        return "not tried: faults"
+    limits = totals.fault_limits if isinstance(totals.fault_limits, Mapping) else {}
+    most = " or ".join(f"{count} {name}" for name, count in limits.items() if count)
+    return f"not tried: other faults; more than {most}" if most else "not tried: other faults"
 
 
 def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
@@ -85,9 +139,15 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
     yield from totals.reduction
     yield from (f"margin: {each}" for each in totals.margins)
     if totals.sampled:
-        yield f"timelines tried only some arguments of: {', '.join(sorted(totals.sampled))}"
+        names = ", ".join(sorted(totals.sampled))
+        yield with_brief(
+            f"timelines tried only some arguments of: {names}", f"sampled: the arguments of {names}"
+        )
     if only_random := [name for name in totals.unplayed if totals.calls[name]]:
-        yield f"called only in random runs: {', '.join(only_random)}"
+        yield with_brief(
+            f"called only in random runs: {', '.join(only_random)}",
+            f"sampled: calls of {', '.join(only_random)}",
+        )
     for message, count in totals.requests.rejected.most_common(MAX_LISTED):
         yield f"rejected {format_count(count, 'time')}: {message}"
     if totals.requests.unchanged and not totals.requests.accepted:
@@ -101,7 +161,8 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
     missed = sorted(totals.targets - totals.reached, key=lambda n: (n not in totals.own_targets, n))
     if missed:
         limit = len(missed) if is_verbose else max(len(totals.own_targets), MAX_LISTED)
-        yield f"targets missed: {join_first(missed, limit)}"
+        own = (f"never reached: {each}" for each in missed if each in totals.own_targets)
+        yield with_brief(f"targets missed: {join_first(missed, limit)}", *own)
     if totals.unrecovered:
         example = totals.unrecovered.most_common(1)[0][0]
         yield (
@@ -112,14 +173,20 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
     if totals.defers_built_ins and has_all:
         yield _MODEL_NOT_CHECKED
     if totals.cluster and (has_all or NO_MANIFESTS in totals.cluster):
-        yield f"cluster: {totals.cluster}"
+        brief = ["assumed: wavetank's example workloads"] if NO_MANIFESTS in totals.cluster else []
+        yield with_brief(f"cluster: {totals.cluster}", *brief)
 
 
 def _describe_search(totals: MachineTotals) -> Iterator[str]:
     if totals.timelines is not None:
         more = "" if totals.timelines.is_complete else "; a higher max_examples tries more"
-        yield f"timelines: {totals.timelines.describe()}{more}"
+        text = totals.timelines.describe()
+        yield with_brief(f"timelines: {text}{more}", f"{'sampled' if more else 'complete'}: {text}")
     yield from totals.assumptions
+    yield from map(detail, _describe_counts(totals))
+
+
+def _describe_counts(totals: MachineTotals) -> Iterator[str]:
     yield from totals.lineage
     if totals.climbed:
         yield f"nearest to a failure: {format_count(totals.climbed, 'variation')} of timelines"
@@ -169,10 +236,21 @@ def describe_ended_checks(run: Run[Any]) -> Iterator[str]:
 def describe_unvaried(setup: MachineSetup) -> tuple[str, ...]:
     """Return what a cluster's test assumes, unless its timelines vary that."""
     if setup.generates is not None:
-        return ("neither durations nor placement were varied, since that needs a fixed cluster",)
+        return (
+            with_brief(
+                "neither durations nor placement were varied, since that needs a fixed cluster",
+                "not tried: slow containers and worst-case placements, which need manifests",
+            ),
+        )
     if setup.assumptions is None:
         return ()
     durations = setup.assumptions.describe_durations(LUCKIEST) or "as declared"
     usual = setup.assumptions.leaders.usual
     leaders = f"; {describe_leaders(usual)}" if usual else ""
-    return (f"neither durations nor placement were varied: {durations}{leaders}",)
+    return (
+        with_brief(
+            f"neither durations nor placement were varied: {durations}{leaders}",
+            "not tried: other durations or placements",
+            f"assumed: {durations}{leaders}",
+        ),
+    )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.support.brief import labelled, with_brief
 from wavetank.core.variants.control_plane import describe_routes, describe_timeouts
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.plurals import format_count
@@ -19,8 +20,10 @@ from wavetank.stateful.options.subjects import format_names
 from wavetank.stateful.pass_summary import (
     describe_ended_checks,
     describe_ignored,
+    describe_verdict,
+    summarize,
 )
-from wavetank.stateful.statistics import acceptances_of, totals_of
+from wavetank.stateful.statistics import acceptances_of, count_disturbances, totals_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -31,22 +34,30 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     setup = machine._wavetank.setup
     run = machine._wavetank.run
     steps = format_count(len(run.actions) - len(setup.start.actions), "step")
+    totals = totals_of(type(machine), setup)
+    count_disturbances(totals, run)
     assumed = ["one placement"]
     if (schedule := machine._wavetank.raft_schedule) is not None:
         assumed = [f"an election timeout of 1 s ({schedule.ticks_per_second} ticks)"]
     if setup.assumptions is not None:
         assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
-    if getattr(cluster_config(run.config), "control_plane", None):
+    facts = ["not tried: other faults, timings or orders of events", labelled("assumed", assumed)]
+    cluster = cluster_config(run.config)
+    if cluster and cluster.control_plane:
         assumed += [describe_timeouts(run.config), *describe_routes(run.config)]
-    line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
-    unmodelled = setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled
-    accepted = describe_accepted({*acceptances_of(machine)})
-    questions = describe_questions(totals_of(type(machine), setup).placement_questions)
-    line = "; ".join((line, *accepted, *questions, *describe_ignored(unmodelled)))
-    granted = assumed_to_exist(cluster) if (cluster := cluster_config(run.config)) else ()
+        facts.append(describe_timeouts(run.config))
+    notes = [
+        *describe_accepted({*acceptances_of(machine)}),
+        *describe_questions(totals.placement_questions),
+        *describe_ignored(setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled),
+    ]
     if cluster:
-        omitted = describe_omitted_parts(type(machine), cluster)
-        line = "; ".join(
-            (line, *describe_assumed_storage(cluster), *omitted, *describe_ended_checks(run))
-        )
-    return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
+        notes += describe_assumed_storage(cluster)
+        notes += describe_omitted_parts(type(machine), cluster)
+        notes += describe_ended_checks(run)
+        if granted := assumed_to_exist(cluster):
+            notes.append(f"assumed to exist: {format_names(granted)}")
+    facts += (labelled("assumed", sorted(totals.defaults)), *notes)
+    brief = summarize(f"{test}: in one run, {describe_verdict(totals, 'its checks')}", facts)
+    line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
+    return with_brief("; ".join((line, *notes)), "\n".join(brief))

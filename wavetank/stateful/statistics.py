@@ -22,6 +22,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.z3_checks import Z3Check, collect_questions
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.model.cluster.node_pool import ReplaceNode, UpgradeNodes
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.faults import fault_rule_label
 from wavetank.stateful.execution.call_outcomes import KubectlCallStats
@@ -74,6 +75,7 @@ _SUMMED_FIELDS = (
     "unrecovered",
     "accepted",
     "warnings",
+    "defaults",
 )
 """The sets and counters that each process starts empty, and that are added up afterwards."""
 
@@ -118,6 +120,9 @@ class MachineTotals(Coverage):
     - ``rule_options``: those of the user's rules.
     - ``has_faults``, ``has_operations``: whether its limits allow any faults, and user operations.
     - ``has_request_faults``: whether one of those faults hits a single request.
+    - ``declared_claims``: the names of the user's ``@always`` functions and their like.
+    - ``fault_limits``: the option ``faults``.
+    - ``defaults``: the assumptions that may decide a claim, besides the ranges of durations.
     """
 
     machine: str
@@ -162,6 +167,9 @@ class MachineTotals(Coverage):
     has_faults: bool = False
     has_request_faults: bool = False
     has_operations: bool = False
+    declared_claims: tuple[str, ...] = ()
+    fault_limits: Any = None
+    defaults: set[str] = field(factory=set)
 
     def end_timelines(self, coverage: TimelineCoverage) -> None:
         """Record what the timelines have covered under the luckiest assumptions."""
@@ -358,7 +366,13 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             defers_built_ins=setup.defers_built_ins,
             warnings=causes_of(machine),
             inherited_invariants=names.difference(vars(machine)),
+            declared_claims=tuple(
+                e.name for e in declared if is_user_declared(e) and e not in targets
+            ),
+            fault_limits=machine.faults,
         )
+        if setup.assumptions is not None:
+            _totals[machine].defaults.update(setup.assumptions.describe_defaults())
     return _totals[machine]
 
 
@@ -383,7 +397,16 @@ def _count_coverage(
     if only_own:
         possible = tuple(filter(is_user_declared, possible))
     totals.reached |= {each.name for each in possible if each not in run.readings.unreached}
-    kinds, has_users = Counter(map(type, run.actions)), cluster_config(run.config) is not None
+    count_disturbances(totals, run)
+
+
+def count_disturbances(totals: MachineTotals, run: Run[Any]) -> None:
+    """Add the faults and the user operations of a run."""
+    kinds = Counter(map(type, run.actions))
+    has_users = cluster_config(run.config) is not None
+    if ReplaceNode in kinds or UpgradeNodes in kinds:
+        boots = (e.boot_seconds for e in run.actions if isinstance(e, ReplaceNode | UpgradeNodes))
+        totals.defaults.update(f"a replacement node joins after {each} s" for each in boots)
     for row in run.model.rules:
         if row.action in kinds and row.fault:
             totals.faults[fault_rule_label(row.name, row.fault)] += kinds[row.action]

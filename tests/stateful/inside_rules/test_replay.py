@@ -64,7 +64,7 @@ def test_the_claim_holds_only_if_the_place_is_still_there(shop):
     shop.wait = lambda self: self.run_until(lambda: False, within=60)
     result = shop.replay_trace(trace)
     assert result.outcome == "not_enabled"
-    assert "shrink no longer has the place in run_for(60) at which node" in result.why
+    assert "shrink no longer has the injection point in run_for(60) at which node" in result.why
 
 
 @pytest.mark.parametrize(

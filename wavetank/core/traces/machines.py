@@ -14,6 +14,9 @@ from wavetank.core.extensions import has_invariant, missing_extensions
 from wavetank.core.traces.trace import MachineRecord
 from wavetank.invariants.invariant import Invariant, Kind
 
+ONE_LINE_CLAIM_ATTRIBUTE = "wavetank_one_line_claim"
+"""On the invariant of a claim such as ``requests_succeed``: the line that makes the claim."""
+
 INSTANCE_CLAIM_PREFIX = "self_"
 """How the name of a claim begins if an attribute of the instance holds it."""
 

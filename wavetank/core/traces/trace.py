@@ -106,6 +106,8 @@ CIRCUMSTANCES_TITLE = "Meanwhile"
 OUTAGE_TITLE = "Outage"
 """The title of the section that divides a missed deadline into parts (``outage_section``)."""
 
+CALLS_TITLE = "Calls"
+
 FIX_TITLE = "Fix"
 
 NO_FIX_TRIED = "none tried: "
@@ -207,15 +209,20 @@ class Trace:
         return bool(getattr(self.config, "real_components", ()))
 
 
+def _printable_lines(text: str) -> list[str]:
+    if text.isprintable():
+        return [text]  # with its brief form
+    return [
+        "".join(each if each.isprintable() else repr(each)[1:-1] for each in line)
+        for line in text.split("\n")
+    ]
+
+
 def with_section(trace: Trace, title: str, lines: Iterable[str]) -> Trace:
     """Return the trace with a section added to its explanation, or replacing one of that title.
 
     Without lines, the section is removed.
     """
-    printable = tuple(
-        "".join(each if each.isprintable() else repr(each)[1:-1] for each in line)
-        for text in lines
-        for line in text.split("\n")
-    )
+    printable = tuple(line for text in lines for line in _printable_lines(text))
     sections = {each.title: each for each in (*trace.explanation, Section(title, printable))}
     return evolve(trace, explanation=tuple(each for each in sections.values() if each.lines))

@@ -8,6 +8,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.support.brief import briefly, detail, with_brief
 from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.support.input_warnings import report_warning
 from wavetank.core.variants.control_plane_flags import (
@@ -244,14 +245,16 @@ def describe_control_plane(config: Any) -> Iterator[str]:
         return
     if topology.hosts:
         hosts = ", ".join(f"{h.name} in {h.zone}" if h.zone else h.name for h in topology.hosts)
-        yield (
+        yield detail(
             f"control plane: {format_count(len(topology.hosts), 'host')} ({hosts}) with "
             f"{topology.etcd} etcd; renewals of Leases that are certain to succeed are skipped"
         )
     elif cluster is not config and _control_plane_nodes(cluster):
         yield "control plane: no hosts, because the control-plane Nodes do not fit `config`"
-    yield f"control plane: assumed {describe_timeouts(config)}"
-    yield from (f"control plane: assumed {each}" for each in describe_routes(config))
+    yield with_brief(
+        f"control plane: assumed {describe_timeouts(config)}", *briefly([describe_timeouts(config)])
+    )
+    yield from (detail(f"control plane: assumed {each}") for each in describe_routes(config))
     if "restore_snapshot" in (*(cluster.user_operations or ()), *cluster.extra_operations):
         yield "after a restore, the built-in safety invariants of Kubernetes are not checked"
 
@@ -278,4 +281,6 @@ def describe_timeouts(config: Any) -> str:
     if has_election:
         parts[-1] += " with the most jitter" if topology.late_standbys else " without jitter"
     grace = cluster.flags.get(GRACE_PERIOD_FLAG, FLAG_DEFAULTS[GRACE_PERIOD_FLAG])
-    return ", ".join((*parts, f"{GRACE_PERIOD_FLAG} {grace} s"))
+    main = (e for e in options if e in ("election_timeout", "lease_duration"))
+    brief = (f"assumed: {option} {getattr(topology, option)} s" for option in main)
+    return with_brief(", ".join((*parts, f"{GRACE_PERIOD_FLAG} {grace} s")), *brief)

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from attrs import evolve
 
+from wavetank.core.support.brief import with_brief
 from wavetank.invariants.feasibility import ZONE_LABEL
 from wavetank.invariants.feasibility.problem import (
     HOSTNAME_LABEL,
@@ -376,9 +377,10 @@ def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     )
     if seconds:
         suffix += f"; also {', '.join(seconds)}, for pods that cannot leave their zone"
-    return (
+    return with_brief(
         f"no Nodes in the manifests: generated {len(nodes)} "
-        f"nodes, n1 to {last} (each {size}){suffix}"
+        f"nodes, n1 to {last} (each {size}){suffix}",
+        f"assumed: {len(nodes)} generated nodes{suffix}",
     )
 
 

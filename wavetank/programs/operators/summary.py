@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from attrs import field, frozen
 
+from wavetank.core.support.brief import detail, with_brief
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.cluster import OperatorCluster
@@ -83,9 +84,11 @@ class OperatorHuntCoverage:
 
     def lines(self) -> Iterator[str]:
         """Yield the lines of the report."""
-        yield "without faults:"
-        yield f"  created: {format_names(self.created, MAX_LISTED) or 'nothing'}"
-        yield from (f"  {each}" for each in self.conditions[:MAX_LISTED] or ("no conditions",))
+        created = f"created: {format_names(self.created, MAX_LISTED) or 'nothing'}"
+        brief = (f"without faults, it {created}", format_names(self.conditions))
+        yield with_brief("without faults:", "; ".join(filter(None, brief)))
+        conditions = self.conditions[:MAX_LISTED] or ("no conditions",)
+        yield from (detail(f"  {each}") for each in (created, *conditions))
         yield from (f"  still failing: {each}" for each in self.failing_requests[:MAX_LISTED])
         yield from (f"  still pending: {each}" for each in self.pending_pods[:MAX_LISTED])
         if self.last_error:

@@ -13,9 +13,11 @@ from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.plurals import join_first
 from wavetank.manifests.inventory.cascades import with_scaled_loads
 from wavetank.manifests.inventory.node_sizes import nodes_for_all_replicas
 from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.manifests.inventory.workloads import representative_pods
 from wavetank.model.api.node import Node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
@@ -25,6 +27,7 @@ from wavetank.search.assumptions.durations import (
     ACCEPTS_AFTER_SIGTERM,
     BOOT,
     CLUSTER_DURATIONS,
+    DEFAULT_MAX_SECONDS,
     KUBELET_DURATIONS,
     MAX_SECONDS,
     RUN,
@@ -33,6 +36,7 @@ from wavetank.search.assumptions.durations import (
     Range,
     duration_ranges,
     has_faulty_script,
+    short_name,
 )
 from wavetank.search.assumptions.leaders import ROLE_TITLES, Leaders, LeaderSpace
 from wavetank.search.assumptions.placement import (
@@ -196,6 +200,7 @@ class AssumptionSpace:
         self.ranges = duration_ranges(
             cluster, durations, longest, is_plain=is_plain, boots_hosts=boots_hosts
         )
+        self._observed = longest
         self._times_faulty_scripts = True
         self.enlarges_nodes = False
         self.drawn_from: AssumptionSpace | None = None
@@ -436,6 +441,26 @@ class AssumptionSpace:
 
         ranges = self.ranges.describe(tried)
         return (*ranges, *self._describe_interruptions())
+
+    def describe_defaults(self) -> Iterator[str]:
+        """Yield what is assumed about pods, may decide a claim, and is not evident from a range."""
+        if self.vary == (LEADERS, BOOT):  # the default if no claim depends on pods
+            return
+        cut = [
+            short_name(key)
+            for key, name, each in self.ranges
+            if name == STARTUP and not each.is_declared and self._may_vary(name)
+            if each.most < self._observed.get(key, DEFAULT_MAX_SECONDS[name])
+            if key not in self.ranges.replaced.get(name, ())
+        ]
+        if cut:
+            names = join_first(cut)
+            yield f"the start-up of {names} is cut to what its liveness or startup probe allows"
+        pods = representative_pods(self._cluster.objects)
+        probes = (each.readiness_probe for pod in pods for each in pod.spec.containers)
+        if any(each and "tcpSocket" in each.rest for each in probes):
+            yield "a port that passes tcpSocket serves requests"
+        yield "no extra time for image pulls or volume attachments"
 
     def _describe_interruptions(self) -> Iterator[str]:
         has_jobs = any(name == RUN and key != ANY_WORKLOAD for key, name, _ in self.ranges)

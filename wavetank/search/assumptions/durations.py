@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from attrs import evolve, field, frozen
 
+from wavetank.core.support.brief import detail
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.manifests.inventory.workloads import (
@@ -262,7 +263,9 @@ class DurationRanges:
         if is_above_zero(CREATION):
             yield from _phrase("container creation", shown[CREATION])
         if is_above_zero(PROBE_PHASE) or is_above_zero(STARTUP) or self.scripted:
-            yield from _phrase("probe phase", shown[PROBE_PHASE], _phase_names)
+            phrases = _phrase("probe phase", shown[PROBE_PHASE], _phase_names)
+            is_varied = any(each.least < each.most for each in shown[PROBE_PHASE].values())
+            yield from map(detail, phrases) if is_varied else phrases
         exceptions = []
         for name, title in titles.items():
             keys = (

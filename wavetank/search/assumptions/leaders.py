@@ -17,6 +17,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.brief import detail
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig, Host
 from wavetank.model.frozen_map import FrozenMap
@@ -135,9 +136,11 @@ class LeaderSpace:
     def describe_assumed(self) -> Iterator[str]:
         """Yield what a pass assumes about the leaders."""
         if fixed := {role: host for role, host in self.usual.items() if role not in self.varied}:
-            yield describe_leaders(FrozenMap(fixed))
+            yield detail(describe_leaders(FrozenMap(fixed)))
         if self.varied and not self.others:
-            yield f"one placement of {self.title} stands for all, because the hosts are symmetric"
+            yield detail(
+                f"one placement of {self.title} stands for all, because the hosts are symmetric"
+            )
 
     @property
     def title(self) -> str:

@@ -132,11 +132,11 @@ class InjectionCounts:
         self.places.add((rule, injection.place))
         self.kinds.add(kind_of(injection))
 
-    def describe(self) -> str:
+    def describe(self, noun: str = "place") -> str:
         """Return a phrase such as ``faults and kills at 18 places of reboot``."""
         if not self.places:
             return "injections"
         kinds = [plural for kind, plural in _PLURALS.items() if kind in self.kinds]
         events = " and ".join(filter(None, (", ".join(kinds[:-1]), kinds[-1])))
         rules = ", ".join(sorted({rule for rule, _ in self.places}))
-        return f"{events} at {format_count(len(self.places), 'place')} of {rules}"
+        return f"{events} at {format_count(len(self.places), noun)} of {rules}"

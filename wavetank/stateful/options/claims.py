@@ -17,7 +17,8 @@ from types import FrameType
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX
+from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, ONE_LINE_CLAIM_ATTRIBUTE
+from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 from wavetank.stateful.support.user_source import (
     collection_at,
@@ -26,9 +27,6 @@ from wavetank.stateful.support.user_source import (
     is_read_by_user,
     unread_globals,
 )
-
-ONE_LINE_CLAIM_ATTRIBUTE = "wavetank_one_line_claim"
-"""Marks the invariant of a claim."""
 
 MAX_DEPTH = 6
 """The most containers around a claim."""
@@ -53,6 +51,7 @@ class Claim:
         self.within, self.is_used, self.is_assigned = within, False, False
         caller = sys._getframe(3)  # above the subclass, and the function that makes the claim
         self._title = f"{self} ({Path(caller.f_code.co_filename).name}:{caller.f_lineno})"
+        self._source = SourceLine(caller.f_code.co_filename, caller.f_lineno)
         self._group: object = self._title
         if (body := _enclosing_class_body(caller)) is not None:
             body.setdefault(_MADE_IN_BODY, []).append(self)
@@ -88,7 +87,7 @@ class Claim:
 
     def _adopt(self, check: Callable[..., None], name: str, owner: type) -> None:
         self.mark_used()
-        setattr(check, ONE_LINE_CLAIM_ATTRIBUTE, True)
+        setattr(check, ONE_LINE_CLAIM_ATTRIBUTE, self._source)
         check.__name__, check.__qualname__ = name, f"{owner.__qualname__}.{name}"
         check.__module__, check.__doc__ = owner.__module__, f"The claim {self}."
 

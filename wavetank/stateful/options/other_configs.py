@@ -10,6 +10,7 @@ from hypothesis import settings
 from wavetank.core.extensions import is_user_invariant
 from wavetank.core.models import has_user_extensions
 from wavetank.core.runs.run import Run
+from wavetank.core.support.brief import with_brief
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import Restrictions, fault_limits
 from wavetank.stateful.options.cluster_source import has_config_of_defect
@@ -71,7 +72,10 @@ def describe_features_off(machine: ModelMachine[Any]) -> Iterator[str]:
     features = ", ".join(_features_off(machine._wavetank.setup.start.config))
     if features and has_users_invariants(machine) and not read_option(type(machine), "vary_config"):
         remedy = "set vary_config = True" if machine.config is None else "change config"
-        yield f"off for your invariants: {features}; to try them, {remedy}"
+        yield with_brief(
+            f"off for your invariants: {features}; to try them, {remedy}",
+            f"not tried: your invariants with {features} ({remedy})",
+        )
 
 
 def _features_off(config: Any) -> list[str]:

@@ -14,6 +14,7 @@ from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import InvariantRaised
+from wavetank.core.traces.machines import ONE_LINE_CLAIM_ATTRIBUTE
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.deadlines.watched_clock import steady_seconds
@@ -22,7 +23,6 @@ from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.statements import Overdue, copy_facts, with_facts_of_error
 from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.stateful.options.claims import ONE_LINE_CLAIM_ATTRIBUTE
 from wavetank.stateful.options.subjects import ChangedSubjects, Subjects, subjects_of
 from wavetank.stateful.support.assertions import watching_assertions
 from wavetank.stateful.support.overhead import unformatted_assertions
@@ -31,6 +31,7 @@ from wavetank.stateful.support.pass_warnings import holds
 F = TypeVar("F", bound=Callable[..., Any])
 
 _DEADLINE_ATTRIBUTE = "wavetank_within_seconds"
+_CLAIM_ATTRIBUTE = "_wavetank_claim"
 _SUBJECT_ATTRIBUTE = "wavetank_subject"
 _UNWATCHED = nullcontext()
 
@@ -86,6 +87,11 @@ class SubjectsFailed(AssertionError):
     def __init__(self, failures: Sequence[SubjectFailure], other: str = "") -> None:
         super().__init__(f"fails for {', '.join(each.subject for each in failures) or other}")
         self.failures, self.other = failures, other
+
+
+def failed_claim(error: BaseException) -> str:
+    """Return the source line of the one-line claim that has raised an error, or ""."""
+    return str(getattr(error, _CLAIM_ATTRIBUTE, ""))
 
 
 def failed_subject(error: BaseException) -> str | None:
@@ -224,8 +230,10 @@ class UserInvariantChecker:
                         self._evaluate(name, name, each.function, machine)
                     else:
                         self._check_subjects(machine, name, each.function, subjects)
-                except AssertionError:
+                except AssertionError as error:
                     self.has_failed = True
+                    if source := getattr(each.function, ONE_LINE_CLAIM_ATTRIBUTE, None):
+                        setattr(error, _CLAIM_ATTRIBUTE, source)
                     raise
 
     def limit_jump(self, machine: Any, is_initialized: bool, seconds: int) -> int:

@@ -16,6 +16,7 @@ from wavetank.core.extensions.validation import check_invariants
 from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariants
 from wavetank.core.runs.run import Run
+from wavetank.core.support.brief import detail
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.fix_limit import fix_seconds_given
 from wavetank.core.support.input_warnings import listen_for_warnings
@@ -205,7 +206,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         defaults.adjust_timing(space)
         space.enlarges_nodes = has_generated_nodes and defaults.has_real_sizes()
         if not is_plain_test(machine) and (larger := space.larger_nodes):
-            notes += (f"in unlucky placements, a node has {describe_node_size(larger[0])}",)
+            notes += (detail(f"in unlucky placements, a node has {describe_node_size(larger[0])}"),)
     try:
         config = space.config_under(LUCKIEST) if space else restrictions.apply(model, config)
     except NotConverged as error:

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 from hypothesis import settings
 
+from wavetank.core.support.brief import with_brief
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import play_search
@@ -143,7 +144,7 @@ class _Survey:
                 yield from (f"  {key}: {first}", *(f"    {each}" for each in causes))
             yield from selection.describe_unchecked(is_verbose=True)
         for reason, times in self._cut_short.items():
-            yield f"{format_count(times, 'timeline')} ended early, at {reason}"
+            yield f"{format_count(times, 'run')} ended early, at {reason}"
         if self._played:
             yield from self._describe_search()
         elif not self._is_complete():
@@ -158,7 +159,9 @@ class _Survey:
             )
             total = format_count(sum(each.played.total() for each in others), "timeline")
             limit = "" if all(each.is_complete for each in others) else ", which is not all"
-            yield f"searched under {count}: {total}{limit}"
+            yield with_brief(
+                f"searched under {count}: {total}{limit}", f"searched under {count}{limit}"
+            )
         yield from _describe_packing(self._test)
         yield "random runs may find more once these are fixed or excluded"
 

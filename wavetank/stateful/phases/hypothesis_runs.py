@@ -11,6 +11,7 @@ from hypothesis import Phase, settings
 from hypothesis.errors import Unsatisfiable
 from hypothesis.stateful import run_state_machine_as_test
 
+from wavetank.core.support.brief import detail
 from wavetank.core.support.deadlines import ExternalTimeout
 from wavetank.engine.cpu_limit import OutOfTime
 from wavetank.search.reduction.reads import OutsideSlice
@@ -57,9 +58,11 @@ def run_random_cases(test: MachineTest, wanted: settings) -> BaseException | Non
             error = _run_share(test, wanted, share)
         except OutsideSlice:
             test.random_slice = ""
-            totals.reduction += ("a random run left the slice, so later ones used all workloads",)
+            totals.reduction += (
+                detail("a random run left the slice, so later ones used all workloads"),
+            )
         else:
-            totals.reduction += ("the random runs were on that slice too",)
+            totals.reduction += (detail("the random runs were on that slice too"),)
             return error
     return _run_share(test, wanted, min(share, test.random_share))
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.support.brief import detail
 from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
 from wavetank.stateful.execution.script_replay import (
     new_replay_machine,
@@ -78,5 +79,5 @@ def _play_all(machine: ModelMachine[Any]) -> MachineFailure | None:
         is_whole = is_whole and not skipped
         outcomes["played whole" if is_whole else "without the steps that are impossible here"] += 1
     counts = (f"{count} {outcome}" for outcome, count in sorted(outcomes.items()))
-    totals.notes += (f"shipped traces: {'; '.join(counts)}",)
+    totals.notes += (detail(f"shipped traces: {'; '.join(counts)}"),)
     return None

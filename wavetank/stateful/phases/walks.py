@@ -21,6 +21,7 @@ from wavetank.core.models import config_sampler_of, variants_of
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import small_steps_checked
+from wavetank.core.support.brief import with_brief
 from wavetank.core.support.failure_listener import announce_interrupt
 from wavetank.core.traces.record import build_trace
 from wavetank.engine.progress import show_progress
@@ -207,6 +208,7 @@ def _limited(
     if taken:
         extent = f"{taken:,} small steps in {format_count(len(configs), 'configuration')}"
         note = f"random walk for {checked}: {extent}, seed {_seed_of(machine)}"
+        note = with_brief(note, f"sampled: a random walk of {taken:,} steps for {checked}")
         totals_of(type(machine), setup).notes += (note,)
 
 

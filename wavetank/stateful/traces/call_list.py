@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
-from itertools import groupby
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from pathlib import Path
 
+from wavetank.core.support.brief import detail, with_brief
 from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.traces.places import Injection, When
 from wavetank.invariants.plurals import format_count
-from wavetank.report.step_text import truncate_line
+from wavetank.report.step_text import omit_rows, truncate_line
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.scripts import RuleLog
 from wavetank.stateful.support.call_sites import is_wait
-
-CALLS_TITLE = "Calls"
 
 MAX_LOOP_LENGTH = 20
 """Most calls in one iteration of a loop that is folded."""
@@ -25,6 +23,11 @@ MIN_FOLDED_ITERATIONS = 4
 ROWS_AT_EACH_END = 20
 """Between these, a long list has only the injections and the first failure of each line."""
 
+BRIEF_ROWS_AT_EACH_END = 6
+
+UNFOLDED_LAST_CALLS = 3
+"""A brief list shows the calls just before the failure, even if they belong to a loop."""
+
 Row = CallRecord | str
 
 
@@ -33,15 +36,24 @@ def describe_calls(procedures: Sequence[tuple[str, RuleLog]]) -> Iterator[str]:
     for name, log in procedures:
         if not log.records:
             continue
-        file = log.records[0].site[0].file
-        yield f"{name} in {Path(file).name}"
-        rows = list(_shorten(list(_fold_loops(log.records))))
-        width = max(len(_position(each, file)) for each in log.records)
-        for row in rows:
-            lines = [f"{'...':>7}  {row}"] if isinstance(row, str) else _format(row, file, width)
-            yield from (truncate_line(hide_in_message(each)) for each in lines)
+        calls = log.records
+        title = f"{name} in {Path(calls[0].site[0].file).name}"
+        brief = _format_rows(
+            _shorten(list(_fold_over_targets(calls)), BRIEF_ROWS_AT_EACH_END), calls
+        )
+        yield with_brief(title, title, *brief)
+        yield from map(detail, _format_rows(_shorten(list(_fold_loops(calls))), calls))
         if log.seconds is not None:
             yield f"{log.seconds:>5} s  it returns"
+
+
+def _format_rows(rows: Iterable[Row], calls: Sequence[CallRecord]) -> Iterator[str]:
+    file = calls[0].site[0].file
+    width = max(len(_position(each, file)) for each in calls)
+    for row in rows:
+        lines = [f"{'...':>7}  {row}"] if isinstance(row, str) else _format(row, file, width)
+        for line in lines:
+            yield from truncate_line(hide_in_message(line)).split("\n")
 
 
 def _position(call: CallRecord, file: str) -> str:
@@ -84,23 +96,35 @@ def _fold_loops(calls: Sequence[CallRecord]) -> Iterator[Row]:
         start = stop
 
 
-def _loop_at(keys: Sequence[Hashable], start: int) -> tuple[int, int]:
+def _fold_over_targets(calls: Sequence[CallRecord]) -> Iterator[Row]:
+    """Keep only the first iteration of each loop, whose arguments may differ, such as the node."""
+    keys = [id(e) if e.injected else (e.site, bool(e.error)) for e in calls[:-UNFOLDED_LAST_CALLS]]
+    start = 0
+    while start < len(calls):
+        length, count = _loop_at(keys, start, MIN_FOLDED_ITERATIONS - 1)
+        yield from calls[start : start + length]
+        start += length * count
+        if count > 1:
+            yield f"{count - 1:,} more iterations, the last from {calls[start - length]}"
+
+
+def _loop_at(
+    keys: Sequence[Hashable], start: int, least: int = MIN_FOLDED_ITERATIONS
+) -> tuple[int, int]:
     """Return the length and the iterations of the loop that covers most calls, or (1, 1)."""
     loops = [(1, 1)]
     for length in range(1, MAX_LOOP_LENGTH + 1):
         stop = start + length
         while stop < len(keys) and keys[stop] == keys[stop - length]:
             stop += 1
-        if (count := (stop - start) // length) >= MIN_FOLDED_ITERATIONS:
+        if (count := (stop - start) // length) >= least:
             loops.append((length, count))
     return max(loops, key=lambda loop: loop[0] * loop[1])
 
 
-def _shorten(rows: Sequence[Row]) -> Iterator[Row]:
+def _shorten(rows: Sequence[Row], at_each_end: int = ROWS_AT_EACH_END) -> Iterator[Row]:
     calls = [(index, row) for index, row in enumerate(rows) if isinstance(row, CallRecord)]
     first_failures = {call.site: index for index, call in reversed(calls) if call.error}
-    hidden = set(range(ROWS_AT_EACH_END, len(rows) - ROWS_AT_EACH_END))
+    hidden = set(range(at_each_end, len(rows) - at_each_end))
     hidden -= {*first_failures.values(), *(index for index, call in calls if call.injected)}
-    for is_hidden, indexes in groupby(range(len(rows)), hidden.__contains__):
-        group = [rows[index] for index in indexes]
-        yield from [f"{len(group):,} lines omitted"] if is_hidden and len(group) > 1 else group
+    return omit_rows(rows, hidden)

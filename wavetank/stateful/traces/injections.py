@@ -8,8 +8,9 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.support.brief import detail, with_brief
 from wavetank.core.traces.places import Injection, InjectionRecord
-from wavetank.core.traces.trace import CAUSE_TITLE, Trace, with_section
+from wavetank.core.traces.trace import CALLS_TITLE, CAUSE_TITLE, Trace, with_section
 from wavetank.invariants.plurals import format_count
 from wavetank.stateful.execution.script_replay import (
     list_places,
@@ -25,7 +26,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.own_invariants import original_error
-from wavetank.stateful.traces.call_list import CALLS_TITLE, describe_calls
+from wavetank.stateful.traces.call_list import describe_calls
 
 INSIDE_TITLE = "Inside the rule"
 
@@ -44,7 +45,10 @@ def with_injections(trace: Trace, failure: MachineFailure) -> Trace:
         call, site = logs[-1].last_change
         text = f"nothing was injected; its last change to the cluster was {call}"
         places = [(text, tuple(map(str, site)))]
-    lines = (line for text, source in places for line in (text, *(f"  {e}" for e in source)))
+    lines = [line for text, source in places for line in (text, *(f"  {e}" for e in source))]
+    listed = [each for _, log in failure.procedures for each in log.injected]
+    if failure.procedures and listed == records:  # the list of calls says the same
+        lines = list(map(detail, lines))
     warnings = (each for _, log in failure.procedures for each in log.warnings.values())
     return with_section(trace, INSIDE_TITLE, (*lines, *warnings))
 
@@ -62,9 +66,11 @@ def _explain_procedure(failure: MachineFailure, log: RuleLog, trace: Trace) -> I
         message = f"{type(error).__name__}: {message}"
     elif message.startswith("assert ") or not message:  # the source says more than its values
         message = trace.evidence[0]
-    yield f"the procedure {failure.name} fails: {message}"
+    yield detail(f"the procedure {failure.name} fails: {message}")
     if log.failed_call:
-        yield f"its last failed call: {log.failed_call}"
+        yield with_brief(
+            f"its last failed call: {log.failed_call}", f"the last failed call: {log.failed_call}"
+        )
     for line in next((e.lines for e in trace.explanation if e.title == CAUSE_TITLE), ()):
         is_repeated = log.failed_call.endswith(line.rpartition(", which fails: ")[2])
         if not is_repeated:
@@ -105,8 +111,8 @@ def replay_at_each_place(cls: Any, script: MachineScript) -> tuple[MachineFailur
 
 def _describe_lost_place(rule: str, injection: Injection, tried: int) -> str:
     return (
-        f"{rule} no longer has the place in {injection.place.call} at which "
-        f"{injection.describe_event()}; it passes at {format_count(tried, 'other place')}"
+        f"{rule} no longer has the injection point in {injection.place.call} at which "
+        f"{injection.describe_event()}; it passes at {format_count(tried, 'other point')}"
     )
 
 

@@ -19,6 +19,7 @@ from wavetank.core.extensions import (
 )
 from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run, sampled_digests
+from wavetank.core.support.brief import detail
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.imported_files import file_of_module
 from wavetank.core.support.safe_text import escape_output
@@ -57,7 +58,12 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.options.own_invariants import deadline_key, failed_subject, original_error
+from wavetank.stateful.options.own_invariants import (
+    deadline_key,
+    failed_claim,
+    failed_subject,
+    original_error,
+)
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.user_source import assert_statement_at
 from wavetank.stateful.traces.injections import (
@@ -234,7 +240,9 @@ def _build_trace(
     trace = with_section(trace, RECOVERY_TITLE, describe_recovery(run))
     claim = deadline_key(failure.name, failed_subject(failure.error) or "")
     entries = failure.outages.entries_for(claim) if failure.outages else ()
-    return with_section(trace, ACCEPT_TITLE, describe_how_to_accept(failure.machine, entries))
+    return with_section(
+        trace, ACCEPT_TITLE, map(detail, describe_how_to_accept(failure.machine, entries))
+    )
 
 
 def _with_cause_of(
@@ -307,7 +315,12 @@ def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     lines = [_format_frame(each) for each in frames if each.filename == file][-1:]
     message = str(error) if isinstance(error, AssertionError) else _format_exception(error)
     message = _BARE_ASSERT.sub(_explain_bare_assert, message)
-    lines += _first_lines(message, MAX_EVIDENCE_LINES - len(lines))
+    values = _first_lines(message, MAX_EVIDENCE_LINES - len(lines))
+    if lines and (claim := failed_claim(error)):  # the user's frame only let time pass
+        if not failure.procedures:  # whose calls show that line
+            values.append(f"during {lines[0]}")
+        lines = [claim]
+    lines += values
     lines = lines or [type(error).__name__]
     if failure.refusal:
         lines.append(failure.refusal)

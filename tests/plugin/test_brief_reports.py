@@ -1,0 +1,128 @@
+"""By default, a failure fits one screen and a pass has a few lines. ``-v`` has the rest."""
+
+import re
+from xml.etree import ElementTree
+
+import pytest
+
+from tests.docs.output import matches_transcript
+from tests.docs.pages import blocks, commands
+from tests.support.apart import run_pytest_in_fork
+from tests.support.paths import ROOT
+
+pytestmark = pytest.mark.slow
+
+README = list(blocks(ROOT / "README.md"))
+FILES = {each.file_name: each.text for each in README}
+GLOSSARY = re.compile(r"\b(corner|place|slice|timeline|disturbance|unlucky)s?\b")
+
+LOOP = """
+from wavetank.stateful import KubeMachine, procedure
+
+class Roll(KubeMachine):
+    start_converged, faults, user_operations = True, {}, []
+
+    @procedure
+    def roll(self):
+        for number in range(10):
+            self.kubectl.add_node(f"new{number}")
+            self.kubectl.cordon(f"new{number}")
+        assert len(self.state.objects("Node")) == 12
+
+TestRoll = Roll.TestCase
+"""
+
+PLAIN = """
+from wavetank.stateful import requests_succeed
+
+def test_fails(tank_simulation):
+    cluster = tank_simulation("k8s/", durations={"endpoints": 0})
+    cluster.claim(requests_succeed("web", within=10))
+    cluster.inject("crash_node", "n1")
+    cluster.run_for(60)
+
+def test_passes(tank_simulation):
+    cluster = tank_simulation("k8s/")
+    cluster.inject("crash_node", "n1")
+    cluster.run_for(5)
+    assert cluster.state.serving_pods("web")
+"""
+
+PASS = """
+from hypothesis import settings
+from wavetank.stateful import KubeMachine, requests_succeed
+
+class Web(KubeMachine):
+    manifests, start_converged, max_disturbances = "k8s/", True, 1
+    faults, user_operations = {}, ["rollout_restart"]
+    recovers = requests_succeed("web", within=900)
+
+TestWeb = Web.TestCase
+TestWeb.settings = settings(TestWeb.settings, max_examples=1, stateful_step_count=2)
+"""
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    """Return all that pytest prints for a test file."""
+    monkeypatch.delenv("WAVETANK_FULL_REPORTS")
+    monkeypatch.setenv("CI", "1")  # where pytest's short summary is not cut
+    (tmp_path / "k8s").mkdir()
+    probe = "        livenessProbe: {tcpSocket: {port: 8080}}\n"
+    (tmp_path / "k8s/web.yaml").write_text(FILES["k8s/web.yaml"] + probe)
+
+    def run(source, *options):
+        (tmp_path / "test_runbook.py").write_text(source)
+        result = run_pytest_in_fork(tmp_path, "test_runbook.py", *options)
+        return "\n".join((*result.errlines, *result.outlines))
+
+    return run
+
+
+def test_the_first_failure_of_the_readme_fits_one_screen(run, tmp_path):
+    output = run(FILES["test_runbook.py"], "-q")
+    assert len(output.splitlines()) <= 35
+    assert output.count("Cause:") == output.count("wavetank replay traces/") == 1
+    assert "Failed check:\n    test_runbook.py:10: writes_resume = writes_succeed(" in output
+    assert str(tmp_path) not in output and not GLOSSARY.search(output)
+    shown = next(
+        text for each in README if each.language == "console" for _, text in commands(each)
+    )
+    assert matches_transcript(shown, output)
+    assert "..." not in shown.strip().splitlines()[1:-1]
+
+
+def test_a_loop_is_folded_and_a_report_without_a_cause_keeps_its_values(run):
+    brief = run(LOOP, "-q")
+    assert "more iterations, the last from kubectl.add_node('new7')" in brief
+    assert "assert 13 == 12" in brief and "Steps" in brief
+    assert "kubectl.cordon('new4')" not in brief and len(brief.splitlines()) <= 45
+    full = run(LOOP, "-v")
+    assert all(each in full for each in ("cordon('new4')", "Configuration:", "view:   wavetank"))
+
+
+def test_junit_properties_keep_the_full_text(run, tmp_path):
+    output = run(PLAIN, "-q", "--junitxml=report.xml")
+    assert "test_runbook.py:6: cluster.claim(" in output
+    assert "during test_runbook.py:8: cluster.run_for(60)" in output
+    assert "test_passes: in one run, its checks held under crash_node\n  not tried: " in output
+    properties = ElementTree.parse(tmp_path / "report.xml").iter("property")
+    values = {each.get("name"): each.get("value") for each in properties}
+    assert values["wavetank plain test"].startswith("test_passes (kube): 1 run, ")
+    assert f"wavetank replay {tmp_path.resolve()}/traces/" in values["wavetank trace"]
+
+
+def test_a_failure_is_shown_early_only_if_a_long_search_follows(run, monkeypatch):
+    monkeypatch.setattr("wavetank.plugin.progress.SLOW_SECONDS", 0)
+    monkeypatch.setattr("wavetank.engine.progress.SECONDS_BEFORE_PROGRESS", 0)
+    assert run(PLAIN, "-q", "-k", "fails").count("Cause:") == 1
+    assert run(PLAIN, "-q", "-k", "fails", "--tank-fix-seconds=600").count("Cause:") == 2
+
+
+def test_a_pass_names_its_claim_its_gaps_and_a_start_up_that_was_cut(run):
+    output = run(PASS, "-q")
+    headline, *lines = output.partition("= wavetank =")[2].splitlines()[1:-1]
+    assert headline == "Web: recovers held without faults, with rollout_restart"
+    assert len(lines) <= 4 and not GLOSSARY.search(output)
+    assert lines[-2].startswith("  not tried: faults")
+    assert "start-up 0 to 20 s" in lines[-1] and "start-up of web is cut" in lines[-1]
