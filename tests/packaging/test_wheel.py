@@ -149,7 +149,8 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
         *("core.support.model_checks", "core.support.safe_text", "core.support.secret_annotations"),
         *("core.support.secret_texts", "core.support.status_line"),
         *("plugin", "plugin.interrupts", "plugin.patch_file", "plugin.plugin", "plugin.progress"),
-        *("plugin.safe_reports", "plugin.settings", "plugin.trace_files", "plugin.trace_origins"),
+        *("plugin.safe_reports", "plugin.settings", "plugin.summary"),
+        *("plugin.trace_files", "plugin.trace_origins"),
         *("report", "report.patch_file", "search", "search.hunts", "version"),
     )
     ours = ["wavetank", *(f"wavetank.{each}" for each in modules)]

@@ -67,6 +67,7 @@ def run(tmp_path, monkeypatch):
     """Return all that pytest prints for a test file."""
     monkeypatch.delenv("WAVETANK_FULL_REPORTS")
     monkeypatch.setenv("CI", "1")  # where pytest's short summary is not cut
+    monkeypatch.setattr("wavetank.plugin.progress.SLOW_SECONDS", float("inf"))
     (tmp_path / "k8s").mkdir()
     probe = "        livenessProbe: {tcpSocket: {port: 8080}}\n"
     (tmp_path / "k8s/web.yaml").write_text(FILES["k8s/web.yaml"] + probe)
@@ -94,7 +95,7 @@ def test_the_first_failure_of_the_readme_fits_one_screen(run, tmp_path):
 
 def test_a_loop_is_folded_and_a_report_without_a_cause_keeps_its_values(run):
     brief = run(LOOP, "-q")
-    assert "more iterations, the last from kubectl.add_node('new7')" in brief
+    assert "more iterations, up to kubectl.add_node('new7')" in brief
     assert "assert 13 == 12" in brief and "Steps" in brief
     assert "kubectl.cordon('new4')" not in brief and len(brief.splitlines()) <= 45
     full = run(LOOP, "-v")

@@ -58,8 +58,8 @@ def procedure(
     There it also ends a fault early, and performs the ``user_operations`` that the machine lists.
     In runs without those, it lets up to two seconds pass between the calls.
 
-    - ``restart_after``: it is also killed at each place, and run again from the start after this
-      many seconds. Attributes of ``self`` survive the kill, and local variables do not.
+    - ``restart_after``: it is also killed at each injection point, and run again from the start
+      after this many seconds. Attributes of ``self`` survive the kill, and local variables do not.
     - ``lost_replies``: one call may also return a timeout, with or without having taken effect.
     - ``within``: it fails if it takes more simulated seconds. With None, it fails if it only
       repeats its calls: one of them over 1,000 times, or over 50 times for more than an hour.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import pairwise
 from pathlib import Path
 
 from wavetank.core.support.brief import detail, with_brief
@@ -23,7 +24,11 @@ MIN_FOLDED_ITERATIONS = 4
 ROWS_AT_EACH_END = 20
 """Between these, a long list has only the injections and the first failure of each line."""
 
-BRIEF_ROWS_AT_EACH_END = 6
+MAX_UNFOLDED_CALLS = 13
+BRIEF_ROWS_AT_EACH_END = 4
+
+MAX_BRIEF_CHANGES = 8
+"""A brief list also keeps the first call of this many lines that act on the cluster."""
 
 UNFOLDED_LAST_CALLS = 3
 """A brief list shows the calls just before the failure, even if they belong to a loop."""
@@ -38,9 +43,7 @@ def describe_calls(procedures: Sequence[tuple[str, RuleLog]]) -> Iterator[str]:
             continue
         calls = log.records
         title = f"{name} in {Path(calls[0].site[0].file).name}"
-        brief = _format_rows(
-            _shorten(list(_fold_over_targets(calls)), BRIEF_ROWS_AT_EACH_END), calls
-        )
+        brief = _format_rows(_brief_rows(calls), calls)
         yield with_brief(title, title, *brief)
         yield from map(detail, _format_rows(_shorten(list(_fold_loops(calls))), calls))
         if log.seconds is not None:
@@ -96,16 +99,32 @@ def _fold_loops(calls: Sequence[CallRecord]) -> Iterator[Row]:
         start = stop
 
 
+def _brief_rows(calls: Sequence[CallRecord]) -> Iterator[Row]:
+    if len(calls) <= MAX_UNFOLDED_CALLS:
+        return iter(calls)
+    changes: dict[Hashable, Row] = {}
+    for call, following in pairwise(calls):
+        if following.steps > call.steps and not is_wait(call.name):
+            changes.setdefault(call.site, call)
+    rows = list(_fold_over_targets(calls))
+    kept = list(changes.values())
+    kept += (each for pair in pairwise(rows) if isinstance(pair[1], str) for each in pair)
+    return _shorten(rows, BRIEF_ROWS_AT_EACH_END, kept[:MAX_BRIEF_CHANGES])
+
+
 def _fold_over_targets(calls: Sequence[CallRecord]) -> Iterator[Row]:
     """Keep only the first iteration of each loop, whose arguments may differ, such as the node."""
-    keys = [id(e) if e.injected else (e.site, bool(e.error)) for e in calls[:-UNFOLDED_LAST_CALLS]]
+    keys = [
+        id(e) if e.injected else (e.site, e.name.partition("(")[0], bool(e.error))
+        for e in calls[:-UNFOLDED_LAST_CALLS]
+    ]
     start = 0
     while start < len(calls):
         length, count = _loop_at(keys, start, MIN_FOLDED_ITERATIONS - 1)
         yield from calls[start : start + length]
         start += length * count
         if count > 1:
-            yield f"{count - 1:,} more iterations, the last from {calls[start - length]}"
+            yield f"{count - 1:,} more iterations, up to {calls[start - length]}"
 
 
 def _loop_at(
@@ -122,9 +141,12 @@ def _loop_at(
     return max(loops, key=lambda loop: loop[0] * loop[1])
 
 
-def _shorten(rows: Sequence[Row], at_each_end: int = ROWS_AT_EACH_END) -> Iterator[Row]:
+def _shorten(
+    rows: Sequence[Row], at_each_end: int = ROWS_AT_EACH_END, kept: Sequence[Row] = ()
+) -> Iterator[Row]:
     calls = [(index, row) for index, row in enumerate(rows) if isinstance(row, CallRecord)]
     first_failures = {call.site: index for index, call in reversed(calls) if call.error}
     hidden = set(range(at_each_end, len(rows) - at_each_end))
     hidden -= {*first_failures.values(), *(index for index, call in calls if call.injected)}
+    hidden -= {index for index, row in enumerate(rows) if row in kept}
     return omit_rows(rows, hidden)
