@@ -287,6 +287,10 @@ class _ChunkedFrozenMap(FrozenMap[K, V]):
         """See :meth:`FrozenMap.items_between`."""
         return takewhile(lambda pair: pair[0] < last, self.items_from(first))  # type: ignore[operator]
 
+    def keys_changed(self, other: FrozenMap[K, V]) -> Iterable[K] | None:
+        """See :meth:`FrozenMap.keys_changed`. Without a history, the unshared chunks tell."""
+        return super().keys_changed(other) or [key for key, _, _ in self.changes_from(other)]
+
     def _hashed(self) -> int:
         return hash((len(self.chunks), self.chunks.total()))
 

@@ -109,7 +109,7 @@ _STORAGE_PREFIXES: dict[Any, str] = {
 
 _WORKLOAD_KINDS = tuple(WORKLOAD_DEPENDENTS)
 _WORKLOAD_PREFIXES = tuple(map(store_prefix, _WORKLOAD_KINDS))
-_pod_answers = AnswerCache((*_WORKLOAD_PREFIXES, store_prefix("Pod"))).answers
+pod_answers = AnswerCache((*_WORKLOAD_PREFIXES, store_prefix("Pod"))).answers
 
 
 @frozen
@@ -356,7 +356,7 @@ class ControlPlane(ClusterQueries):
         return [e for each in stored_slices(self.store.keys, service) for e in each.endpoints]
 
     def _pods_by_name(self, name: str, namespace: str | None) -> tuple[Any, ...]:
-        answers = _pod_answers(self.config, self.store.keys)
+        answers = pod_answers(self.config, self.store.keys)
         pods: tuple[Any, ...] | None = answers.get((name, namespace))
         if pods is None:
             pods = answers[name, namespace] = self._pods_among(name, namespace, _WORKLOAD_KINDS)

@@ -348,7 +348,7 @@ class SpontaneousAction:
 
     - ``action``, ``step``, ``why_not``, ``weight``, ``allowed``: as in ``Rule``.
     - ``applies_to(sandbox)``: true for every sandbox for which ``why_not`` may enable the action.
-      Schedules try no container action while it is false for all.
+      The fair schedule tries no container action on the other pods.
     """
 
     action: type[OfPod]
@@ -392,15 +392,15 @@ def spontaneous_action_types(plane: ControlPlane) -> tuple[type[OfPod], ...]:
     return tuple([e.action for e in SPONTANEOUS_ACTIONS if e.allowed is None or e.allowed(plane)])
 
 
-def has_pending_container_action(plane: ControlPlane) -> bool:
-    """Return whether a spontaneous action may be enabled for any pod."""
-    allowed = set(spontaneous_action_types(plane))
-    return any(allowed & _applicable_actions(machine.pods) for machine in plane.machines.values())
+def pods_with_pending_action(plane: ControlPlane) -> tuple[ObjectKey, ...]:
+    """Return the sorted keys of the pods for which a spontaneous action may be enabled."""
+    keys = {key for machine in plane.machines.values() for key in _pending_pods(machine.pods)}
+    return tuple(sorted(keys))
 
 
 @memoize_recent_calls(1024)
-def _applicable_actions(pods: Mapping[Any, Sandbox]) -> frozenset[type[OfPod]]:
-    return frozenset(e.action for e in SPONTANEOUS_ACTIONS if any(map(e.applies_to, pods.values())))
+def _pending_pods(pods: Mapping[Any, Sandbox]) -> list[ObjectKey]:
+    return [e.key for row in SPONTANEOUS_ACTIONS for e in filter(row.applies_to, pods.values())]
 
 
 def container_rules() -> tuple[Rule[ControlPlane], ...]:

@@ -12,14 +12,15 @@ from wavetank.model.api.network_policy import NetworkPolicy
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.probes import probe_port
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import NODE_ADDRESS_PLACEHOLDER, Backend, format_destination
 from wavetank.model.machines.listening import accepts_connection, containers_declaring
 from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.semantic_types import Address, NodeName
+from wavetank.model.map_index import MapIndex
+from wavetank.model.semantic_types import Address, NodeName, Uid
 from wavetank.model.services.network_policy import Peer, find_denial, pod_to_peer
 from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, RequestOutcome
 
@@ -72,9 +73,7 @@ def network_policy_peer(plane: ControlPlane, pod: Pod) -> Peer:
 
 def backend_outcome(plane: ControlPlane, backend: Backend) -> RequestOutcome:
     """Return the outcome of a connection to a backend address."""
-    found = _sandboxes_by_address(plane.machines).get(backend.address) or _on_host_network(
-        plane, backend
-    )
+    found = _on_pod_network(plane, backend) or _on_host_network(plane, backend)
     if found is None:
         reason = f"pod IP {backend.address} no longer exists"
         return RequestOutcome(LOST, reason, address=backend.address)
@@ -127,12 +126,19 @@ def containers_serving(pod: Pod, port: int) -> list[str]:
     ]
 
 
-@memoize_last_call
-def _sandboxes_by_address(
-    machines: Mapping[NodeName, Machine],
-) -> dict[Address, tuple[NodeName, Sandbox]]:
-    found: dict[Address, tuple[NodeName, Sandbox]] = {}
-    for node, machine in machines.items():
-        for sandbox in machine.pods.values():
-            found.setdefault(pod_ip(sandbox.uid), (node, sandbox))
+def _on_pod_network(plane: ControlPlane, backend: Backend) -> tuple[NodeName, Sandbox] | None:
+    """Return the pod that has the backend's address as its own."""
+    for node in _NODES_BY_POD_ADDRESS.keys_with(plane.machines, (backend.address,)):
+        return node, _sandboxes_by_address(plane.machines[node].pods)[backend.address]
+    return None
+
+
+@memoize_recent_calls(1024)
+def _sandboxes_by_address(pods: Mapping[Uid, Sandbox]) -> dict[Address, Sandbox]:
+    found: dict[Address, Sandbox] = {}
+    for sandbox in pods.values():
+        found.setdefault(pod_ip(sandbox.uid), sandbox)
     return found
+
+
+_NODES_BY_POD_ADDRESS = MapIndex[Machine](lambda each: tuple(_sandboxes_by_address(each.pods)))

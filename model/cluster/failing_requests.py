@@ -15,8 +15,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.network_policy import NetworkPolicy
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.service import Endpoint, EndpointSlice, Service
-from wavetank.model.client.index import InformerCache
+from wavetank.model.api.service import Endpoint, Service
 from wavetank.model.cluster.delivery import (
     deliver_under_policies,
     is_powered_off,
@@ -41,7 +40,6 @@ from wavetank.model.cluster.request_targets import (
 from wavetank.model.controllers.endpoint_slices import service_selects_pod
 from wavetank.model.controllers.topology_hints import has_automatic_hints
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.kubelet.durations import workload_keys
 from wavetank.model.kubelet.hooks import pre_stop_seconds
 from wavetank.model.kubelet.starting import container_named
@@ -53,7 +51,6 @@ from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import Address, NodeName, ObjectKey
 from wavetank.model.services.network_policy import find_dns_denial
 from wavetank.model.services.outcome import ANSWERED, FailingRequest, RequestOutcome
-from wavetank.model.services.proxy import slice_service_key
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -121,7 +118,10 @@ class _Search:
         """Return the path's failures. With ``allow_partial``, only those that no retry escapes."""
         failures: Failures = []
         results: dict[Backend, tuple[FailingRequest | None, Failures]] = {}
+        answering: list[tuple[Backend, ...]] = []  # most nodes have the same backends
         for choice in path.choices:
+            if choice.backends in answering:
+                continue
             nodes, found = (choice.node,) if choice.node else (), []
             if not choice.backends:
                 failure = _failure(path, choice.reason, choice.message)
@@ -137,6 +137,8 @@ class _Search:
                     break
             else:
                 failures += found
+            if not found:
+                answering.append(choice.backends)
         if self._allow_partial and failures and (None, []) in results.values():
             why = self._why_retries_fail(path)
             failures = [evolve(e, message=e.message + why) if e.pod else e for e in failures]
@@ -190,9 +192,12 @@ class _Search:
         ), []
 
     def _endpoint_at(self, service: ObjectKey, address: Address) -> Endpoint | None:
-        caches = (view.cache(EndpointSlice.kind) for view in self._router.views())
-        found = (_endpoints_by_address(each).get((service, address)) for each in caches)
-        return next(filter(None, found), None)
+        """Look only in one Service's slices, because pods with ``hostNetwork`` share addresses."""
+        for slices in self._router.versions_of_slices(service):
+            found = [e for each in slices for e in each.endpoints if address in e.addresses[:1]]
+            if found:
+                return found[-1]
+        return None
 
     def _diagnose(self, outcome: RequestOutcome, node: NodeName) -> tuple[str, str]:
         """Return the reason of a failed delivery, and a clause about its pod."""
@@ -330,17 +335,6 @@ def _exited(sandbox: Sandbox, container: str, relation: str) -> tuple[str, str]:
 
 def _failure(path: RequestPath, reason: str, message: str, pod: ObjectKey = "") -> FailingRequest:
     return FailingRequest(path.name, path.service, path.port, reason, message, pod)
-
-
-@memoize_recent_calls(16)
-def _endpoints_by_address(slices: InformerCache) -> dict[tuple[str, Address], Endpoint]:
-    """Index the endpoints by Service too, because pods with ``hostNetwork`` share an address."""
-    return {
-        (slice_service_key(cached.obj), each.addresses[0]): each
-        for cached in slices.objects.values()
-        for each in cached.obj.endpoints
-        if each.addresses
-    }
 
 
 def _merge_nodes(failures: Iterable[FailingRequest]) -> tuple[FailingRequest, ...]:

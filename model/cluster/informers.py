@@ -20,11 +20,10 @@ from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Transition
 from wavetank.model.semantic_types import ObjectKey, ProcessName
 
-MAX_MEMOIZED_UPDATES = 256
-"""Number of recent cache updates that are remembered.
+MAX_MEMOIZED_UPDATES = 1024
+"""Number of recent events whose cache updates are remembered. It exceeds a watch window."""
 
-Informers with the same cache that receive the same change then share the resulting cache.
-"""
+_CacheUpdate = tuple[InformerCache, WatchEvent | None]
 
 
 def deliver_watch_event(
@@ -34,7 +33,7 @@ def deliver_watch_event(
     cache = plane.informers[stream][controller.name].objects
     change = plane.next_change(controller.name, stream)
     assert change is not None
-    objects, event = _apply_event_to_cache(cache, stream, change)
+    objects, event = _shared_update(cache, stream, change)
     plane = _with_informer(
         plane, controller.name, stream, Informer(objects, change.resource_version)
     )
@@ -42,9 +41,26 @@ def deliver_watch_event(
 
 
 @memoize_recent_calls(MAX_MEMOIZED_UPDATES)
+def _known_updates(_change: WatchCacheEvent) -> dict[str, tuple[InformerCache, _CacheUpdate]]:
+    """Return, by stream, a cache that has received the event and the result. The caller adds."""
+    return {}
+
+
+def _shared_update(objects: InformerCache, stream: str, change: WatchCacheEvent) -> _CacheUpdate:
+    """Apply an event once for all the informers whose caches are equal.
+
+    They then have the same object, even if they had copies before, and share what derives from it.
+    """
+    updates = _known_updates(change)
+    known = updates.get(stream)
+    if known is None or (known[0] is not objects and known[0].objects != objects.objects):
+        known = updates[stream] = objects, _apply_event_to_cache(objects, stream, change)
+    return known[1]
+
+
 def _apply_event_to_cache(
     objects: InformerCache, stream: str, change: WatchCacheEvent
-) -> tuple[InformerCache, WatchEvent | None]:
+) -> _CacheUpdate:
     """Return the cache after the change, and the event for the handlers (None for a no-op)."""
     version = change.resource_version
     kind, name = split_stream_key(stream, change.key)

@@ -20,7 +20,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.client.election_state import LEASE_DURATION
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.containers import spontaneous_action_types
+from wavetank.model.cluster.containers import pods_with_pending_action, spontaneous_action_types
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
 from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.host_outages import outage_repairs
@@ -41,6 +41,11 @@ _ActionTypes = tuple[Callable[[ObjectKey], Action], ...]
 def spontaneous_container_actions(plane: ControlPlane) -> tuple[Action, ...]:
     """Return the containers' spontaneous actions, for each pod. Becoming ready is the last."""
     return _container_actions(*_container_action_inputs(plane))
+
+
+def pending_container_actions(plane: ControlPlane) -> tuple[Action, ...]:
+    """Return :func:`spontaneous_container_actions`, without the pods that can take none."""
+    return _container_actions(pods_with_pending_action(plane), spontaneous_action_types(plane))
 
 
 def _container_action_inputs(

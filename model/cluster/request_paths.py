@@ -23,12 +23,13 @@ from wavetank.model.api.service import Endpoint, EndpointSlice, Service, Service
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.index import InformerCache
+from wavetank.model.client.label_index import slices_of_service
 from wavetank.model.client.view import View
 from wavetank.model.cluster.delivery import has_node_ports, is_powered_off, node_port_destination
 from wavetank.model.cluster.request_targets import RequestTarget, gateway_routes
+from wavetank.model.cluster.store_index import stored_slices
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.grouping import group_by
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.machines.forwarding import Backend, ServiceChain, format_destination
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
@@ -169,6 +170,15 @@ class Router:
         for name in self._plane.informers.get(EndpointSlice.kind, ()):
             if view := self._view_of(name):
                 yield view
+
+    def versions_of_slices(self, service: ObjectKey) -> Iterator[list[EndpointSlice]]:
+        """Yield a Service's EndpointSlices as each of the :meth:`views` has them."""
+        yield stored_slices(self._plane.store.keys, service)
+        last = None
+        for name, informer in self._plane.informers.get(EndpointSlice.kind, FrozenMap()).items():
+            if informer.objects is not last and self._view_of(name):
+                last = informer.objects
+                yield _slices_of(last, service)
 
     def _is_external(self, service: Service) -> bool:
         """Return whether the Service stands for a server outside the cluster."""
@@ -397,14 +407,18 @@ def _cache_of(objects: tuple[Any, ...]) -> InformerCache:
 
 
 def _endpoints(view: View, service: Service, port: ServicePort) -> EndpointsByBackend:
-    by_port = _endpoints_by_service(view.cache(EndpointSlice.kind)).get(key_of(service), {})
+    by_port = _endpoints_by_port(view.cache(EndpointSlice.kind), service)
     return by_port.get((port.name, port.protocol), {})
 
 
-@memoize_recent_calls(16)
-def _endpoints_by_service(cache: InformerCache) -> dict[str, dict[PortKey, EndpointsByBackend]]:
-    slices = group_by((cached.obj for cached in cache.objects.values()), slice_service_key)
-    return {key: group_endpoints_by_port(each) for key, each in slices.items()}
+def _slices_of(cache: InformerCache, service: ObjectKey) -> list[EndpointSlice]:
+    candidates = slices_of_service(cache.objects, service)
+    return [each for each in candidates if slice_service_key(each) == service]
+
+
+@memoize_recent_calls(256)
+def _endpoints_by_port(cache: InformerCache, service: Service) -> dict[PortKey, EndpointsByBackend]:
+    return group_endpoints_by_port(_slices_of(cache, key_of(service)))
 
 
 def _ports_of(service: Service, target: RequestTarget) -> tuple[ServicePort, ...]:

@@ -15,14 +15,24 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
 from wavetank.model.client.view import SharedPod, View
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import ControlPlane, pod_answers
 from wavetank.model.controllers.autoscaling.metrics import pods_sharing_load
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.semantic_types import Uid
 
 
 def shared_pods(plane: ControlPlane, view: View) -> FrozenMap[Uid, SharedPod]:
     """Return those among the pods in the view of the autoscaler controller."""
+    answers = pod_answers(plane.config, plane.store.keys)
+    key = IdentityKey(view.cache(HorizontalPodAutoscaler)), IdentityKey(view.cache(Pod))
+    found: FrozenMap[Uid, SharedPod] | None = answers.get(key)
+    if found is None:
+        found = answers[key] = _find_shared_pods(plane, view)
+    return found
+
+
+def _find_shared_pods(plane: ControlPlane, view: View) -> FrozenMap[Uid, SharedPod]:
     autoscalers = Counter[Uid]()
     workloads: dict[Uid, Any] = {}
     for scaler in view.list(HorizontalPodAutoscaler):

@@ -32,12 +32,14 @@ from wavetank.model.api.volume_attachment import (
 )
 from wavetank.model.api.volume_binding import access_modes_of
 from wavetank.model.apiserver.requests import List, Response
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
 from wavetank.model.controllers.first_observed import FirstObserved
 from wavetank.model.controllers.pod_gc import is_out_of_service
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.map_index import MapIndex
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
@@ -54,6 +56,8 @@ DetachRequestTimes = FrozenMap[str, FirstObserved | None]
 
 None stands for a volume of a deleted Node that a pod there may still need.
 """
+
+_PODS_BY_USE_OF_CLAIMS = MapIndex[CachedObject](lambda each: (any(pod_claim_keys(each.obj)),))
 
 
 @program
@@ -144,7 +148,8 @@ def may_detach(node: Node, volume: str, seconds: int) -> bool:
 def _desired_volumes_by_node(view: View) -> dict[str, set[str]]:
     """Return the volumes that non-terminal pods need, by node name."""
     wanted: dict[str, set[str]] = {}
-    for pod in view.list(Pod):
+    pods = view.cache(Pod).objects
+    for pod in (pods[key].obj for key in _PODS_BY_USE_OF_CLAIMS.keys_with(pods, (True,))):
         if is_terminal(pod):
             continue
         for key in pod_claim_keys(pod):

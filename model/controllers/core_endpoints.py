@@ -21,6 +21,7 @@ from wavetank.model.api.service import Endpoint, EndpointPort, Service
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Reconciling
+from wavetank.model.client.label_index import with_labels
 from wavetank.model.client.view import View
 from wavetank.model.controllers.endpoint_slice_packing import EndpointPorts
 from wavetank.model.controllers.endpoint_slices import (
@@ -45,7 +46,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     elif service.spec.selector and service.spec.type != "ExternalName":
         meta = service.metadata
         labels = endpoint_slice_labels(service).set(MANAGED_BY_LABEL, MANAGER)
-        subsets = freeze([*_repack_subsets(service, view.list(Pod, meta.namespace))])
+        pods = with_labels(view.cache(Pod).objects, meta.namespace, service.spec.selector)
+        subsets = freeze([*_repack_subsets(service, pods)])
         base = existing or Endpoints(ObjectMeta(meta.name, meta.namespace))
         rest = base.rest.set("subsets", subsets) if subsets else base.rest.discard("subsets")
         wanted = Endpoints(evolve(base.metadata, labels=labels), rest=rest)

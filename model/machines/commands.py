@@ -160,7 +160,7 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
             )
             return machine.without_pod(uid), observed
         case SetForwardingRules(service, chains):
-            rules = with_service_chains(machine.forwarding, service, dict(chains))
+            rules = with_service_chains(machine.forwarding, service, dict(chains), node)
             if rules is machine.forwarding:
                 return machine, ()
             return evolve(machine, forwarding=rules), (RulesWritten(node, service, chains),)

@@ -8,10 +8,12 @@ whatever is or is not running there.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import lru_cache
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.semantic_types import Address, Count, Moment, ObjectKey, Uid
+from wavetank.model.map_index import MapIndex
+from wavetank.model.semantic_types import Address, Count, Moment, NodeName, ObjectKey, Uid
 from wavetank.model.values import frozen
 
 NODE_ADDRESS_PLACEHOLDER = "node"
@@ -90,12 +92,18 @@ def format_destination(address: str, port: int, protocol: str = "TCP") -> str:
     return f"{address}:{port}" + ("" if protocol == "TCP" else f"/{protocol}")
 
 
+@lru_cache(1024)
+def _destinations_by_service(_node: NodeName) -> MapIndex[ServiceChain]:
+    """Return the index that follows one node's rules."""
+    return MapIndex(lambda chain: (chain.service,))
+
+
 def with_service_chains(
-    rules: ForwardingState, service: str, chains: Mapping[str, ServiceChain]
+    rules: ForwardingState, service: str, chains: Mapping[str, ServiceChain], node: NodeName = ""
 ) -> ForwardingState:
     """Replace one Service's rules, and drop session affinity to backends that were removed."""
     new_chains = rules.chains
-    for destination in [at for at, chain in new_chains.items() if chain.service == service]:
+    for destination in _destinations_by_service(node).keys_with(new_chains, (service,)):
         if destination not in chains:
             new_chains = new_chains.discard(destination)
     for destination, chain in chains.items():

@@ -12,12 +12,14 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.node import Node
+from wavetank.model.api.node import ZONE_LABEL, Node
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Reconciled, Reconciling
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.label_index import slices_of_service
 from wavetank.model.client.view import View
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.json_data import value_at_path
 from wavetank.model.machines.commands import InspectMachine, SetForwardingRules
 from wavetank.model.machines.forwarding import (
@@ -36,7 +38,7 @@ from wavetank.model.services.endpoints import (
     node_local_endpoints,
     usable_backends,
 )
-from wavetank.model.services.topology_routing import filter_by_topology_hints
+from wavetank.model.services.topology_routing import filter_by_topology_hints, hint_names
 
 KUBE_PROXY_PREFIX = "kube-proxy-"
 """The prefix of a proxy's process name. The node name follows."""
@@ -78,9 +80,40 @@ def reconcile(view: View, key: str) -> Reconciling:
         for service in stale_service_keys(view, machine.forwarding):
             yield SetForwardingRules(service)
         return None
-    chains = build_service_chains(view, key, machine.node)
-    yield SetForwardingRules(key, tuple(chains.items()))
+    known = _known_rules(view.cache(Service), view.cache(EndpointSlice))
+    if key not in known:
+        known[key] = _SharedRules(view, key)
+    yield known[key].for_node(machine.node)
     return Reconciled()
+
+
+class _SharedRules:
+    """One Service's rules, which are the same on all nodes of a zone that no endpoint names."""
+
+    def __init__(self, view: View, key: str) -> None:
+        self._view = view
+        self._key = key
+        self._named_nodes = {
+            name
+            for each in slices_of_service(view.cache(EndpointSlice).objects, key)
+            for endpoint in each.endpoints
+            for name in (endpoint.node_name, *hint_names(endpoint, "forNodes"))
+        }
+        self._by_place: dict[tuple[str, str | None], SetForwardingRules] = {}
+
+    def for_node(self, node: Node) -> SetForwardingRules:
+        name = node.metadata.name
+        place = name if name in self._named_nodes else "", node.metadata.labels.get(ZONE_LABEL)
+        if place not in self._by_place:
+            chains = build_service_chains(self._view, self._key, node)
+            self._by_place[place] = SetForwardingRules(self._key, tuple(chains.items()))
+        return self._by_place[place]
+
+
+@memoize_recent_calls(8)
+def _known_rules(_services: InformerCache, _slices: InformerCache) -> dict[str, _SharedRules]:
+    """Return the rules that proxies have built from these caches, by Service. The caller adds."""
+    return {}
 
 
 def stale_service_keys(view: View, rules: ForwardingState) -> tuple[str, ...]:

@@ -15,9 +15,8 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.index import InformerCache
 from wavetank.model.client.label_index import services_selecting
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.containers import has_pending_container_action
 from wavetank.model.cluster.process_actions import Relist
-from wavetank.model.cluster.recovery import spontaneous_container_actions
+from wavetank.model.cluster.recovery import pending_container_actions, spontaneous_container_actions
 from wavetank.model.controllers.endpoint_slices import service_selects_pod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.map_index import MapIndex
@@ -123,9 +122,19 @@ def test_store_index_agrees_with_listing(walk):
 @pytest.mark.slow
 def test_idle_checks_miss_no_enabled_action(walk):
     for check, actions in (
-        (has_pending_container_action, spontaneous_container_actions),
+        (pending_container_actions, spontaneous_container_actions),
         (lambda state: state.has_closed_watch(), lambda state: map(Relist, state.streams)),
     ):
         idle = [state for state in walk if not check(state)]
         assert 0 < len(idle) < len(walk)
         assert all(KUBE.why_not(state, each) for state in idle for each in actions(state))
+
+
+@pytest.mark.slow
+def test_pending_container_actions_keep_the_enabled_ones_in_order(walk):
+    for state in walk:
+        pending, everything = (
+            [each for each in actions(state) if KUBE.why_not(state, each) is None]
+            for actions in (pending_container_actions, spontaneous_container_actions)
+        )
+        assert pending == everything

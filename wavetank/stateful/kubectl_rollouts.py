@@ -25,7 +25,7 @@ from wavetank.model.controllers.new_replica_set import (
 from wavetank.model.controllers.revisions import template_from_patch
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.node_operations import stall_seconds
+from wavetank.stateful.node_operations import MAX_STALL_SECONDS, stall_seconds
 
 STILL_WAITING = "Timeout"
 """The reason of a rollout that has neither finished nor failed."""
@@ -45,11 +45,17 @@ def wait_for_rollout(
     if timeout is not None:
         execution.run_until(has_ended, execution.clock + timeout)
         return present_error()
-    seen = set()
-    while not has_ended() and present_error() not in seen:
+    seen: set[Response | None] = set()
+
+    def has_progressed() -> bool:
+        return present_error() not in seen
+
+    while not has_ended() and has_progressed():
         seen.add(present_error())
         plane = control_plane_of(execution.run.state)
-        execution.run_until(lambda: present_error() not in seen, plane.clock + stall_seconds(plane))
+        if not execution.run_until(has_progressed, plane.clock + MAX_STALL_SECONDS):
+            # It may be waiting for any slow workload. Only this rare case reads them all.
+            execution.run_until(has_progressed, plane.clock + stall_seconds(plane))
     return present_error()
 
 

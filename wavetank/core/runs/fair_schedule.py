@@ -40,7 +40,6 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import (
     BecomeReady,
     OfPod,
-    has_pending_container_action,
     spontaneous_action_types,
 )
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
@@ -50,8 +49,8 @@ from wavetank.model.cluster.node_supply import due_node_pool_steps
 from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.recovery import (
     action_for_each,
+    pending_container_actions,
     recovery_round,
-    spontaneous_container_actions,
 )
 from wavetank.model.controllers.endpoint_slices import ENDPOINT_SLICE_CONTROLLER
 from wavetank.model.interface import Action, Model
@@ -310,8 +309,7 @@ class FairSchedule:
     ) -> Iterator[Iterable[Action]]:
         """Yield groups of actions. The first that has an effect is followed by another pass."""
         plane = self._plane
-        is_pending = self._memoized(has_pending_container_action, plane)
-        actions = spontaneous_container_actions(plane) if is_pending else ()
+        actions = self._memoized(pending_container_actions, plane)
         if self.order.containers == "together":
             yield actions
             return
