@@ -166,6 +166,12 @@ def is_allocated(range_: str, number: int) -> Subroutine:
     return stored is not None and number in stored.value.given
 
 
+def highest_allocated(range_: str) -> Subroutine:
+    """Return the highest number that is allocated, or 0."""
+    stored = yield from etcd_get(store_key(RangeAllocation.kind, range_))
+    return 0 if stored is None else max(stored.value.given, default=0)
+
+
 def _build_ip_address(number: int, holder: IpAddressParent, uid: Any) -> IPAddress:
     labels = {
         "ipaddress.kubernetes.io/ip-family": holder.family,

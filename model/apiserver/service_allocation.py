@@ -7,6 +7,9 @@ primary family. A Service gets one family unless its ``ipFamilyPolicy`` says oth
 
 from __future__ import annotations
 
+from ipaddress import ip_network
+from itertools import count
+
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import key_of
@@ -27,6 +30,7 @@ from wavetank.model.apiserver.range_allocator import (
     SERVICE_CIDRS,
     IpAddressParent,
     allocate_from_range,
+    highest_allocated,
     ip_to_offset,
     is_allocated,
     offset_to_ip,
@@ -131,7 +135,7 @@ def _allocate_cluster_ips(
             continue
         offset = yield from _allocate_cluster_ip(service, family, requested, options)
         if offset is None and options.is_simulated and not requested:
-            return service  # the real CIDR is larger, and kube-proxy can do without an address
+            offset = yield from _allocate_beyond_cidr(family)
         if offset is None:
             message = (
                 f"failed to allocate {requested}: it is taken, or not in {SERVICE_CIDRS[family]}"
@@ -165,12 +169,28 @@ def _allocate_cluster_ip(
     )
 
 
+def _allocate_beyond_cidr(family: str) -> Subroutine:
+    """Allocate an offset after the model's CIDR, since a user's is larger. It is never released."""
+    name = IP_RANGE_NAMES[family]
+    used = yield from _addresses_in_use()
+    highest = yield from highest_allocated(name)
+    for offset in count(max(highest + 1, ip_network(SERVICE_CIDRS[family]).num_addresses)):
+        if offset_to_ip(offset, family) not in used and (
+            yield from allocate_from_range(name, offset, in_use=_numbers_in_use)
+        ):
+            return offset
+
+
 def _is_free_outside_cidr(address: str, family: str) -> Subroutine:
     """Return whether an address is not from the model's Service CIDR, and no Service has it."""
     if not address or ip_to_offset(address, family) is not None:
         return False
+    return address not in (yield from _addresses_in_use())
+
+
+def _addresses_in_use() -> Subroutine:
     services = yield from etcd_get_prefix(store_prefix(Service.kind))
-    return not any(address in _allocated_cluster_ips(each.value) for each in services)
+    return {address for each in services for address in _allocated_cluster_ips(each.value)}
 
 
 def _numbers_in_use(range_: str) -> Subroutine:

@@ -167,4 +167,4 @@ def range_allocation_values(allocation: Any) -> frozenset[str]:
     name = allocation.metadata.name
     are_ports = name == NODE_PORT_RANGE_NAME
     network = ip_network(SERVICE_CIDRS["IPv6" if name == IP_RANGE_NAMES["IPv6"] else "IPv4"])
-    return frozenset(f"port {n}" if are_ports else str(network[n]) for n in allocation.given)
+    return frozenset(f"port {n}" if are_ports else str(network[0] + n) for n in allocation.given)
