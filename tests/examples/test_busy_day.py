@@ -10,10 +10,10 @@ from tests.support.paths import ROOT
 
 
 @pytest.mark.slow
-def test_the_day_fails_only_without_the_hook(tmp_path, monkeypatch):
+def test_the_day_fails_only_without_the_hook(tmp_path):
     shutil.copy(ROOT / "examples" / "busy_day.py", tmp_path)
-    monkeypatch.setenv("DEPLOYS", "6")
-    _, output = run_preloaded("pytest -q busy_day.py --tank-fix-seconds 0", tmp_path)
+    (tmp_path / "conftest.py").write_text('import os\nos.environ["DEPLOYS"] = "6"\n')
+    _, output = run_preloaded("pytest -q busy_day.py", tmp_path)
     assert "1 failed, 1 passed in" in output, output
     assert "6 of 6 deploys" in output
     assert "FAILED busy_day.py::test_day_without_one_hook" in output

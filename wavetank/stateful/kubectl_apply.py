@@ -35,7 +35,11 @@ from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl_apply import PRECONDITION_FIELDS, written_json
 from wavetank.model.cluster.users import Apply, configured_objects_by_name
 from wavetank.model.stated_fields import is_stated
-from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
+from wavetank.stateful.execution.budgets import (
+    allow_extra_operation,
+    changes_earlier_steps,
+    with_parts_for_edits,
+)
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.kubectl_assumptions import namespace_of, warn_of_assumption
 from wavetank.stateful.kubectl_initial import adapt_like_initial
@@ -216,9 +220,8 @@ def grant_apply(
             () if name in versions else (obj,),
             written_manifests=known if written is None else known.set(name, written),
         )
-        # The first pod has started all that a further one needs.
-        is_known = versions or (obj.kind == "Pod" and any(e.kind == "Pod" for e in config.edits))
-        is_new = not is_known or (name not in versions and needs_more_informers(obj))
+        may_matter = not versions or (name not in versions and needs_more_informers(obj))
+        is_new = may_matter and changes_earlier_steps(execution.run, granted, obj)
         return with_parts_for_edits(granted, is_new=is_new, coming=coming)
 
     return execution.with_raised_limit((manifest, batch), grant), Apply(name)

@@ -18,12 +18,18 @@ from wavetank.core.variants.restrictions import (
     MAINTENANCE_OPERATIONS,
     cluster_config,
     fault_budget_field,
+    with_cluster_config,
 )
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.further_parts import complete_fields
+from wavetank.manifests.inventory.workloads import representative_pods
+from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl_read import KubectlRead
+from wavetank.model.cluster.probe_needs import needs_of
 from wavetank.model.cluster.users import DrainOnce
 from wavetank.model.faults import Faults
 from wavetank.model.raft.group.config import RaftConfig
@@ -131,6 +137,31 @@ def with_parts_for_edits(run: Run[Any], *, is_new: bool, coming: Sequence[Any] =
     if fields:
         run = _with_raised_limits(run, lambda v: fields if isinstance(v, KubeConfig) else {})
     return replayed_from_start(run) if fields or is_new else run
+
+
+def changes_earlier_steps(run: Run[Any], granted: Run[Any], edit: Any) -> bool:
+    """Return whether a run would have gone otherwise, had it always had the edit of ``granted``.
+
+    It would with other processes, informers or invariants, or if a probe needs the object.
+    """
+    before = control_plane_of(run.state)
+    after = control_plane_of(granted.state)
+    config = before.config
+    known = (*config.objects, *config.edits)
+    if config.real_components:
+        return True
+    if config.simulates_cascades:
+        callers = (*known, *(config.running or ()))
+        if any(key == key_of(edit) for _, key in needs_of(*callers, *representative_pods(callers))):
+            return True
+    needs = {e.needs for e in run.checker.invariants if e.component in ("kube", "network")}
+    if any(each(after) and not each(before) for each in filter(None, needs)):
+        return True
+    if not needs_more_informers(edit) and any(each.kind == edit.kind for each in known):
+        return False
+    cold = control_plane_of(run.model.start(with_cluster_config(granted.config, warm_up=0)))
+    started = before.names[: len(cold.names)], before.streams[: len(cold.streams)]
+    return (cold.names, cold.streams) != started
 
 
 def replayed_from_start(run: Run[Any]) -> Run[Any]:

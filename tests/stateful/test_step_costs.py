@@ -1,0 +1,112 @@
+"""The work of a step does not grow with the Services that it leaves alone."""
+
+import cProfile
+import pstats
+
+import pytest
+
+from examples.busy_day import APP, DURATIONS, NODE
+from wavetank import requests_succeed
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.cluster import informers
+from wavetank.model.cluster.initial_addresses import with_service_addresses
+from wavetank.model.services import proxy
+from wavetank.stateful.execution import budgets
+
+pytestmark = pytest.mark.slow
+
+CONFIG_MAP = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}}
+JOB = """
+apiVersion: batch/v1
+kind: Job
+metadata: {name: once}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: once}]}}}
+"""
+
+
+@pytest.fixture
+def start(tank_simulation, tmp_path):
+    def started(services, nodes=3):
+        documents = [NODE.format(name=f"n{n}", zone="a") for n in range(nodes)]
+        documents += [APP.format(name=f"app{n}") for n in range(services)]
+        path = tmp_path / f"fleet-{services}.yaml"
+        path.write_text("---\n".join(documents))
+        return tank_simulation(path, durations=DURATIONS, check_model=False)
+
+    return started
+
+
+def roll_out(cluster, name):
+    assert cluster.kubectl.set_image(name, "next")
+    assert cluster.kubectl.rollout_status(name)
+    cluster.run_for(10)
+
+
+def calls_of(monkeypatch, module, name):
+    calls = []
+    function = getattr(module, name)
+    monkeypatch.setattr(module, name, lambda *args: calls.append(args) or function(*args))
+    return calls
+
+
+def test_a_rollout_among_more_services_makes_hardly_more_calls(start):
+    def calls_among(services):
+        cluster = start(services)
+        cluster.claim(requests_succeed("*", within=60))
+        roll_out(cluster, "app0")  # builds the indexes
+        profile = cProfile.Profile()
+        profile.runcall(roll_out, cluster, "app1")
+        return pstats.Stats(profile).total_calls
+
+    many = calls_among(60)
+    few = calls_among(15)
+    print("RATIO", many / few)
+    assert many < 1.3 * few
+
+
+def test_proxies_build_the_same_rules_once(start, monkeypatch):
+    cluster = start(1, nodes=20)
+    builds = calls_of(monkeypatch, proxy, "build_service_chains")
+    syncs = calls_of(monkeypatch, proxy._SharedRules, "for_node")
+    roll_out(cluster, "app0")
+    assert 0 < len(builds) < len(syncs) / 3
+
+
+def test_informers_with_copies_of_a_cache_share_it_again(start, monkeypatch):
+    def distinct_caches():
+        return len({id(e.objects) for e in cluster.state.informers["EndpointSlice"].values()})
+
+    cluster = start(2)
+    with monkeypatch.context() as patch:
+        patch.setattr(informers, "_known_updates", lambda change: {})
+        roll_out(cluster, "app0")
+    assert distinct_caches() > 3
+    roll_out(cluster, "app1")
+    assert distinct_caches() == 1
+
+
+@pytest.mark.parametrize(
+    ("manifest", "replays"),
+    [(APP.format(name="new"), 0), (CONFIG_MAP, 0), (JOB, 1)],
+    ids=["known kinds", "unwatched kind", "new controller"],
+)
+def test_apply_repeats_the_run_only_for_a_new_part(start, monkeypatch, manifest, replays):
+    cluster = start(1)
+    roll_out(cluster, "app0")
+    calls = calls_of(monkeypatch, budgets, "replayed_from_start")
+    assert cluster.kubectl.apply(manifest)
+    cluster.run_for(30)
+    assert len(calls) == replays
+    run = cluster._wavetank.run
+    assert budgets.replayed_from_start(run).state == run.state
+
+
+def test_services_beyond_the_cidr_get_addresses_of_their_own():
+    services = (
+        Service(ObjectMeta(f"s{n}"), ServiceSpec(ports=(ServicePort(80),), cluster_ip=stated))
+        for n, stated in enumerate([*[""] * 256, "10.0.1.1"])
+    )
+    addresses = [each.spec.cluster_ip for each in with_service_addresses(tuple(services))]
+    assert set(addresses[:253]) == {f"10.0.0.{n}" for n in range(2, 255)}
+    assert addresses[253:] == ["10.0.1.0", "10.0.1.2", "10.0.1.3", "10.0.1.1"]
