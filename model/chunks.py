@@ -141,7 +141,7 @@ class ChunkedMap(Mapping[K, V], Generic[K, V]):
         """Return the sum of the hashes of all entries."""
         return sum(chunk.total() for chunk in self.chunks)
 
-    def _entries_for_key(self, key: Any) -> dict[K, V]:
+    def entries_for_key(self, key: Any) -> dict[K, V]:
         """Return the entries of the only chunk that can contain the key.
 
         A key that is below the first key, or not comparable with the keys, is in no chunk, so any
@@ -153,14 +153,14 @@ class ChunkedMap(Mapping[K, V], Generic[K, V]):
             return self.chunks[0].entries
 
     def __getitem__(self, key: K) -> V:
-        return self._entries_for_key(key)[key]
+        return self.entries_for_key(key)[key]
 
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the value for ``key``, or ``default``."""
-        return self._entries_for_key(key).get(key, default)
+        return self.entries_for_key(key).get(key, default)
 
     def __contains__(self, key: object) -> bool:
-        return key in self._entries_for_key(key)
+        return key in self.entries_for_key(key)
 
     def __iter__(self) -> Iterator[K]:
         return chain.from_iterable(chunk.entries for chunk in self.chunks)

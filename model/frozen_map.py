@@ -295,11 +295,11 @@ class _ChunkedFrozenMap(FrozenMap[K, V]):
         return hash((len(self.chunks), self.chunks.total()))
 
     def __getitem__(self, key: K) -> V:
-        return self.chunks[key]
+        return self.chunks.entries_for_key(key)[key]
 
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the value for ``key``, or ``default``."""
-        return self.chunks.get(key, default)
+        return self.chunks.entries_for_key(key).get(key, default)
 
     def __contains__(self, key: object) -> bool:
         return key in self.chunks

@@ -69,6 +69,9 @@ from wavetank.model.values import frozen
 MAX_LOCAL_EFFECTS = 10_000
 """Maximum number of consecutive local operations before a program counts as non-terminating."""
 
+MAX_SCANNED_KEYS = 32
+"""Length of a work queue up to which a scan is cheaper than a set."""
+
 STALE_CACHE_RETRY_SECONDS = 1
 """Seconds until a key is retried if the caches do not show its writes yet.
 
@@ -545,6 +548,23 @@ def _timer_sort_key(timer: tuple[int, Hashable]) -> tuple[int, str]:
 def enqueue(queue: tuple[Hashable, ...], keys: Iterable[Hashable]) -> tuple[Hashable, ...]:
     """Append the keys to the queue; a key that is already queued keeps its position."""
     for key in keys:
-        if key not in queue:
+        if len(queue) > MAX_SCANNED_KEYS:
+            queue = _append_to_long_queue(queue, key)
+        elif key not in queue:
             queue = (*queue, key)
+    return queue
+
+
+_keys_of_last_queue: dict[str, tuple[tuple[Hashable, ...], set[Hashable]]] = {}
+
+
+def _append_to_long_queue(queue: tuple[Hashable, ...], key: Hashable) -> tuple[Hashable, ...]:
+    """Keep the set of the queue's keys, because a burst of events extends one queue many times."""
+    last, keys = _keys_of_last_queue.pop("last", ((), set()))  # an interrupt loses it whole
+    if last is not queue:
+        keys = set(queue)
+    if key not in keys:
+        keys.add(key)
+        queue += (key,)
+    _keys_of_last_queue["last"] = queue, keys
     return queue

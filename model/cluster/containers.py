@@ -155,11 +155,18 @@ def _sandboxes_by_pod_key(
     machines: Mapping[NodeName, Machine],
 ) -> Mapping[str, list[tuple[str, Sandbox]]]:
     """Return (node, sandbox) for all pods on any node, grouped by pod key."""
-    return group_pairs(
-        (sandbox.key, (node, sandbox))
-        for node, machine in machines.items()
-        for sandbox in machine.pods.values()
-    )
+    found: dict[str, list[tuple[str, Sandbox]]] = {}
+    for node, machine in machines.items():
+        local = _sandboxes_on_node(node, machine.pods)
+        found |= local | {key: found[key] + local[key] for key in local.keys() & found.keys()}
+    return found
+
+
+@memoize_recent_calls(1024)
+def _sandboxes_on_node(
+    node: NodeName, pods: Mapping[Any, Sandbox]
+) -> dict[str, list[tuple[str, Sandbox]]]:
+    return group_pairs((sandbox.key, (node, sandbox)) for sandbox in pods.values())
 
 
 def _sandbox_precondition(

@@ -50,6 +50,7 @@ from wavetank.stateful.statistics import (
     count_user_code,
     totals_of,
 )
+from wavetank.stateful.support.overhead import reduced_gc_frequency
 from wavetank.stateful.support.pass_warnings import (
     PLAIN_TEST_ATTRIBUTE,
     causes_of,
@@ -119,6 +120,7 @@ class SimulationFactory(ExitStack):
         subclass.__name__ = "tank_simulation" if is_built_in else machine.__name__
         causes_of(subclass).update(causes)
         self.enter_context(reading_as(subclass))
+        self.enter_context(reduced_gc_frequency())
         self.enter_context(watching_queries())
         self.enter_context(watching_placements(subclass))
         if subclass.defect is not None:
