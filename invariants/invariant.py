@@ -56,6 +56,7 @@ from wavetank.invariants.validation import (
     InvalidInvariantError,
     describe_function,
     find_declaration_error,
+    noting_misleading_truth,
     with_usage_hint,
     wrap_with_validation,
 )
@@ -456,6 +457,8 @@ def _register_invariant(
         is_monitor = kind is Kind.HISTORY
         has_result = is_monitor or kind is Kind.EVENTUALLY
         check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
+    elif is_users:
+        check = noting_misleading_truth(function)
     _declared[name] = Invariant(name, component, kind, source, check, doc, **options)
     return function
 

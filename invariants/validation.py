@@ -121,6 +121,18 @@ def describe_misleading_truth(condition: Callable[..., object], result: object) 
     return f"a condition returned {problem}{place}"
 
 
+def noting_misleading_truth(target: Callable[..., object]) -> Callable[..., object]:
+    """Wrap a coverage target. Its ``misleading_truth`` describes the last true result."""
+
+    @wraps(target)
+    def check(*arguments: Any) -> object:
+        if result := target(*arguments):
+            vars(check)["misleading_truth"] = describe_misleading_truth(target, result)
+        return result
+
+    return check
+
+
 _REPORT_VIOLATION_HINT = (
     'to report a violation, write yield "what is wrong" or assert condition, "message"'
 )

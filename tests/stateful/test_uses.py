@@ -13,12 +13,13 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from tests.stateful.apps import run_test, violated_claim
-from wavetank import ControlPlaneConfig, always
+from wavetank import ControlPlaneConfig, always, sometimes
 from wavetank.engine.slices import ETCD_SLICE
 from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.search.explore.user_code import find_unread_code
 from wavetank.stateful import (
     RunbookMachine,
+    WeakPassWarning,
     controllers_reconcile,
     procedure,
     writes_succeed,
@@ -286,3 +287,13 @@ def test_a_condition_that_is_true_by_its_type_warns(etcd_test, condition, advice
     causes = restart_causes(Etcd)
     assert machine.run_until(condition, within=1)
     assert [advice in each for each in causes] == ([True] if advice else [])
+
+
+def test_a_target_that_is_reached_by_its_type_warns():
+    @sometimes("kube")
+    def has_a_failed_pod(state):
+        return (each.status.phase == "Failed" for each in state.objects("Pod"))
+
+    waits = type("Waits", (Small,), {"max_disturbances": 0, "first": Reads.first})
+    with pytest.warns(WeakPassWarning, match="returned an iterator"):
+        run_test(waits, examples=3, stateful_step_count=5)

@@ -27,7 +27,7 @@ from wavetank.core.variants.restrictions import (
     parse_names,
 )
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.invariant import is_user_declared
+from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import can_be_overloaded
 from wavetank.manifests.inventory.nodes import describe_spare_node
@@ -81,6 +81,9 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
     """Add the gaps of a run that is over to those of its test."""
     found = [*execution.gaps.items(), *_assertion_gaps(execution)]
     found += ((cause, cause) for cause in describe_late_options(execution.machine))
+    targets = execution.run.checker.of_kind(Kind.SOMETIMES)
+    causes = (getattr(each.check, "misleading_truth", "") for each in targets)
+    found += ((cause, cause) for cause in causes if cause)
     plane, setup = control_plane_of(execution.run.state), execution.setup
     if setup.generates is None:
         found += _disturbance_gaps(execution, gaps)

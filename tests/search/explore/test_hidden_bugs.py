@@ -3,6 +3,7 @@
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any, NewType
 
 import pytest
@@ -193,7 +194,8 @@ def test_imports_of_user_code_are_inspected_too(
     (tmp_path / "my_law.py").write_text("import my_words\ndef law(group): return ()\n")
     (tmp_path / "my_words.py").write_text("KIND = type(())\n")
     monkeypatch.syspath_prepend(tmp_path)
-    question = search_problem("raft members=1", invariant(__import__("my_law").law))
+    law = resolve_name("my_law:law")  # a call of __import__ would make this file unreadable
+    question = search_problem("raft members=1", invariant(law))
     request.addfinalizer(lambda: [sys.modules.pop(name) for name in ("my_law", "my_words")])
     means = SearchOptions(checkpoint=tmp_path / "run")
     assert "my_words.py, line 1" in explore(question, means=means).method.given_up[0]

@@ -46,9 +46,10 @@ def space_of(**members):
     test = MachineTest(type("Tested", (Plane,), {"start_converged": False, **members}))
     with running(test):
         machine = new_machine_of_class(test.machine)
-        for name in sorted(machine.own_names()):
+        own = machine._wavetank.definitions
+        for each in (*own.invariants, *own.rules.values()):
             with suppress(AssertionError), machine.unchecked():
-                getattr(type(machine), name)(machine)
+                each.function(machine)
     test.widen()
     return test.setup().assumptions
 
