@@ -38,8 +38,10 @@ class HarmFinder:
 
     def find(self):
         """Return what the first harmful run needs and that run, or None."""
-        with running(MachineTest(self._machine)):
+        with running(MachineTest(self._machine)) as test:
             usual = self._play(LUCKIEST, ())
+            while test.widen():
+                usual = self._play(LUCKIEST, ())
             if usual.violation:
                 return "nothing", usual
             kinds = {}

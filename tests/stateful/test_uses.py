@@ -34,6 +34,7 @@ from wavetank.stateful.statistics import pop_totals
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.pass_warnings import restart_causes
 from wavetank.stateful.support.uses import ANY_READ, NO_USE, Use
+from wavetank.stateful.traces.machine_replay import script_from_trace
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_margins")]
 
@@ -216,6 +217,7 @@ def test_a_failure_after_widening_replays(only_in_random_runs, has_runner, monke
     assert (stored.config, stored.actions) == (found.config, found.actions)
     replayed = machine.replay_trace(found)
     assert (replayed.outcome, replayed.skipped) == ("same", ())
+    assert machine.replay_script(script_from_trace(found, found.machine, machine))[0]
 
 
 def test_without_variation_no_boot_is_quick():

@@ -25,6 +25,7 @@ from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import Trace
 from wavetank.model.interface import Action
+from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.faults import heal_faults, inject_extra_fault, take_action
 from wavetank.stateful.execution.random_steps import (
@@ -46,10 +47,10 @@ from wavetank.stateful.hypothesis_hooks import (
 )
 from wavetank.stateful.options.claims import install_claims
 from wavetank.stateful.options.definitions import MachineDefinitions, MachineKind, definitions_of
-from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, current_test
+from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, current_test, running
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
-from wavetank.stateful.phases.stored_uses import replay_trace_widening
+from wavetank.stateful.phases.stored_uses import replay_trace_widening, replay_widening
 from wavetank.stateful.support.example_database import read_former_database_keys
 from wavetank.stateful.support.hypothesis_overrides import require_overridden_methods
 from wavetank.stateful.support.pass_warnings import holds, note_call
@@ -345,6 +346,11 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
 
         Raises :class:`InvalidScript` if a call cannot be repeated.
         """
+        if not (test := current_test(cls)).uses.is_chosen:
+            saved = script.start if isinstance(script.start, Assumptions) else Assumptions()
+            with running(test):  # the replays have chosen uses
+                replay = partial(cls.replay_script, script)
+                return replay_widening(test, saved, replay, lambda result: bool(result[0]))
         with script_replay_context(script):
             machine = cls()
         failure, skipped = run_script_on_new_machine(machine, script, is_regression_test=True)

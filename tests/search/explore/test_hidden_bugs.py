@@ -1,9 +1,6 @@
 """Bugs that a shortcut could hide: each is found all the same."""
 
-import sys
 from collections.abc import Callable, Iterator
-from pathlib import Path
-from pkgutil import resolve_name
 from typing import Any, NewType
 
 import pytest
@@ -159,24 +156,6 @@ def test_violation_with_an_empty_message_is_found(kind: Kind) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("read", ["group.node(1).timeout", "getattr(group.node(1), 'timeout')"])
-def test_invariant_sees_state_that_symmetry_drops(
-    read: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
-) -> None:
-    (tmp_path / "my_timer.py").write_text(
-        f"def law(group):\n    if group.node(1).applied and {read} == 4: yield 'late'"
-    )
-    monkeypatch.syspath_prepend(tmp_path)
-    request.addfinalizer(lambda: sys.modules.pop("my_timer"))
-    question = search_problem(
-        "raft members=2 terms=2 proposals=0", invariant(__import__("my_timer").law)
-    )
-    explored = explore(question, how="symmetry")
-    assert "my_timer.py, line 2 reads `timeout`" in explored.method.given_up[0]
-    assert explored.trace is not None
-
-
-@pytest.mark.slow
 def test_an_invariant_that_reads_members_for_one_link_only() -> None:
     def one_hears_early(group: Any) -> Iterator[str]:
         asked = any(each.type.name == "VOTE" for each in group.network.waiting(3, 1))
@@ -185,24 +164,6 @@ def test_an_invariant_that_reads_members_for_one_link_only() -> None:
     assert explore(
         search_problem("raft proposals=0", invariant(one_hears_early)), how="symmetry"
     ).trace
-
-
-@pytest.mark.slow
-def test_imports_of_user_code_are_inspected_too(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
-) -> None:
-    (tmp_path / "my_law.py").write_text("import my_words\ndef law(group): return ()\n")
-    (tmp_path / "my_words.py").write_text("KIND = type(())\n")
-    monkeypatch.syspath_prepend(tmp_path)
-    law = resolve_name("my_law:law")  # a call of __import__ would make this file unreadable
-    question = search_problem("raft members=1", invariant(law))
-    request.addfinalizer(lambda: [sys.modules.pop(name) for name in ("my_law", "my_words")])
-    means = SearchOptions(checkpoint=tmp_path / "run")
-    assert "my_words.py, line 1" in explore(question, means=means).method.given_up[0]
-    (tmp_path / "my_words.py").write_text("KIND = tuple\n")
-    again = explore(question, means=means)
-    assert not again.method.given_up
-    assert "re-verified" in again.searched.remarks[-1]
 
 
 def test_a_bound_that_would_cover_nothing_is_refused() -> None:

@@ -13,7 +13,10 @@ _FRAMEWORKS = {"wavetank", "hypothesis", "pytest", "_pytest", "pluggy", *sys.std
 
 _DEPENDENCIES = ("attr", "attrs", "numpy", "rich", "yaml", "z3")
 
-CODE_LOADERS = ("import_module", "__import__", "importorskip", "run_path", "eval", "exec")
+CODE_LOADERS = (
+    *("__import__", "import_module", "importorskip", "resolve_name", "entry_points"),
+    *("eval", "exec", "exec_module", "run_module", "run_path"),
+)
 """Functions that run code which no import statement names."""
 
 
