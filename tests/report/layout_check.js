@@ -1,7 +1,7 @@
 // Returns a description of each piece of text that overlaps another or is clipped.
 async (everyView) => {
   const SLACK = 1.5; // pixels; glyph boxes of adjacent lines may touch
-  const REGIONS = "#headline, .toolbar, #lanes, #rows, #tabs, #panel > div, footer, #report";
+  const REGIONS = "#headline > section > div, #headline > :not(section), .toolbar, #lanes, #rows, #tabs, #panel > div, footer, #report";
   const BOXES = ".label, .lane, .node, .title, td, th, dt, dd, button, .badge, .tag";
   const problems = [];
   const overlap = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > SLACK

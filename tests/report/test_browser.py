@@ -194,6 +194,8 @@ def test_headline_shows_the_explanation_as_text(opened):
     cause = ["no pod of Deployment web serves", "<b>web-1</b> was OOMKilled " + "x" * 200]
     trace = with_section(shipped_trace("kube-B1-"), "Cause", cause)
     tab = opened(with_section(trace, "Margin", ["holds if web starts in under 20 s"]))
+    tab.click("#headline summary:has-text('Margin')")
+    tab.wait_for_selector("#headline .explanation details p")
     first, second = tab.locator("#headline .explanation").all_inner_texts()
     assert [line for line in first.splitlines() if line] == ["Cause", *cause]
     assert "holds if web starts in under 20 s" in second

@@ -1,12 +1,13 @@
 "use strict";
 // The sequence diagram. Every arrow and note has a line of its own, so labels cannot overlap.
-const MIN_LANE_WIDTH = 86; // pixels; lanes that do not fit share the last column
+const MIN_LANE_WIDTH = 108; // pixels; lanes that do not fit share the last column
 const MIN_FOLD = 3; // shorter runs of closed steps are listed
 const SHORT_TRACE = 40; // a trace up to this length lists all of its steps
 const MAX_LEFT_OUT = 3; // objects named in the line for what a summary leaves out
 const MAX_EFFECTS = 4;
 const MAX_DRAWN_IN_FULL = 4; // key steps
 const WINDOW = 20; // open steps drawn on each side of the selected one
+const CAUSE_WEIGHT = 1e6; // more than any lane gets from its events
 const OTHERS = "\0others";
 const TAG_SYMBOLS = { lost: "✕", rejected: "⊘", delayed: "◷", flying: "…", doubled: "×2" };
 
@@ -24,12 +25,13 @@ const elapsed = (first, last) => (data.cluster && first > 0 ? data.steps[last].c
 const timeSinceStart = (number) => `${data.steps[number].clock - data.steps[0].clock} s in all`;
 const sample = (names, limit) => [...names.slice(0, limit), ...(names.length > limit ? [`and ${names.length - limit} more`] : [])];
 
-// Return the lines of a step: {id, essential} for an event, {text} for a small step's title.
+// Return the lines of a step: {id, essential} for an event, {text} for a small step's title,
+// and {actor, effect} for an effect that is drawn in the lane of the component that caused it.
 function linesOf(number) {
   const step = data.steps[number], level = levelOf(number);
   if (view.flow !== null && level !== EXPANDED) return eventsOf(step).filter(inFlow).map((id) => ({ id }));
   if (level === CLOSED) return [];
-  if (level === SUMMARY && isTerse(number)) return [];
+  if (level === SUMMARY && isTerse(number)) return step.actor ? sample(step.effects, MAX_EFFECTS).map((effect) => ({ actor: step.actor, effect })) : [];
   if (level === SUMMARY) return step.summary.map(([id, essential]) => ({ id, essential }));
   const small = step.small.flatMap(([text, events]) => [step.count ? { text } : null, ...events.map((id) => ({ id }))]);
   return [...small.filter(Boolean), ...step.changes.map((id) => ({ id }))];
@@ -63,12 +65,11 @@ function planRows() {
   return rows;
 }
 
-// Return the IDs of the lanes to draw, left to right.
+// Return the IDs of the lanes to draw, left to right. Those of the cause are drawn even if idle.
 function planLanes(rows) {
-  const weight = new Map();
-  for (const { id, essential } of rows.flatMap((row) => row.lines || [])) {
-    if (id === undefined) continue;
-    for (const lane of [data.events[id].from, data.events[id].to].filter(Boolean)) {
+  const weight = new Map(data.lanes.filter((lane) => lane.inCause).map((lane) => [lane.id, CAUSE_WEIGHT]));
+  for (const { id, essential, actor } of rows.flatMap((row) => row.lines || [])) {
+    for (const lane of [actor, data.events[id]?.from, data.events[id]?.to].filter(Boolean)) {
       weight.set(lane, (weight.get(lane) || 0) + (essential ? 1000 : lanes.get(lane).named ? 100 : 1));
     }
   }
@@ -106,6 +107,13 @@ function drawEvent({ id, essential }, number) {
   return make("div", { class: kind }, label, !isArrow && event.from && make("i", { class: "pin", style: `left:${from}%` }), isArrow && wire(event.kind, to > from), isArrow && event.reply && wire("response", to < from));
 }
 
+function drawStepLine(line, number) {
+  if (line.text) return make("div", { class: "small" }, make("span", {}, line.text));
+  if (!line.effect) return drawEvent(line, number);
+  const x = xOf(line.actor);
+  return make("div", { class: "line note" }, make("div", { class: "label effect", style: `--x:${x}` }, line.effect), make("i", { class: "pin", style: `left:${x}%` }));
+}
+
 const drawCall = (text) => make("div", { class: "phase call" }, text);
 
 function drawStep({ number, lines }, standings) {
@@ -123,11 +131,13 @@ function drawStep({ number, lines }, standings) {
       isFirstDifference && make("span", { class: "badge differs" }, "≠ first difference")),
     toggle && make("button", { class: "link toggle", tabindex: "-1", "aria-expanded": String(level === EXPANDED), onclick: () => setLevel(number, toggle[1]) }, toggle[0]));
   const lifelines = columns.map((lane) => make("i", { class: classes("lifeline", standings.get(lane)), style: `left:${xOf(lane)}%` }));
-  const body = lines.map((line) => (line.text ? make("div", { class: "small" }, make("span", {}, line.text)) : drawEvent(line, number)));
+  const body = lines.map((line) => drawStepLine(line, number));
+  const drawn = new Set(lines.map((line) => line.effect || data.events[line.id]?.text));
+  const effects = sample(step.effects || [], MAX_EFFECTS).filter((text) => !drawn.has(text));
   return make("div", {
     class: classes("row", step.phase, step.key && "key", step.broken && "broken", step.inCall && "in-call"), "data-step": number,
     "aria-current": number === view.step && "step", onclick: (click) => click.target.closest("button") || !getSelection().isCollapsed || select(number, false),
-  }, title, level !== CLOSED && sample(step.effects || [], MAX_EFFECTS).map((text) => make("div", { class: "effect" }, text)),
+  }, title, level !== CLOSED && effects.map((text) => make("div", { class: "effect" }, text)),
   body.length && make("div", { class: "lines" }, lifelines, body),
   level === SUMMARY && view.flow === null && !isTerse(number) && step.leftOut && make("button", { class: "link left-out", tabindex: "-1", onclick: () => setLevel(number, EXPANDED) },
     `not drawn: requests for ${sample(step.leftOut.map(short), MAX_LEFT_OUT).join(", ")}`),
@@ -154,9 +164,11 @@ const PHASE_TITLES = {
 function drawLaneHeads() {
   const lag = new Map([...(data.focused ? [] : stateAt("caches", view.step).values())].map((cache) => [cache.lane, cache.lag]));
   byId("lanes").replaceChildren(...columns.map((id) => {
-    const isNamed = id !== OTHERS && lanes.get(id).named;
-    return make("div", { class: classes("lane", isNamed && "named") },
-      make("div", {}, isNamed && "◆\u00a0", id === OTHERS ? "other components" : laneTitle(id)),
+    const { title, named, host } = lanes.get(id) || { title: "other components" };
+    const words = `${named ? "◆\u00a0" : ""}${title}`.split(" ");
+    return make("div", { class: classes("lane", named && "named") },
+      make("div", {}, words.map((word, at) => [at > 0 && " ", make("span", { class: "word" }, word)])),
+      host && make("div", { class: "aside" }, `on ${host}`),
       lag.has(id) && make("div", { class: "lag" }, lag.get(id)));
   }));
 }

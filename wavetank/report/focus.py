@@ -7,7 +7,7 @@ The result affects only what is emphasised and what is collapsed.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby, takewhile
 
 from attrs import evolve, frozen
@@ -21,7 +21,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import first_items
 from wavetank.model.grouping import group_pairs
 from wavetank.report.divergence import Divergence, find_divergence
-from wavetank.report.model_views.kube_lanes import CONTROL_PLANE_LANE
+from wavetank.report.model_views.kube_lanes import CONTROL_PLANE_LANE, USERS_LANE
 from wavetank.report.model_views.object_changes import (
     describe_actual_pod_state,
     describe_object,
@@ -237,10 +237,25 @@ class EventRanker:
             return False
         return written.issuperset(relevant)
 
-    def summary(self, number: int) -> list[ScoredEvent]:
-        """Return the most important events of a step, in order, with similar ones merged."""
+    def _is_side_effect(self, step: Step, event: Event, cause_lanes: Collection[str]) -> bool:
+        """Return whether an event has no part in the cause, a disturbance or a related object."""
+        if not cause_lanes or not self.related.isdisjoint(event.about):
+            return False
+        lanes = set(cause_lanes)
+        if isinstance(event, Arrow):
+            lanes.add(USERS_LANE.identity)
+        if step.action is not None and is_disturbance(self.timeline.model, step.action):
+            lanes.update(self.timeline.scene.actors(step.action))
+        return lanes.isdisjoint(event_lanes(event))
+
+    def summary(self, number: int, cause_lanes: Collection[str] = ()) -> list[ScoredEvent]:
+        """Return the most important events of a step, in order, with similar ones merged.
+
+        With ``cause_lanes``, the step's side effects in other lanes are left out.
+        """
         step = self.timeline.steps[number]
-        scored = (ScoredEvent(event, self._score(step, number, event)) for event in step.events())
+        events = (e for e in step.events() if not self._is_side_effect(step, e, cause_lanes))
+        scored = (ScoredEvent(event, self._score(step, number, event)) for event in events)
         merged = list(_merge_watch_events([each for each in scored if each.score]))
         ranked = sorted(range(len(merged)), key=lambda index: (-merged[index].score, -index))
         essential = sum(each.is_essential for each in merged)

@@ -2,6 +2,7 @@
 // The headline of a trace.
 const MAX_EVIDENCE_LINES = 2;
 const MAX_STEP_LINKS = 4;
+const OPEN_SECTIONS = ["Warning", "Meanwhile", "Fix", "Outage", "Recovery", "Calls"];
 
 const stepLink = (number, text) => make("button", { class: "link", onclick: () => select(number) }, text || `step ${number}`);
 
@@ -26,20 +27,20 @@ function drawOutage(title, total) {
 // A procedure's calls are aligned in columns, and the line of an injection is highlighted.
 function drawCalls(lines) {
   const drawLine = (text) => make("p", {}, /^ *>>>/.test(text) ? make("mark", {}, text) : text);
-  return make("div", { class: "procedure-calls", tabindex: "0" }, lines.map(drawLine));
+  return make("div", { class: "procedure-calls" }, lines.map(drawLine));
 }
 
-// The cause comes first, and is always open. Each section is a title followed by its lines.
-function drawExplanation() {
-  const drawLines = (lines) => lines.map((text) => make("p", {}, text));
-  const drawSection = (title, lines, at) => {
-    if (title === "Outage" && data.outage) return drawOutage(title, lines.at(-1));
-    if (title === "Calls") return disclosure(title, () => drawCalls(lines), true);
-    if (at === 0) return [make("b", {}, title), drawLines(lines)];
-    return disclosure(title, () => drawLines(lines), lines.length <= MAX_EVIDENCE_LINES);
-  };
-  return (data.explanation || []).map(([title, ...lines], at) => make("div", { class: "explanation" }, drawSection(title, lines, at)));
+// A section of the explanation is a title followed by its lines.
+function drawSection([title, ...lines]) {
+  const section = (...content) => make("div", { class: "explanation" }, content);
+  const drawLines = () => (title === "Calls" ? drawCalls(lines) : lines.map((text) => make("p", {}, text)));
+  if (title === "Cause") return section(make("b", {}, title), drawLines());
+  if (title === "Outage" && data.outage) return section(drawOutage(title, lines.at(-1)));
+  return section(disclosure(title, drawLines, OPEN_SECTIONS.includes(title)));
 }
+
+// A column scrolls if it needs more height than the steps leave.
+const drawColumn = (label, ...content) => make("section", { "aria-label": label, tabindex: "0" }, make("div", {}, content));
 
 // Link to the steps that have a fault, or a user operation; namesOf(step) returns their names.
 function drawStepLinks(namesOf) {
@@ -53,17 +54,22 @@ function drawHeadline() {
   const title = data.held ? "No violation" : [make("code", {}, data.invariant), " ", make("span", { class: "verdict" }, data.verdict)];
   const [step, buggy, correct] = data.divergence || [];
   const setting = make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawStepLinks((each) => each.faults),
-    data.steps.some((each) => each.operation) && [". ", make("b", {}, "User operations: "), drawStepLinks((each) => (each.operation ? [each.operation] : []))]);
-  const isBalanced = Boolean(data.divergence); // the first difference fills the right column
-  const hasCause = data.explanation?.[0]?.[0] === "Cause";
+    data.steps.some((each) => each.operation) && [". ", make("b", {}, "User operations: "), drawStepLinks((each) => (each.operation ? [each.operation] : []))],
+    data.level && [". ", make("b", {}, "Level:\u00a0"), data.level]);
+  const sections = data.explanation || [];
+  const cause = sections.find(([name]) => name === "Cause");
+  const open = OPEN_SECTIONS.flatMap((wanted) => sections.filter(([name]) => name === wanted));
+  const closed = sections.filter((each) => each !== cause && !open.includes(each));
+  // The evidence and the setting go to the column that has more room.
+  const isEvidenceLeft = !cause || open.length > 0, isSettingLeft = Boolean(data.divergence);
   const focused = document.activeElement.id;
   byId("headline").replaceChildren(...[
-    make("div", {},
+    drawColumn("Violation",
       source.findings && make("button", { id: "findings", class: "link", onclick: () => { location.hash = entry.cell ? `cell=${entry.cell}` : ""; } }, entry.cell ? "← The table" : "← All findings"),
-      make("h1", {}, title), data.says && make("p", { class: "aside" }, data.says.split(/(?<=\.)\s+(?=[A-Z])/)[0]), hasCause ? [drawExplanation(), drawEvidence()] : [drawEvidence(), drawExplanation()], isBalanced && setting),
-    make("div", {},
-      !isBalanced && setting,
-      data.level && fact("Level:", data.level),
+      make("h1", {}, title), data.says && make("p", { class: "aside" }, data.says.split(/(?<=\.)\s+(?=[A-Z])/)[0]),
+      cause && drawSection(cause), isEvidenceLeft && drawEvidence(), isSettingLeft && setting),
+    drawColumn("Details",
+      !isSettingLeft && setting, !isEvidenceLeft && drawEvidence(), [...open, ...closed].map(drawSection),
       data.defect && fact(`${data.defect.label} ${data.defect.id}:`, data.defect.title),
       data.divergence && make("div", { class: "difference" },
         fact("≠ First difference from the correct model:", stepLink(step)),

@@ -17,7 +17,7 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.run import state_after
-from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind
+from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind, Note
 from wavetank.core.support.bisection import first_where
 from wavetank.core.traces.drift import DriftDetector, SkippedStep
 from wavetank.core.traces.outage_section import parse_outage
@@ -29,6 +29,7 @@ from wavetank.core.variants.restrictions import OPERATION_NAMES
 from wavetank.invariants.plurals import format_count
 from wavetank.report.drift import describe_drift
 from wavetank.report.focus import EventRanker, ScoredEvent, current_evidence
+from wavetank.report.model_views.kube_lanes import CONTROL_PLANE_LANE
 from wavetank.report.relevance import EvidenceMatcher, order_lanes
 from wavetank.report.row_table import RowTable
 from wavetank.report.settings import describe_config, summarize_config
@@ -220,6 +221,24 @@ def _encode_fact(relevance: EvidenceMatcher, fact: Fact) -> list[Any]:
     return [fact.label, text, entries, int(named), fact.brief]
 
 
+def _find_cause_lanes(focus: EventRanker) -> dict[str, str]:
+    if not focus.is_users_check or focus.timeline.control_plane(-1).infrastructure is None:
+        return {}
+    from wavetank.report.cause_lanes import cause_lanes  # slow to import
+
+    return cause_lanes(focus.timeline, has_read_objects=bool(focus.read))
+
+
+def _sole_actor(summary: Sequence[ScoredEvent]) -> str:
+    """Return the lane that sends all requests of a summary, or else has all its notes; or ""."""
+    events = [each.event for each in summary]
+    senders = {
+        e.source for e in events if isinstance(e, Arrow) and e.traffic is MessageKind.REQUEST
+    }
+    lanes = senders or {each.lane for each in events if isinstance(each, Note)}
+    return lanes.pop() if len(lanes) == 1 else ""
+
+
 class StepEncoder:
     """Encodes the steps of a timeline. It can be called again after the timeline has changed."""
 
@@ -230,6 +249,7 @@ class StepEncoder:
         self._flows: dict[str, int] = {}
         self._flow_count = 0
         self._views: dict[str, tuple[Any, dict[str, Any]]] = {}
+        self._cause_lanes = _find_cause_lanes(focus)
         self._kubectl = None
         if focus.timeline.scene.cluster is not None:
             from wavetank.report.kubectl.page_steps import KubectlStepEncoder
@@ -260,6 +280,8 @@ class StepEncoder:
                 "id": lane.identity,
                 "title": lane.heading or lane.title,
                 "named": lane.identity in named,
+                "inCause": lane.identity in self._cause_lanes,
+                "host": self._cause_lanes.get(lane.identity, ""),
                 "rank": rank[index],
             }
             for index, lane in sorted(enumerate(lanes), key=lambda each: each[1].column)
@@ -269,7 +291,7 @@ class StepEncoder:
         step = self._timeline.steps[number]
         before = self._timeline.steps[number - 1] if number else None
         indexes = {id(event): self._event_index(event) for event in step.events()}
-        summary = self._focus.summary(number)
+        summary = self._focus.summary(number, self._cause_lanes)
         return {
             "say": step.text,
             "calls": list(step.calls),
@@ -287,7 +309,7 @@ class StepEncoder:
                 for h in summary
             ],
             **self._encode_omitted_writes(step, summary),
-            **self._encode_object_changes(number),
+            **self._encode_object_changes(number, summary),
             "count": len(step.small) if step.is_compound else 0,
             "small": list(_encode_small_steps(step, indexes)),
             "changes": [indexes[id(note)] for note in step.changes],
@@ -308,14 +330,17 @@ class StepEncoder:
         )
         return {"leftOut": list(names)} if names else {}
 
-    def _encode_object_changes(self, number: int) -> dict[str, Any]:
+    def _encode_object_changes(self, number: int, summary: Sequence[ScoredEvent]) -> dict[str, Any]:
         """Return what a step did to the related objects, and the states read that it changed."""
         if not self._focus.is_users_check:
             return {}
         was = dict(self._focus.states_read(number - 1)) if number else {}
         now = dict(self._focus.states_read(number))
         read = {name: now.get(name) for name in now | was if now.get(name) != was.get(name)}
-        return {"effects": self._focus.object_changes(number), "read": read}
+        effects = self._focus.object_changes(number)
+        is_in_control_plane = effects == self._focus.control_plane_changes(number)
+        actor = CONTROL_PLANE_LANE.identity if is_in_control_plane else _sole_actor(summary)
+        return {"effects": effects, "actor": actor if effects else "", "read": read}
 
     def _event_index(self, event: Event) -> int:
         """Return the event's index, adding it if it is new."""
