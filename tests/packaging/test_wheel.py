@@ -191,7 +191,7 @@ class Runbook(RunbookMachine):
 
 
 def test_plain(tank_simulation: SimulationFactory) -> None:
-    tank_simulation().state.servng_pods("web")
+    tank_simulation().run_until(lambda state: state.servng_pods("web"), within=5)
 """
 
 TYPOS = ["Nonsense", "nodeName", "trem", "revison", "redy_pods", "rebot", "servng_pods"]

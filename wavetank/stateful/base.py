@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from functools import partial, wraps
 from inspect import signature
-from typing import Any, ClassVar, Generic, Self, TypeVar
+from typing import Any, ClassVar, Generic, Self, TypeVar, overload
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
@@ -257,6 +257,10 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         execution = self._wavetank
         execution.take_fair_steps(execution.timing.run_for(_validate_seconds("run_for", seconds)))
 
+    @overload
+    def run_until(self, condition: Callable[[W], object], within: int) -> bool: ...
+    @overload
+    def run_until(self, condition: Callable[[], object], within: int) -> bool: ...
     @rule_call
     def run_until(self, condition: Callable[..., object], within: int) -> bool:
         """Run like :meth:`run_for` until ``condition(state)`` is true. Return whether it became so.
