@@ -96,3 +96,10 @@ def test_stale_data_is_named(tank_simulation):
     assert cluster.kubectl.patch("secret/tls", {"stringData": {"crt": "second"}})
     found = explain(cluster, lambda state: state.stale_containers("Secret", name="tls"))
     assert found.headline == "a change of Secret tls has not reached 1 container"
+
+
+def test_the_pods_of_a_deleted_workload_are_not_counted_as_none(tank_simulation):
+    cluster = start(tank_simulation, workload("web", 1))
+    assert cluster.kubectl.delete("deployment/web")
+    found = explain(cluster, lambda state: state.objects("Pod"))
+    assert cluster.state.objects("Pod") and found.headline == "Deployment web does not exist"

@@ -421,6 +421,8 @@ def _name_with_replicas(plane: ControlPlane, name: str) -> str:
 
 
 def _describe_pods(plane: ControlPlane, name: str) -> str:
+    if object_named(plane, name) is None:  # its pods may still exist
+        return f"{display_name(name)} does not exist"
     pods = pods_of_workload(plane, name)
     if pods and name.startswith("Pod "):
         return f"{display_name(name)} is {'' if is_pod_ready(plane, pods[0]) else 'not '}Ready"
