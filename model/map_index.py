@@ -41,6 +41,13 @@ class MapIndex(Generic[V]):
         self._last[:] = [(entries, index)]
         return found
 
+    def keys_sharing_a_term(self, entries: FrozenMap[str, V]) -> list[str]:
+        """Return the sorted keys of the entries that have a term in common with another."""
+        index = self._take(entries)
+        found = sorted({key for keys in index.values() if len(keys) > 1 for key in keys})
+        self._last[:] = [(entries, index)]
+        return found
+
     def terms(self, entries: FrozenMap[str, V]) -> frozenset[Any]:
         """Return the terms that any of the entries has."""
         index = self._take(entries)

@@ -7,7 +7,8 @@ from the pod spec, and compared with the versions that the containers on the nod
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
 
 from wavetank.invariants.invariant import always, eventually
 from wavetank.invariants.kube.oracle.config_references import (
@@ -19,7 +20,7 @@ from wavetank.invariants.kube.oracle.config_references import (
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pod_health import violates_run_as_non_root
 from wavetank.invariants.kube.oracle.pods import all_containers, is_active
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.kube.storage.attachments import attached_volumes
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
@@ -28,6 +29,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Corrupted
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.machines.machine import Sandbox
 
 
@@ -137,6 +139,11 @@ def is_running_normally(pod: Pod, sandbox: Sandbox) -> bool:
     return has_started and is_active(pod) and not is_stopping
 
 
+@memoize_recent_calls(1024)
+def _mounted_versions(pods: Mapping[Any, Sandbox]) -> list[tuple[str, int]]:
+    return [each for sandbox in pods.values() for each in sandbox.mounted.items()]
+
+
 @trigger("kube", sees=(ApiEvent, Corrupted), of=("ConfigMap", "Secret"))
 def configuration_was_written(
     before: ControlPlane, event: ApiEvent | Corrupted, after: ControlPlane
@@ -148,7 +155,7 @@ def configuration_was_written(
 @always(
     "kube",
     source="Kubernetes documentation: ConfigMaps, volumes",
-    when=machines,
+    when=sandboxes_by_node,
     # Anomaly H14: replicas temporarily see different versions after an update.
     anomaly="H14",
     unless=configuration_was_written,
@@ -159,6 +166,9 @@ def replicas_see_same_config_version(plane: ControlPlane) -> Iterator[str]:
     Kubernetes does not promise this for any update: each kubelet refreshes its volumes on its own
     schedule.
     """
+    mounts = {each for pods in sandboxes_by_node(plane) for each in _mounted_versions(pods)}
+    if len(dict(mounts)) == len(mounts):  # each source has one version
+        return
     # By (owner UID, ConfigMap or Secret): the first pod's version, and that pod's description.
     first_mounts: dict[tuple[str, str], tuple[int, str]] = {}
     for node, sandbox, pod in _stored_pods_of(plane, lambda each: each.mounted):

@@ -27,7 +27,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
 from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
     is_status_write,
-    machines,
+    sandboxes_by_node,
     was_fault_injected,
 )
 from wavetank.invariants.statements import stuck
@@ -45,7 +45,9 @@ POD_LIFECYCLE_DOCS = "Kubernetes documentation: Pod Lifecycle"
 
 
 @transition(
-    "kube", source="Kubernetes documentation: Init Containers, detailed behavior", when=machines
+    "kube",
+    source="Kubernetes documentation: Init Containers, detailed behavior",
+    when=sandboxes_by_node,
 )
 def init_containers_complete_before_later_containers_start(
     before: ControlPlane, action: Action, after: ControlPlane

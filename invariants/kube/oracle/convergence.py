@@ -24,8 +24,9 @@ from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_last_call
-from wavetank.model.machines.behaviour import Durations
+from wavetank.model.machines.behaviour import Behaviour, Durations
 from wavetank.model.map_index import MapIndex
 
 SECONDS_PER_ROUND = 10
@@ -117,7 +118,7 @@ def rounds_for_slow_containers(plane: ControlPlane) -> int:
     config = plane.config
     if not config.scripts_containers:
         return 0
-    slowest, index = _container_times(config)
+    slowest, index = _container_times(config.durations, config.behaviours, config.precise_kubelet)
     least = (len(plane.nodes), slowest.startup, slowest.shutdown, 0)
     columns = zip(least, *index.terms(plane.store.keys), strict=True)
     pods, start, stop, init_containers = map(max, columns)
@@ -129,11 +130,15 @@ def rounds_for_slow_containers(plane: ControlPlane) -> int:
 
 
 @memoize_last_call
-def _container_times(config: KubeConfig) -> tuple[Durations, MapIndex[KeyValue]]:
+def _container_times(
+    durations: FrozenMap[str, Durations], behaviours: FrozenMap[str, Behaviour], is_precise: bool
+) -> tuple[Durations, MapIndex[KeyValue]]:
     """Return the slowest durations, and an index of what each pod or workload takes with them.
 
-    A term is (pods to replace, seconds to start, seconds to stop, init containers).
+    A term is (pods to replace, seconds to start, seconds to stop, init containers). The index
+    outlasts the configuration, which each new image replaces.
     """
+    config = KubeConfig(durations=durations, behaviours=behaviours, precise_kubelet=is_precise)
     slowest = Durations(
         startup=max((each.startup for each in config.durations.values()), default=0),
         shutdown=max((each.shutdown for each in config.durations.values()), default=0),

@@ -17,6 +17,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.observed import Asked
+from wavetank.model.client.view import EMPTY_CACHE, View
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.kubectl import DrainKey
 from wavetank.model.cluster.observed import ApiEvent
@@ -178,6 +179,13 @@ def last_delivered(plane: ControlPlane, name: str, stream: str, key: str) -> Any
     informer = plane.informers[stream].get(ProcessName(name)) if stream in plane.informers else None
     cached = None if informer is None else informer.objects.get(key)
     return None if cached is None else cached.obj
+
+
+@mark_as_public
+def delivered_view(plane: ControlPlane, name: str, kind: str) -> View:
+    """Like :func:`last_delivered`, as a view of one kind for ``lookups.py``."""
+    informer = plane.informers[kind].get(ProcessName(name)) if kind in plane.informers else None
+    return View((kind,), (EMPTY_CACHE if informer is None else informer.objects,))
 
 
 @mark_as_public

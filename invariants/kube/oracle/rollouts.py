@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.invariants.kube.oracle.lookups import (
-    stored_controlled_by,
+    controlled_by,
     stored_with_uid,
 )
 from wavetank.invariants.kube.oracle.ownership import has_controller_uid, selected_dependents
@@ -88,7 +88,7 @@ def owned_replica_sets(deployment: Deployment, sets: Iterable[ReplicaSet]) -> li
 
 def stored_replica_sets(plane: ControlPlane, owner: Deployment) -> list[ReplicaSet]:
     """Return the Deployment's stored ReplicaSets, oldest first."""
-    return owned_replica_sets(owner, stored_controlled_by(plane, ReplicaSet.kind, owner))
+    return owned_replica_sets(owner, controlled_by(plane, ReplicaSet.kind, owner.metadata.uid))
 
 
 def deployments_affected_by(plane: ControlPlane, write: ApiEvent) -> list[Deployment]:

@@ -31,6 +31,12 @@ machines = attrgetter("machines")
 """The containers that actually run, by node."""
 
 
+@depends_on("machines")
+def sandboxes_by_node(plane: ControlPlane) -> tuple[Any, ...]:
+    """Return the pods on each node, for ``when=``. A kube-proxy's sync leaves them unchanged."""
+    return tuple(map(attrgetter("pods"), plane.machines.values()))
+
+
 @depends_on("config")
 def read_no_state(plane: ControlPlane) -> None:
     """Read no state, so that an invariant is checked only when its ghost variables change."""

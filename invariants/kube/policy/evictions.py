@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.lookups import (
-    stored_selecting,
+    objects_selecting,
 )
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import is_in_flight, requests_in_flight
@@ -35,7 +35,7 @@ FREE, CHARGED, DENIED = "allowed without a charge", "charged to its budget", "de
 
 
 def _budgets_of(plane: ControlPlane, pod: Pod) -> list[PodDisruptionBudget]:
-    return stored_selecting(plane, PodDisruptionBudget.kind, pod)
+    return objects_selecting(plane, PodDisruptionBudget.kind, pod)
 
 
 def _expected_eviction_outcome(plane: ControlPlane, pod: Pod) -> tuple[str, str]:

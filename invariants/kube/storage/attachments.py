@@ -18,7 +18,7 @@ from wavetank.invariants.kube.oracle.claims import claim_reference
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.state import machines, stored
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node, stored
 from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
 from wavetank.invariants.triggers import trigger, with_subject
 from wavetank.model.api.node import Node
@@ -145,7 +145,7 @@ def detached_while_mounted(
 @always(
     "kube",
     source="kubernetes/kubernetes issues 61832 and 62061",
-    when=machines,
+    when=sandboxes_by_node,
     anomaly="H13",
     unless=detached_while_mounted,
     ghosts=(formerly_shared_volumes,),
@@ -158,7 +158,7 @@ def rwo_volume_used_on_at_most_one_node(
     users_by_volume: dict[str, list[tuple[str, str]]] = {}
     for node, machine in plane.machines.items():
         for sandbox in machine.pods.values():
-            if any(run.state == "running" for run in sandbox.containers):
+            if sandbox.volumes and any(run.state == "running" for run in sandbox.containers):
                 for name in sandbox.volumes:
                     users_by_volume.setdefault(name, []).append((node, sandbox.key))
     for name, users in users_by_volume.items():

@@ -8,13 +8,12 @@ before it mounts it, mounts only what ``volumesAttached`` lists, and removes the
 from __future__ import annotations
 
 from collections.abc import Iterator
-from operator import attrgetter
 
 from wavetank.invariants.invariant import always, eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.public_facts import has_process, stays_off
-from wavetank.invariants.kube.oracle.state import was_fault_injected
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node, was_fault_injected
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
@@ -23,6 +22,7 @@ from wavetank.invariants.kube.storage.attachments import (
     volumes_in_use,
     volumes_unlisted_while_mounted,
 )
+from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import trigger, with_subject
 from wavetank.model.api.node import Node
@@ -67,10 +67,17 @@ def safe_detach_was_bypassed(
     yield from (f"{seen.key}/{name}" for name in bypassed)
 
 
+@depends_on("config", "machines", "store")
+def _sandboxes_and_nodes(plane: ControlPlane) -> tuple[object, ...]:
+    if not has_volume_binder(plane):
+        return ()
+    return (*sandboxes_by_node(plane), *plane.stored_objects(Node.kind))
+
+
 @always(
     "kube",
     source=VOLUME_MANAGER_SOURCE,
-    when=attrgetter("machines", "store"),
+    when=_sandboxes_and_nodes,
     unless=safe_detach_was_bypassed,
     needs=has_volume_binder,
 )

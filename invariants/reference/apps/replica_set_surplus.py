@@ -13,6 +13,10 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
+    stored_with_uid,
+)
 from wavetank.invariants.kube.oracle.names import MIN_SERVER_ERROR_CODE, REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_active
@@ -20,7 +24,6 @@ from wavetank.invariants.kube.oracle.public_facts import REQUESTS_AND_WRITES
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.late_events import pod_may_be_uncached_and_unexpected
-from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import controller_of, key_of
@@ -106,14 +109,11 @@ def replicaset_creates_no_surplus_despite_cache_lag(
         return
     if after.config.controller_replicas > 1 or was_fault_injected(after, "crash process"):
         return
-    for rs in (each for each in after.objects(ReplicaSet.kind) if each.metadata.uid == owner.uid):
+    for rs in stored_with_uid(after, ReplicaSet.kind, owner.uid):
         # Count the new pod too if it has been requested but not stored yet.
         count = (not is_stored) + sum(
-            pod.metadata.uid in known
-            and is_active(pod)
-            and is_controlled_by(pod, rs)
-            and selector_matches(rs.spec.selector, pod.metadata.labels)
-            for pod in after.objects(Pod.kind)
+            pod.metadata.uid in known and is_active(pod) and is_controlled_by(pod, rs)
+            for pod in pods_selected_by(after, rs)
         )
         if count > max_replicas:
             yield with_subject(

@@ -12,13 +12,17 @@ Sources: Kubernetes documentation (ReplicaSet), KEP-2185 and ``replica_set.go``.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterator
 from math import floor, inf, log2
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.apps.replica_sets import is_scale_down_deletion
+from wavetank.invariants.kube.oracle.lookups import (
+    controlled_by,
+    selected_pods,
+)
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import controlled_pods, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import (
@@ -213,12 +217,12 @@ def _related_pod_nodes(view: View, rs: ReplicaSet) -> list[str]:
     """Return the node of each pod that any ReplicaSet with the same controller selects."""
     owner = controller_of(rs)
     siblings = () if owner is None else tuple(view.managed_by(ReplicaSet, owner.uid))
-    return [
-        pod.spec.node_name
-        for pod in view.list(Pod, rs.metadata.namespace)
-        if is_active(pod)
-        and any(selector_matches(each.spec.selector, pod.metadata.labels) for each in siblings)
-    ]
+    pods = {
+        key_of(pod): pod
+        for each in siblings
+        for pod in selected_pods(view, rs.metadata.namespace, each.spec.selector)
+    }
+    return [pod.spec.node_name for pod in pods.values() if is_active(pod)]
 
 
 @history(
@@ -262,8 +266,9 @@ def replicaset_scale_down_follows_deletion_ranking(rs: ReplicaSet, seen: Asked) 
 SCALE_DOWN_DELETIONS = Only(requests=(Delete,), writers=(REPLICA_SET_CONTROLLER,))
 
 
-def _active_siblings(pods: Iterable[Pod], pod: Pod) -> list[Pod]:
+def _active_siblings(source: ControlPlane | View, pod: Pod) -> list[Pod]:
     owner = controller_of(pod)
+    pods = controlled_by(source, Pod.kind, owner.uid if owner else None)
     return [each for each in pods if controller_of(each) == owner and is_active(each)]
 
 
@@ -282,10 +287,10 @@ def victim_was_not_ranked_by_node(
     rs = view.get(ReplicaSet, key) if view and key else None
     if view is None or rs is None:
         return True
-    pods = _active_siblings(before.objects(Pod.kind), seen.obj)
+    pods = _active_siblings(before, seen.obj)
     return (
         len(pods) != rs.spec.replicas + 1
-        or pods != _active_siblings(view.list(Pod), seen.obj)
+        or pods != _active_siblings(view, seen.obj)
         or any(DELETION_COST_ANNOTATION in pod.metadata.annotations for pod in pods)
         or any(pod.status.phase != "Running" for pod in pods)
         or sorted(_related_pod_nodes(view, rs)) != sorted(pod.spec.node_name for pod in pods)
@@ -309,7 +314,7 @@ def replicaset_scale_down_prefers_fullest_node(
     Kubernetes ranks the pods only once per sync, and by other criteria first.
     """
     for deletion in filter(is_scale_down_deletion, observed):
-        pods = _active_siblings(before.objects(Pod.kind), deletion.obj)
+        pods = _active_siblings(before, deletion.obj)
         if is_active(deletion.before or deletion.obj) and all(map(is_ready, pods)):
             per_node = Counter(pod.spec.node_name for pod in pods)
             node = deletion.obj.spec.node_name

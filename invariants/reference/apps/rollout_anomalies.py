@@ -22,8 +22,8 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.lookups import (
+    objects_selecting,
     pods_selected_by,
-    stored_selecting,
 )
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
@@ -163,7 +163,7 @@ def _deployments_over_surge(
     plane: ControlPlane, pod: Pod
 ) -> Iterator[tuple[Deployment, list[Pod]]]:
     """Yield each Deployment of this pod with too many pods of several revisions, and those pods."""
-    for each in stored_selecting(plane, Deployment.kind, pod):
+    for each in objects_selecting(plane, Deployment.kind, pod):
         pods = _selected_pods(plane, each)
         if len(pods) > rollout_bounds(each).most and len(set(map(controller_of, pods))) > 1:
             yield each, pods

@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.containers import (
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_active
-from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node, was_fault_injected
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
     completed_pod_syncs,
@@ -75,7 +75,7 @@ def _is_probe_kill(previous: ContainerRun, run: ContainerRun) -> bool:
     return run.is_precise and is_killed and not is_by_hook
 
 
-@ghost("kube", start=_initial_back_offs, when=machines)
+@ghost("kube", start=_initial_back_offs, when=sandboxes_by_node)
 def back_offs(
     records: BackOffs, before: ControlPlane, event: None, after: ControlPlane
 ) -> BackOffs:
@@ -103,7 +103,7 @@ def back_offs(
 @transition(
     "kube",
     source="Kubernetes documentation: Pod Lifecycle, container restart policy; Init Containers",
-    when=machines,
+    when=sandboxes_by_node,
     ghosts=(back_offs,),
 )
 def kubelet_follows_init_order_and_restart_policy(

@@ -15,7 +15,7 @@ from wavetank.invariants.kube.oracle.containers import (
     policy_for_exit,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node
 from wavetank.invariants.reference.oracle.kubelet_syncs import view_for_pod_sync
 from wavetank.invariants.reference.oracle.state import is_not_a_later_kubelet_sync
 from wavetank.invariants.topics import Only
@@ -103,7 +103,9 @@ def _status_error_after_reboot(pod: Pod, run: ContainerRun, status: ContainerSta
     return "" if has_same_code else "has lost its exit code"
 
 
-@transition("kube", source="API reference: PodCondition, lastTransitionTime", when=machines)
+@transition(
+    "kube", source="API reference: PodCondition, lastTransitionTime", when=sandboxes_by_node
+)
 def pod_ready_transition_time_is_current(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:

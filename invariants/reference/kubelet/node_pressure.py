@@ -14,7 +14,10 @@ from wavetank.invariants.kube.oracle.containers import changed_sandboxes
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests
 from wavetank.invariants.kube.oracle.public_facts import process_clock
-from wavetank.invariants.kube.oracle.state import has_scripted_containers, machines
+from wavetank.invariants.kube.oracle.state import (
+    has_scripted_containers,
+    sandboxes_by_node,
+)
 from wavetank.invariants.reference.oracle.containers import kubelet_cached_object
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
@@ -175,7 +178,7 @@ def node_pressure_condition_matches_pressure(
 @transition(
     "kube",
     source="Kubernetes documentation: Node-pressure Eviction",
-    when=machines,
+    when=sandboxes_by_node,
     ghosts=(last_kubelet_sync,),
     needs=has_scripted_containers,
 )

@@ -32,17 +32,18 @@ from wavetank.invariants.reference.oracle.containers import cached_pod_of
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Request, Update
 from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.semantic_types import ProcessName
+from wavetank.model.semantic_types import ProcessName, Uid
 
 LEASE_RENEW_INTERVAL = 10
 """Seconds between two renewals of a node's Lease."""
@@ -82,7 +83,7 @@ def kubelet_synced_pod_matches_stored_pod(
         if not process.up or not process.memory.has_begun:
             continue
         cache = before.informers[f"Pod@{node}"][process.name].objects
-        if _is_at_rest(before.config, machine, cache):
+        if _is_at_rest(before.config.granted, machine.node, machine.pods, machine.static, cache):
             continue
         for key, cached in cache.items():
             stored, pod = before.store.keys.get(store_key(Pod.kind, key)), cached.obj
@@ -94,7 +95,7 @@ def kubelet_synced_pod_matches_stored_pod(
             ):
                 continue
             for error in _find_pod_errors(
-                before.config, machine, pod, _next_sync_time(process, key)
+                before.config.granted, machine, pod, _next_sync_time(process, key)
             ):
                 yield f"{process.name} has no pending sync of pod {key}, but {error}"
         for sandbox in (
@@ -111,10 +112,17 @@ def kubelet_synced_pod_matches_stored_pod(
 
 
 @memoize_recent_calls(1024)
-def _is_at_rest(config: KubeConfig, machine: Machine, cache: InformerCache) -> bool:
+def _is_at_rest(
+    granted: tuple[str, ...],
+    node: Node,
+    sandboxes: FrozenMap[Uid, Sandbox],
+    static: tuple[Pod, ...],
+    cache: InformerCache,
+) -> bool:
     """Return whether a node agrees with its kubelet's cache, whichever syncs are pending."""
+    machine = Machine(node, pods=sandboxes, static=static)  # without kube-proxy's changing rules
     pods = [cached.obj for cached in cache.values()]
-    if any(is_deleting(pod) or any(_find_pod_errors(config, machine, pod, None)) for pod in pods):
+    if any(is_deleting(pod) or any(_find_pod_errors(granted, machine, pod, None)) for pod in pods):
         return False
     uids = {pod.metadata.uid for pod in pods}
     return all(
@@ -131,7 +139,7 @@ def _is_stopping_after_removal(sandbox: Sandbox, next_sync: int | None) -> bool:
 
 
 def _find_pod_errors(
-    config: KubeConfig, machine: Machine, pod: Pod, next_sync: int | None
+    granted: tuple[str, ...], machine: Machine, pod: Pod, next_sync: int | None
 ) -> Iterator[str]:
     """Yield each disagreement between a stored pod and its containers on the node."""
     sandbox = sandbox_of(machine, pod)
@@ -155,7 +163,7 @@ def _find_pod_errors(
         yield from _find_termination_errors(pod, sandbox, next_sync)
         # ``is_known``: one of its containers has a scripted behaviour or is blocked from starting.
         if not (is_deleting(pod) and sandbox.is_known):
-            yield from find_pod_status_errors(pod, sandbox, config.granted)
+            yield from find_pod_status_errors(pod, sandbox, granted)
         elif is_ready(pod) and any(_readiness_probe_failures(pod, sandbox, next_sync)):
             yield "the pod is reported as ready, although its readiness probe fails"
 

@@ -29,7 +29,7 @@ from wavetank.invariants.kube.oracle.containers import (
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, MIN_SERVER_ERROR_CODE
 from wavetank.invariants.kube.oracle.pod_health import violates_run_as_non_root
 from wavetank.invariants.kube.oracle.pods import all_containers, container_of, is_terminal
-from wavetank.invariants.kube.oracle.state import is_not_a_success, machines
+from wavetank.invariants.kube.oracle.state import is_not_a_success, sandboxes_by_node
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.reference.oracle.containers import cached_pod_of
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
@@ -53,7 +53,9 @@ _DEPENDENCY_KINDS = ("ConfigMap", "Secret", "PersistentVolumeClaim", "Node")
 
 
 @transition(
-    "kube", source="Kubernetes documentation: ConfigMaps; Secrets; Images; Volumes", when=machines
+    "kube",
+    source="Kubernetes documentation: ConfigMaps; Secrets; Images; Volumes",
+    when=sandboxes_by_node,
 )
 def container_starts_only_with_image_config_and_volumes(
     before: ControlPlane, action: Action, after: ControlPlane
@@ -169,7 +171,7 @@ def kubelet_sync_starts_container_with_dependencies(
 @transition(
     "kube",
     source="Kubernetes documentation: ConfigMaps; Secrets",
-    when=machines,
+    when=sandboxes_by_node,
     ghosts=(last_kubelet_sync, reads_may_be_outdated),
 )
 def container_start_rereads_env_config(

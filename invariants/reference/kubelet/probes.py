@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.containers import (
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of
 from wavetank.invariants.kube.oracle.probes import fails_post_start, hook_duration, simulate_probes
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node
 from wavetank.invariants.reference.oracle.containers import cached_pod
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
@@ -160,7 +160,7 @@ def readiness_probes_continue_during_termination(
 @transition(
     "kube",
     source="Kubernetes documentation: Pod Lifecycle, probes",
-    when=machines,
+    when=sandboxes_by_node,
 )
 def container_ready_only_after_readiness_probe(
     before: ControlPlane, action: Action, after: ControlPlane
@@ -180,7 +180,9 @@ def container_ready_only_after_readiness_probe(
                 )
 
 
-@transition("kube", source="Kubernetes documentation: Pod Lifecycle, probes", when=machines)
+@transition(
+    "kube", source="Kubernetes documentation: Pod Lifecycle, probes", when=sandboxes_by_node
+)
 def container_started_unless_startup_probe_or_hook(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:
@@ -204,7 +206,7 @@ def container_started_unless_startup_probe_or_hook(
 @transition(
     "kube",
     source="Liveness, Readiness, and Startup Probes",
-    when=machines,
+    when=sandboxes_by_node,
     needs=_may_script_containers,
 )
 def probe_kills_only_at_failure_threshold(
@@ -291,7 +293,7 @@ def _is_kubelet_step(before: ControlPlane, after: ControlPlane, node: str) -> bo
     return old.running is not new.running or len(new.queue) < len(old.queue)
 
 
-@trigger("kube", when=machines, initially=lambda p: _self_failed_pods(None, p))
+@trigger("kube", when=sandboxes_by_node, initially=lambda p: _self_failed_pods(None, p))
 def pod_failed_by_itself(before: ControlPlane, event: None, after: ControlPlane) -> TriggerResult:
     """A container crashes, is overloaded, follows its script or loses its node."""
     return _self_failed_pods(before, after)
@@ -300,7 +302,7 @@ def pod_failed_by_itself(before: ControlPlane, event: None, after: ControlPlane)
 @always(
     "kube",
     source="kubernetes/website issue 39911",
-    when=machines,
+    when=sandboxes_by_node,
     # Anomaly H12: one pod fails, its load slows the others, and liveness probes restart them all.
     anomaly="H12",
     unless=pod_failed_by_itself,

@@ -24,7 +24,7 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.probes import hook_duration, simulate_probes
 from wavetank.invariants.kube.oracle.public_facts import process_clock
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node
 from wavetank.invariants.reference.oracle.containers import cached_pod_of
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
@@ -131,7 +131,7 @@ def kubelet_stops_containers_by_grace_period_end(
 @transition(
     "kube",
     source="Pod Lifecycle: Termination of Pods; Container Lifecycle Hooks; Sidecar Containers",
-    when=machines,
+    when=sandboxes_by_node,
 )
 def container_stop_order_is_prestop_sigterm_sigkill(
     before: ControlPlane, action: Action, after: ControlPlane
@@ -212,7 +212,7 @@ def _check_container_stop(
         yield f"{name} has a grace period of {grace_left} s, but is killed after {duration} s"
 
 
-@transition("kube", source="Container Lifecycle Hooks; Termination of Pods", when=machines)
+@transition("kube", source="Container Lifecycle Hooks; Termination of Pods", when=sandboxes_by_node)
 def sigterm_waits_for_prestop_hook(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:

@@ -24,6 +24,9 @@ from wavetank.invariants.kube.oracle.endpoints import (
     resolved_ports,
 )
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
+from wavetank.invariants.kube.oracle.lookups import (
+    slices_of,
+)
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     ENDPOINT_SLICE_CONTROLLER,
@@ -61,7 +64,7 @@ def _slice_with_room(view: View, service: Service, new: EndpointSlice, pods: lis
     limit = view.flags.get("max-endpoints-per-slice", 100)
     listed = {
         each.metadata.name: [(e.pod, *e.addresses) for e in each.endpoints]
-        for each in view.list(EndpointSlice, service.metadata.namespace)
+        for each in slices_of(view, key_of(service))
         if is_slice_of_service(each, service) and is_controlled_by(each, service)
         if each.ports == new.ports
     }
@@ -78,11 +81,11 @@ def _wrongly_dropped_pods(
     view: View, service: Service, old: EndpointSlice, kept: Iterable[Endpoint]
 ) -> Iterator[str]:
     """Yield the pods that still belong in a slice, but would be in none after it is written."""
-    namespace, names = service.metadata.namespace, [port.name for port in old.ports]
+    names = [port.name for port in old.ports]
     dropped = {(e.pod, *e.addresses) for e in old.endpoints} - {(e.pod, *e.addresses) for e in kept}
     if not dropped or names != [port.name for port in service.spec.ports if port.name in names]:
         return
-    for other in view.list(EndpointSlice, namespace):
+    for other in slices_of(view, key_of(service)):
         if other is not old and is_slice_of_service(other, service):
             dropped -= {(e.pod, *e.addresses) for e in other.endpoints}
     for pod in cached_backend_pods(service, view):
@@ -162,8 +165,7 @@ def endpointslice_sync_skips_no_needed_write(
     service = view.get(Service, str(began.key))
     if service is None or is_deleting(service) or not has_managed_endpoints(service):
         return
-    namespace = service.metadata.namespace
-    slices = [s for s in view.list(EndpointSlice, namespace) if is_slice_of_service(s, service)]
+    slices = [s for s in slices_of(view, key_of(service)) if is_slice_of_service(s, service)]
     pods = cached_backend_pods(service, view)
     errors = list(find_membership_errors(service, slices, pods))
     for each in slices:

@@ -16,10 +16,12 @@ from wavetank.invariants.kube.networking.endpoints_objects import (
 from wavetank.invariants.kube.oracle.endpoints import (
     has_managed_endpoints,
 )
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
+)
 from wavetank.invariants.kube.oracle.names import (
     ENDPOINTS_CONTROLLER,
 )
-from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import Asked, ReconcileBegan
@@ -62,6 +64,6 @@ def endpoints_object_matches_cached_pods(
         endpoints = (
             getattr(requests[0].request, "obj", None) if requests else view.get("Endpoints", key)
         )
-        pods = view.list(Pod, service.metadata.namespace)
+        pods = pods_selected_by(view, service)
         for why in find_endpoints_errors(service, endpoints, pods):
             yield f"{began.sentence()}, after which {why}"

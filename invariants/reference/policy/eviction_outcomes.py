@@ -16,8 +16,8 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     desired_healthy,
 )
 from wavetank.invariants.kube.oracle.lookups import (
+    objects_selecting,
     pods_selected_by,
-    stored_selecting,
 )
 from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_healthy
@@ -48,7 +48,7 @@ def _healthy_pod_evictions(
 ) -> Iterator[tuple[ApiEvent, PodDisruptionBudget]]:
     """Yield the last write of each eviction of a healthy pod, with each budget that selects it."""
     for event in {each.key: each for each in observed if _evicts_healthy_pod(each)}.values():
-        for budget in stored_selecting(plane, PodDisruptionBudget.kind, event.before):
+        for budget in objects_selecting(plane, PodDisruptionBudget.kind, event.before):
             yield event, budget
 
 
@@ -181,7 +181,7 @@ def pdb_status_became_stale(
     """
     if event.kind == Pod.kind:
         is_stale = _loses_a_healthy_pod(event) and bool(
-            stored_selecting(after, PodDisruptionBudget.kind, event.before)
+            objects_selecting(after, PodDisruptionBudget.kind, event.before)
         )
     else:
         is_stale = _overstates_a_budget(before, event, after)
