@@ -92,7 +92,7 @@ def _is_up_to_date(write: ControllerWrite, owner: DaemonSet) -> bool:
 
 def _possible_sibling_pods(write: ControllerWrite, owner: DaemonSet) -> list[Pod]:
     """Return every version of the owner's other pods that is not being deleted."""
-    pods = (pod for versions in write.others(Pod.kind) for pod in versions)
+    pods = (pod for versions in write.others(Pod.kind, owner) for pod in versions)
     return [pod for pod in pods if may_belong_to(pod, owner) and not is_deleting(pod)]
 
 
@@ -122,7 +122,7 @@ def daemonset_creates_one_pod_per_eligible_node(
         # The range is (minimum, maximum) pods. A minimum of 1 means that the node is eligible.
         if not any(daemon_pod_count_range(owner, node)[0] for owner in owners for node in nodes):
             yield f"{description}, which is not eligible for DaemonSet {key_of(owners[0])}"
-        for other in write.others(Pod.kind):
+        for other in write.others(Pod.kind, owners[0]):
             if all(
                 pod
                 and is_active(pod)

@@ -59,14 +59,14 @@ def _possible_siblings(write: ControllerWrite, owner: Deployment) -> list[list[R
     """Return, for each other ReplicaSet, the versions in which it may be the Deployment's."""
     candidates = (
         [rs for rs in versions if may_belong_to(rs, owner)]
-        for versions in write.others(ReplicaSet.kind)
+        for versions in write.others(ReplicaSet.kind, owner)
     )
     return [each for each in candidates if each]
 
 
 def _certain_siblings(write: ControllerWrite, owner: Deployment) -> list[list[ReplicaSet]]:
     """Return the versions of each other ReplicaSet that is the Deployment's in all of them."""
-    others = write.others(ReplicaSet.kind)
+    others = write.others(ReplicaSet.kind, owner)
     return [list(each) for each in others if each.certainly(lambda rs: belongs_to(rs, owner))]
 
 
@@ -80,7 +80,9 @@ def _keeps_available_pods(
 
     This counts the pods themselves, not the ReplicaSets' status.
     """
-    rs, pods, plane = write.seen.obj, write.others(Pod.kind), write.plane
+    rs = write.seen.obj
+    plane = write.plane
+    pods = write.others(Pod.kind, rs, *(versions[0] for versions in siblings))
     specs = (*owners, rs, *(each for versions in siblings for each in versions))
     ready_delays = [each.spec.min_ready_seconds for each in specs]
 
@@ -146,7 +148,7 @@ def recreate_deployment_waits_for_old_pods_to_terminate(
         if any(each.spec.strategy.type != "Recreate" or each.spec.paused for each in owners):
             continue
         for old, *_ in _certain_siblings(write, owners[0]):
-            for pod in write.others(Pod.kind):
+            for pod in write.others(Pod.kind, old):
                 if pod.stored and all(
                     e and is_controlled_by(e, old) and not is_terminal(e) for e in pod.each
                 ):

@@ -60,7 +60,7 @@ def replicaset_deletes_pending_pods_first(
         rs = owners[0]
         remaining = sum(
             any(_has_started(pod) and may_belong_to(pod, rs) for pod in versions)
-            for versions in write.others(Pod.kind)
+            for versions in write.others(Pod.kind, rs)
         )
         if remaining < min(each.spec.replicas for each in owners):
             yield (

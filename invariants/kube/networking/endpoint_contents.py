@@ -22,6 +22,9 @@ from wavetank.invariants.kube.oracle.endpoints import (
     managing_service_key,
     resolved_ports,
 )
+from wavetank.invariants.kube.oracle.lookups import (
+    slices_of,
+)
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     ENDPOINT_SLICE_CONTROLLER,
@@ -98,10 +101,8 @@ def placeholder_lost_its_owner(
 ) -> TriggerResult:
     """A Service's only slice is a placeholder that was orphaned, or belongs to its predecessor."""
     key = event.key if event.kind == Service.kind else managing_service_key(event.obj)
-    service, slices = (
-        after.object(Service.kind, key or ""),
-        after.stored_objects(EndpointSlice.kind),
-    )
+    service = after.object(Service.kind, key or "")
+    slices = slices_of(after, key or "")
     if service is None or not has_only_placeholder_slice(service, slices):
         return False
     if (

@@ -26,6 +26,9 @@ from wavetank.invariants.kube.oracle.endpoints import (
     managed_services,
 )
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
+from wavetank.invariants.kube.oracle.lookups import (
+    slices_of,
+)
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, MIN_SERVER_ERROR_CODE
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
@@ -42,7 +45,8 @@ from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSli
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.map_index import MapIndex
 
 EndpointCounts = Counter[tuple[str, str, EndpointConditions]]
 """A multiset of endpoints: (pod UID, address, conditions)."""
@@ -198,13 +202,13 @@ def _service_key(endpoint_slice: EndpointSlice) -> str:
     return f"{meta.namespace}/{meta.labels.get(SERVICE_NAME_LABEL, '')}"
 
 
-def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
+def _services_with_moving_endpoints(slices: Iterable[EndpointSlice]) -> Iterator[str]:
     """Yield each Service with an address that has different ports, pods or owners in two slices.
 
     A slice that is being deleted counts as different.
     """
     first_locations: dict[tuple[str, str], object] = {}
-    for each in plane.stored_objects(EndpointSlice.kind):
+    for each in slices:
         service = _service_key(each)
         for endpoint in each.endpoints:
             location = each.ports, endpoint.target_ref, controller_of(each), is_deleting(each)
@@ -219,7 +223,7 @@ def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
     by=(ENDPOINT_SLICE_CONTROLLER,),
     of=(EndpointSlice.kind,),
     initially=lambda plane: [
-        *_services_with_moving_endpoints(plane),
+        *_services_with_moving_endpoints(plane.stored_objects(EndpointSlice.kind)),
         *(
             _service_key(each)
             for each in plane.config.running or plane.config.objects
@@ -243,7 +247,9 @@ def endpoint_moved_or_write_was_untracked(
         return False
     if event.by != ENDPOINT_SLICE_CONTROLLER or was_fault_injected(after, "crash process"):
         return [_service_key(each) for each in (event.before, event.obj) if each is not None]
-    return after.config.controller_replicas > 1 or _services_with_moving_endpoints(after)
+    return after.config.controller_replicas > 1 or _services_with_moving_endpoints(
+        slices_of(after, _service_key(event.obj))
+    )
 
 
 @always(
@@ -255,15 +261,18 @@ def endpoint_moved_or_write_was_untracked(
 )
 def endpointslices_have_no_duplicate_address(plane: ControlPlane) -> Iterator[str]:
     """No address is in two EndpointSlices of one Service at the same time."""
-    yield from _find_duplicate_endpoints(plane.stored_objects(EndpointSlice.kind))
+    keys = plane.store.keys
+    yield from _describe_duplicate_endpoints(
+        keys[key].value for key in _BY_SERVICE.keys_sharing_a_term(keys)
+    )
 
 
-@memoize_last_call
-def _find_duplicate_endpoints(slices: tuple[EndpointSlice, ...]) -> tuple[str, ...]:
-    return tuple(_describe_duplicate_endpoints(slices))
+_BY_SERVICE: MapIndex[KeyValue] = MapIndex(
+    lambda entry: (_service_key(entry.value),) if isinstance(entry.value, EndpointSlice) else ()
+)
 
 
-def _describe_duplicate_endpoints(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
+def _describe_duplicate_endpoints(slices: Iterable[EndpointSlice]) -> Iterator[str]:
     first_slices: dict[tuple[str, str], str] = {}
     for each in slices:
         meta, service = each.metadata, _service_key(each)

@@ -7,6 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator
 
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
+)
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -49,7 +52,7 @@ def backend_pods(service: Service, pods: Iterable[Pod]) -> list[Pod]:
 
 def cached_backend_pods(service: Service, view: View) -> list[Pod]:
     """Return the backend pods that a sync lists, which need their Node unless all are published."""
-    pods = backend_pods(service, view.list(Pod, service.metadata.namespace))
+    pods = backend_pods(service, pods_selected_by(view, service))
     if "Node" not in view.kinds or service.spec.publish_not_ready_addresses:
         return pods
     return [pod for pod in pods if view.get("Node", pod.spec.node_name) is not None]

@@ -121,6 +121,8 @@ def _violates_anti_affinity(
     own_terms = () if pod.spec.affinity is None else pod.spec.affinity.pod_anti
     for other, name in placed:
         other_terms = () if other.spec.affinity is None else other.spec.affinity.pod_anti
+        if not own_terms and not other_terms:
+            continue
         terms = [term for term in own_terms if affinity_term_selects(term, pod, other, namespaces)]
         terms += [
             term for term in other_terms if affinity_term_selects(term, other, pod, namespaces)

@@ -20,9 +20,11 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
     has_earlier_min_ready_timer,
     ready_surge_pods,
 )
-from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
 from wavetank.invariants.kube.oracle.endpoints import backend_pods, managing_service_key
 from wavetank.invariants.kube.oracle.jobs import has_tracking_finalizer, terminal_condition
+from wavetank.invariants.kube.oracle.lookups import (
+    objects_selecting,
+)
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
     DISRUPTION_CONTROLLER,
@@ -36,6 +38,7 @@ from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import (
     delivered_objects,
+    delivered_view,
     is_process_up,
     last_delivered,
     process_clock,
@@ -149,13 +152,12 @@ def _budget_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> S
     (anomaly F21).
     """
     selecting = [event.key] if event.kind == "PodDisruptionBudget" else []
-    budgets = delivered_objects(plane, name, "PodDisruptionBudget") if event.kind == "Pod" else ()
-    is_relabelled = event.old is not None and event.old.metadata.labels != event.obj.metadata.labels
-    for budget in budgets:
-        if pods_covered_by(budget, (event.obj,)):
-            selecting.append(key_of(budget))
-        elif is_relabelled and pods_covered_by(budget, (event.old,)):
-            yield "F20", key_of(budget), True
+    if event.kind == "Pod":
+        budgets = delivered_view(plane, name, "PodDisruptionBudget")
+        selecting += map(key_of, objects_selecting(budgets, "PodDisruptionBudget", event.obj))
+        if event.old is not None and event.old.metadata.labels != event.obj.metadata.labels:
+            former = map(key_of, objects_selecting(budgets, "PodDisruptionBudget", event.old))
+            yield from (("F20", key, True) for key in former if key not in selecting)
     for key in selecting:
         yield "F21", key, len(selecting) > 1
         if len(selecting) == 1:

@@ -45,7 +45,10 @@ def _terms(obj: Any) -> tuple[Hashable, ...]:
 
 
 _STORED: MapIndex[Any] = MapIndex(lambda stored: _terms(stored.value))
-_CACHED: dict[str, MapIndex[Any]] = defaultdict(lambda: MapIndex(lambda cached: _terms(cached.obj)))
+_CACHED: dict[Hashable, MapIndex[Any]] = defaultdict(
+    lambda: MapIndex(lambda cached: _terms(cached.obj))
+)
+"""By kind and watched kinds, so that each index follows the cache of one controller."""
 
 
 def _search(
@@ -53,7 +56,7 @@ def _search(
 ) -> list[Any]:
     if isinstance(source, View):
         cached = source.cache(kind).objects
-        return [cached[key].obj for key in find(_CACHED[kind], cached, terms)]
+        return [cached[key].obj for key in find(_CACHED[kind, source.kinds], cached, terms)]
     stored = source.store.keys
     return [stored[key].value for key in find(_STORED, stored, terms)]
 

@@ -12,6 +12,9 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.kube.oracle.lookups import (
+    controlled_by,
+)
 from wavetank.invariants.kube.oracle.ownership import (
     WORKLOAD_KINDS,
     is_controlled_by,
@@ -20,6 +23,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
     delivered_objects,
+    delivered_view,
     last_delivered,
     process_clock,
 )
@@ -28,6 +32,7 @@ from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.apiserver.requests import Delete
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -165,13 +170,20 @@ class ControllerWrite:
         older = (each[3] for each in self.replaced if each[:3] == (writer, kind, key))
         return PossibleVersions((stored, last_delivered(plane, writer, kind, key), *older))
 
-    def others(self, kind: str) -> list[PossibleVersions]:
-        """Return the possible versions of each object of a kind, except the written one."""
+    def others(self, kind: str, *owners: Any) -> list[PossibleVersions]:
+        """Return the possible versions of each object of a kind, except the written one.
+
+        With ``owners``, it may leave out the objects that have another controller in every version.
+        """
         plane, writer = self.plane, self.seen.by
-        known = (
-            *plane.stored_objects(kind),
-            *(e for e in delivered_objects(plane, writer) if e.kind == kind),
-        )
+        delivered = delivered_view(plane, writer, kind)
+        if uids := [each.metadata.uid for each in owners]:
+            known = controlled_by(plane, kind, None, *uids)
+            known += [
+                e for uid in (ORPHAN_INDEX_KEY, *uids) for e in delivered.managed_by(kind, uid)
+            ]
+        else:
+            known = [*plane.stored_objects(kind), *delivered.list(kind)]
         # Each entry of replaced is (process, kind, key, old version).
         keys = {*map(key_of, known), *(e[2] for e in self.replaced if e[:2] == (writer, kind))}
         keys -= {self.seen.key} if kind == self.seen.kind else set()

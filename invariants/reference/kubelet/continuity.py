@@ -22,7 +22,7 @@ from wavetank.invariants.kube.oracle.pods import (
 )
 from wavetank.invariants.kube.oracle.probes import simulate_probes
 from wavetank.invariants.kube.oracle.public_facts import process_clock
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import sandboxes_by_node
 from wavetank.invariants.reference.kubelet.resizes import find_resize_status_errors
 from wavetank.invariants.reference.oracle.kubelet_syncs import synced_pod_of, view_for_pod_sync
 from wavetank.invariants.topics import Only
@@ -40,7 +40,7 @@ _KUBELET_STATUS_FIELDS = ("observedGeneration", "message", "resources", "allocat
 _KUBELET_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
 
 
-@transition("kube", source="kuberuntime_manager.go: computePodActions", when=machines)
+@transition("kube", source="kuberuntime_manager.go: computePodActions", when=sandboxes_by_node)
 def kubelet_leaves_healthy_containers_alone(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:

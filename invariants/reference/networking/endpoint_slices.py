@@ -19,16 +19,19 @@ from wavetank.invariants.kube.oracle.endpoints import (
     is_slice_of_service,
     managing_service_key,
 )
+from wavetank.invariants.kube.oracle.lookups import (
+    pods_selected_by,
+    slices_listing,
+)
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.state import (
-    machines,
+    sandboxes_by_node,
 )
 from wavetank.invariants.reference.oracle.endpoint_lag import slices_may_lag
 from wavetank.invariants.reference.oracle.monitors import applied_to, object_sent
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service
 from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.client.observed import Asked
@@ -85,7 +88,7 @@ def _ready_endpoints_of_stopped_pods(
         for sandbox in machine.pods.values()
         if sandbox.state == "stopped"
     }
-    for each in plane.stored_objects(EndpointSlice.kind) if stopped else ():
+    for each in slices_listing(plane, *stopped) if stopped else ():
         for endpoint in each.endpoints:
             uid = Uid("") if endpoint.target_ref is None else endpoint.target_ref.uid
             if endpoint.ready and uid in stopped:
@@ -108,14 +111,14 @@ def _stopped_pods_awaiting_removal(plane: ControlPlane) -> frozenset[Uid]:
             or slices_may_lag(plane, managing_service_key(each))
             or any(
                 pod.metadata.uid == uid and endpoint_conditions(service, pod)[0]
-                for pod in backend_pods(service, plane.objects(Pod.kind))
+                for pod in backend_pods(service, pods_selected_by(plane, service))
             )
         ):
             found.add(uid)
     return frozenset(found)
 
 
-@ghost("kube", start=_stopped_pods_awaiting_removal, when=machines)
+@ghost("kube", start=_stopped_pods_awaiting_removal, when=sandboxes_by_node)
 def stop_is_not_propagated_yet(
     uids: frozenset[Uid], before: ControlPlane, event: None, after: ControlPlane
 ) -> frozenset[Uid]:
@@ -127,7 +130,7 @@ def stop_is_not_propagated_yet(
 @always(
     "kube",
     source="kubernetes/kubernetes issue 47597; KEP-1669",
-    when=machines,
+    when=sandboxes_by_node,
     # Anomaly J6: a terminating pod exits before it is removed from its Service's endpoints.
     anomaly="J6",
     unless=stop_is_not_propagated_yet,

@@ -59,15 +59,19 @@ def is_binding_on_fresh_state(before: ControlPlane, seen: ApiEvent) -> bool:
     if memory.plugins or assumed is None or assumed.is_slow:
         return False  # it decided from an earlier view
     attempt = SchedulingAttempt(view, memory, pod)
-    stored = (
-        (each, each.spec.node_name)
+    stored = {
+        (id(each), each.spec.node_name): (each, each.spec.node_name)
         for each in before.objects(Pod.kind)
         if each.spec.node_name and not is_terminal(each)
-    )
+    }
+    # Most pods are the same object on both sides, and need no comparison.
+    cached = [
+        (each, node) for each, node in attempt.placed if not stored.pop((id(each), node), None)
+    ]
     return (
         attempt.has_default_filters
         and _resource_demands(pod) == _resource_demands(seen.obj)
-        and placement_facts(attempt.placed) == placement_facts(stored)
+        and placement_facts(cached) == placement_facts(stored.values())
         and node_facts(attempt.nodes.values()) == node_facts(before.objects(Node.kind))
         and attempt.namespaces == namespace_labels(before.stored_objects("Namespace"))
     )

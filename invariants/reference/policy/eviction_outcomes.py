@@ -133,7 +133,8 @@ def pdb_counts_in_flight_evictions(
 def _initially_overstated_namespaces(plane: ControlPlane) -> Iterator[str]:
     """Yield the namespace of each budget that starts with more disruptions than it can spare."""
     for budget in plane.objects(PodDisruptionBudget.kind):
-        status, pods = budget.status, pods_selected_by(plane, budget)
+        status = budget.status
+        pods = pods_selected_by(plane, budget)
         spare = count_healthy(pods, {}, 0) - desired_healthy(budget, status.expected_pods)
         if status.disruptions_allowed > max(0, spare):
             yield budget.metadata.namespace
