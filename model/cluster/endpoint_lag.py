@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import NamedTuple
 
-from wavetank.model.apiserver.watch_cache import WatchCache
+from wavetank.model.apiserver.watch_cache import WatchCache, WatchCacheEvent
 from wavetank.model.cluster.cluster import ControlPlane, Informer, Propagation
 from wavetank.model.cluster.request_cache import ROUTING_STREAMS
 from wavetank.model.evolve import evolve
@@ -42,6 +42,19 @@ def has_deliverable_event(plane: ControlPlane, process: ProcessName, stream: str
     if change is None or not is_lagging(plane, process):
         return change is not None
     return _arrival_time(plane, change.resource_version) <= plane.clock
+
+
+def deliverable_events(
+    plane: ControlPlane, process: ProcessName, stream: str
+) -> Iterator[WatchCacheEvent]:
+    """Yield the pending events of an open watch, up to the first that is still propagating."""
+    cache = plane.cache_for(process)
+    assert cache is not None
+    lags = is_lagging(plane, process)
+    for change in cache.pending(stream, plane.informers[stream][process].position):
+        if lags and _arrival_time(plane, change.resource_version) > plane.clock:
+            return
+        yield change
 
 
 def cache_to_list(plane: ControlPlane, process: ProcessName, stream: str) -> WatchCache | None:

@@ -13,7 +13,7 @@ from wavetank.model.client.index import InformerCache
 from wavetank.model.client.lifecycle import run_event_handlers
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane, Informer
-from wavetank.model.cluster.endpoint_lag import cache_to_list
+from wavetank.model.cluster.endpoint_lag import cache_to_list, deliverable_events
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
@@ -22,6 +22,9 @@ from wavetank.model.semantic_types import ObjectKey, ProcessName
 
 MAX_MEMOIZED_UPDATES = 1024
 """Number of recent events whose cache updates are remembered. It exceeds a watch window."""
+
+MIN_BACKLOG = 8
+"""Number of events from which it pays to deliver them together."""
 
 _CacheUpdate = tuple[InformerCache, WatchEvent | None]
 
@@ -38,6 +41,26 @@ def deliver_watch_event(
         plane, controller.name, stream, Informer(objects, change.resource_version)
     )
     return _dispatch_to_handlers(plane, controller, stream, () if event is None else (event,))
+
+
+def deliver_backlog(plane: ControlPlane, controller: Controller, stream: str) -> ControlPlane:
+    """Repeat :func:`deliver_watch_event` for a long backlog. A short one is left as it is."""
+    name = controller.name
+    if plane.behind(name, stream) < MIN_BACKLOG or plane.is_real(name):
+        return plane
+    if not (changes := list(deliverable_events(plane, name, stream))):
+        return plane
+    process = plane.processes[name]
+    view = plane.view(controller)
+    caches = list(view.caches)
+    at = plane.watched_by(controller).index(stream)
+    for change in changes:
+        caches[at], event = _shared_update(caches[at], stream, change)
+        if event is not None:
+            view = evolve(view, caches=tuple(caches))
+            process = run_event_handlers(controller, process, view, (event,))
+    plane = _with_informer(plane, name, stream, Informer(caches[at], changes[-1].resource_version))
+    return evolve(plane, processes=plane.processes.set(name, process))
 
 
 @memoize_recent_calls(MAX_MEMOIZED_UPDATES)

@@ -9,7 +9,7 @@ Where a selector would confuse two templates because of that, the hash is a long
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from typing import Any
 
 from wavetank.model.api.codec import encode
@@ -21,6 +21,7 @@ from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Create, Get, List, Response
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.effects import Effect, Reconciled, requeue_after_error, try_again
 from wavetank.model.client.view import View
 from wavetank.model.controllers.deployment_conditions import with_rs_creation_condition
@@ -29,6 +30,7 @@ from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.model.map_index import MapIndex
 from wavetank.model.program import Program
 
 TEMPLATE_HASH_BUCKETS = 2
@@ -170,13 +172,39 @@ def _rival_hashes(view: View, deployment: Deployment) -> set[str | None]:
     ]
     hashes: set[str | None] = {
         template_hash(each.spec.template, each.status.collision_count, view.template_hashes)
-        for each in view.list(Deployment)
+        for each in _possible_rivals(view, Deployment.kind, own, selectors)
         if _is_rival(deployment, each, selectors) and each.spec.template != own
     }
-    for rs in view.list(ReplicaSet):
+    for rs in _possible_rivals(view, ReplicaSet.kind, own, selectors):
         if _is_rival(deployment, rs, selectors) and controller_of(rs) != owner_of(deployment):
             hashes.add(rs.spec.template.labels.get(POD_TEMPLATE_HASH_LABEL))
     return hashes
+
+
+def _template_terms(cached: CachedObject) -> tuple[Hashable, ...]:
+    """Return the labels of a workload's pods, and whether the pods compare hashes."""
+    template = cached.obj.spec.template
+    return *template.labels.items(), _may_compare_hashes(template)
+
+
+_BY_TEMPLATE = {kind: MapIndex(_template_terms) for kind in (Deployment.kind, ReplicaSet.kind)}
+
+
+def _may_compare_hashes(template: PodTemplate) -> bool:
+    return bool([*selectors_with_label_key(template.spec, POD_TEMPLATE_HASH_LABEL, True)])
+
+
+def _possible_rivals(
+    view: View, kind: str, own: PodTemplate, selectors: list[LabelSelector]
+) -> tuple[Any, ...]:
+    """Return the workloads of a kind for which :func:`_is_rival` may be true."""
+    if _may_compare_hashes(own) or not all(each.match_labels for each in selectors):
+        return view.list(kind)
+    objects = view.cache(kind).objects
+    keys = _BY_TEMPLATE[kind].keys_with(objects, (True,))
+    for each in selectors:
+        keys += _BY_TEMPLATE[kind].keys_with_all(objects, each.match_labels.items())
+    return tuple(objects[key].obj for key in keys)
 
 
 def _is_rival(

@@ -177,12 +177,12 @@ def indirectly_related_pods(view: View, rs: ReplicaSetLike) -> list[Pod]:
     """
     owner = controller_of(rs)
     siblings = () if owner is None else view.managed_by(ReplicaSet, owner.uid)
-    pods = (pod for pod in view.list(Pod, rs.metadata.namespace) if is_active(pod))
-    return [
-        pod
-        for pod in pods
-        if any(matches(each.spec.selector, pod.metadata.labels) for each in siblings)
-    ]
+    pods = {
+        pod.metadata.name: pod
+        for each in siblings
+        for pod in view.cache(Pod).selected(rs.metadata.namespace, each.spec.selector)
+    }
+    return [pods[name] for name in sorted(pods) if is_active(pods[name])]
 
 
 def pods_to_delete(active: list[Pod], related: list[Pod], count: int, now: int | None) -> list[Pod]:

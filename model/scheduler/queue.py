@@ -19,11 +19,13 @@ from functools import lru_cache
 
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.map_index import MapIndex
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.memory import DEFAULT_SCHEDULER_CONFIG, FailedAttempt, SchedulerMemory
 from wavetank.model.scheduler.plugin import Plugin
@@ -32,6 +34,8 @@ from wavetank.model.scheduler.queueing_hints import old_and_new_objects
 
 MAX_UNSCHEDULABLE_SECONDS = 300
 """Seconds after which an unschedulable pod is retried even if nothing has changed."""
+
+_BY_HAVING_PRIORITY = MapIndex[CachedObject](lambda each: (bool(each.obj.spec.priority),))
 
 
 @lru_cache(maxsize=32)
@@ -84,6 +88,8 @@ def remaining_backoff_seconds(memory: SchedulerMemory, key: str, now: int) -> in
 def pop_next_pod(memory: SchedulerMemory, view: View, keys: Sequence[Hashable]) -> Hashable:
     """Pick the next pod: active before backoff, then by priority, then FIFO (``PrioritySort``)."""
     pods = view.cache(Pod).objects
+    if not memory.failed and set(_BY_HAVING_PRIORITY.keys_with(pods, (True,))).isdisjoint(keys):
+        return keys[0]
 
     def sort_key(key: Hashable) -> tuple[int, int]:
         cached = pods.get(str(key))

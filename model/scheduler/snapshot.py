@@ -34,7 +34,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by, group_pairs
-from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.identity_cache import IdentityKey, memoize_recent_calls
 from wavetank.model.machines.host_ports import host_ports
 from wavetank.model.scheduler.affinity_terms import (
     NamespaceLabels,
@@ -313,9 +313,16 @@ def with_only_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
 def with_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
     """Return the NodeInfo with these pods added."""
     added = tuple(pods)
-    requested = _sum_resources(info.requested, map(pod_requests, added))
-    counted = _sum_resources(info.counted, map(existing_pod_scoring_requests, added))
+    amounts = list(map(_amounts_of, added))
+    requested = _sum_resources(info.requested, (each for each, _ in amounts))
+    counted = _sum_resources(info.counted, (each for _, each in amounts))
     return NodeInfo(info.node, (*info.pods, *added), requested, counted)
+
+
+@memoize_recent_calls(4096)
+def _amounts_of(pod: Pod) -> tuple[Mapping[str, int], Mapping[str, int]]:
+    """Return what a pod adds to its node's sums. A change of one pod sums all of them again."""
+    return pod_requests(pod), existing_pod_scoring_requests(pod)
 
 
 def _sum_resources(base: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str, int]:

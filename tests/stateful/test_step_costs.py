@@ -9,6 +9,7 @@ from examples.busy_day import APP, DURATIONS, NODE
 from wavetank import requests_succeed
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.assembled import fair_round
 from wavetank.model.cluster import informers
 from wavetank.model.cluster.initial_addresses import with_service_addresses
 from wavetank.model.services import proxy
@@ -81,6 +82,15 @@ def test_informers_with_copies_of_a_cache_share_it_again(start, monkeypatch):
     assert distinct_caches() > 3
     roll_out(cluster, "app1")
     assert distinct_caches() == 1
+
+
+def test_a_warm_up_is_the_same_with_events_one_by_one(start, monkeypatch):
+    run = start(9)._wavetank.run
+    backlogs = calls_of(monkeypatch, informers, "deliverable_events")
+    together = run.model.start(run.config)
+    assert {"scheduler", "kube-proxy-n0"} <= {process for _, process, _ in backlogs}
+    monkeypatch.setattr(fair_round, "deliver_backlog", lambda plane, *_: plane)
+    assert run.model.start(run.config) == together
 
 
 @pytest.mark.parametrize(
