@@ -220,7 +220,9 @@ def grant_apply(
             () if name in versions else (obj,),
             written_manifests=known if written is None else known.set(name, written),
         )
-        may_matter = not versions or (name not in versions and needs_more_informers(obj))
+        if obj in versions.values():  # the cluster has all that it needs
+            return granted
+        may_matter = not versions or needs_more_informers(obj)
         is_new = may_matter and changes_earlier_steps(execution.run, granted, obj)
         return with_parts_for_edits(granted, is_new=is_new, coming=coming)
 
