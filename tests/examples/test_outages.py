@@ -1,5 +1,6 @@
 """Each outage of the galleries fails with the cause that its page shows, and passes when fixed."""
 
+import re
 import shutil
 import textwrap
 
@@ -26,7 +27,7 @@ def test_outage_fails_until_it_is_fixed(source, tmp_path):
     cause = textwrap.indent(source.with_suffix(".txt").read_text(), "  ")
     assert cause in output
     if source in INCIDENTS:
-        assert cause in "".join(output.splitlines(keepends=True)[:15])
+        assert re.search(rf"steps?:\n  Failed check:\n(    .*\n){{2,4}}{re.escape(cause)}", output)
     if name == "two_hosts":
         assert_documented(output)
     assert_same_cause_when_respelled(tmp_path / source.name, output)
