@@ -33,7 +33,7 @@ def climb(client: Client[F], order: SearchOrder, coverage: Coverage) -> Timeline
         return order.warm_up_steps if client.setups.can_start(assumptions) else None
 
     def show() -> None:
-        show_progress(lambda: f"varying the timelines nearest to a failure: {search.played:,}")
+        show_progress(lambda: f"varying the runs with the least margin: {search.played:,}")
 
     base = min(BASE_SHARE * budget.steps, MAX_BASE_STEPS)
     search = ClimbSearch(

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.support.brief import joined, with_brief
 from wavetank.engine.coverage import SearchScope
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.durations import short_name
-from wavetank.search.timelines.search import SearchStage, TimelineCoverage
+from wavetank.search.timelines.search import SINGLES_NOUN, SearchStage, TimelineCoverage
 
 MAX_NAMED_JOBS = 3
 """Most Jobs and CronJobs that the summary names."""
@@ -21,7 +21,7 @@ def add_job_runs(
     searches = [*main, *corners]
     if jobs := sorted({short_name(key) for each in searches for key in each.jobs}):
         names = ", ".join(jobs) if len(jobs) <= MAX_NAMED_JOBS else f"{len(jobs):,} Jobs"
-        phrase = f"single disturbances at the start and the end of the first run of {names}"
+        phrase = joined(SINGLES_NOUN, f" at the start and the end of the first run of {names}")
         if any(each.left[SearchStage.SINGLES] for each in main):
             scope.sampled.append(phrase)
         else:

@@ -25,7 +25,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.brief import briefly, detail, with_brief
+from wavetank.core.support.brief import briefly, detail, joined, with_brief
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client, F, TimelineOutcome
@@ -233,7 +233,7 @@ def _sample_whole(client: Client[F], coverage: Coverage, whole: Reduction) -> Ti
     coverage.reduction = (
         with_brief(
             f"these timelines ran on {describe_slice(plan)}",
-            f"sampled: the whole cluster (the search ran on {describe_slice(plan)})",
+            f"sampled: the whole cluster (the search ran on {briefly([describe_slice(plan)])[0]})",
         ),
         with_brief(
             f"the other {format_count(len(plan.others), 'workload')} {room}; with them, {count} "
@@ -250,9 +250,10 @@ def describe_slice(plan: SlicePlan) -> str:
     own = [each for each in plan.graph.workloads if each in plan.kept]
     nodes = len(plan.graph.plane.objects("Node"))
     on = f"{len(plan.nodes):,} of " if len(plan.nodes) < nodes else "all "
-    return (
-        f"a slice with {len(own):,} of {len(plan.graph.workloads):,} workloads{_listed(own)} "
-        f"and {on}{format_count(nodes, 'node')}"
+    return joined(
+        with_brief("a slice", "a subset"),
+        f" with {len(own):,} of {len(plan.graph.workloads):,} workloads{_listed(own)} "
+        f"and {on}{format_count(nodes, 'node')}",
     )
 
 
@@ -301,7 +302,7 @@ def _describe_failure_on_slice(
         f"a claim fails on {briefly([describe_slice(plan)])[0]} "
         f"({timeline.describe() or 'no disturbance'}), "
         "but that did not happen with the other workloads, which may only have changed the "
-        "placement; test that part's manifests alone to see the failure"
+        "placement; test that subset's manifests alone to see the failure"
     )
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import TypeAlias
 
-from wavetank.core.support.brief import briefly, detail, with_brief
+from wavetank.core.support.brief import detail, joined, with_brief
 from wavetank.engine.coverage import COMBINATIONS, OTHER_PLACEMENTS, OTHER_TIMINGS, SearchScope
 from wavetank.engine.job_summary import add_job_runs
 from wavetank.engine.search_order import SearchOrder
@@ -50,9 +50,7 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     is_drawn = {"durations": space.varying(), "placements": has_placements}
     scope.drawn = " and ".join(name for name, is_varied in is_drawn.items() if is_varied)
     if any(each.least < each.most for _, _, each in space.variables()):
-        scope.assumed.append(
-            with_brief(space.describe_ranges(), ", ".join(briefly(space.describe_each_range())))
-        )
+        scope.assumed.append(space.describe_ranges())
     else:
         scope.assumed.append(space.describe_durations(LUCKIEST) or "durations as declared")
     scope.assumed += space.leaders.describe_assumed()
@@ -109,9 +107,8 @@ def _add_singles(
         key in order.main and not each.left[SearchStage.VARIATIONS] for key, each in played.items()
     )
     if first.singles and not has_all_timings:
-        singles = with_brief(f"{singles} in an idle cluster", singles)
-    phrases = (singles, *conditions)
-    scope.complete.append(with_brief(", ".join(phrases), ", ".join(briefly(phrases))))
+        singles = joined(singles, detail(" in an idle cluster"))
+    scope.complete.append(joined(singles, *conditions, separator=", "))
     if count := sum(bool(each.placement) for each in done):
         same = _name_singles(played, "the same disturbances")
         brief = f"the same from {format_count(count, 'worst-case placement')} of pods"

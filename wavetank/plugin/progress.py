@@ -59,8 +59,8 @@ def progress_of(item: pytest.Item) -> Iterator[Callable[[str], None]]:
             while deferred and deferred[0][0] <= monotonic():
                 with without_live_line():
                     log_at_once(item, deferred.pop(0)[1])
-            if is_brief(item.config):  # a terminal's line is replaced, so it keeps the stage
-                text = "".join(briefly([str(text) if is_terminal else text]))
+            if is_brief(item.config) and not is_terminal:  # each line stays in the log
+                text = "".join(briefly([text]))
             show(escape_output(text))
 
         yield partial(_ignoring_lost_output, update)

@@ -25,6 +25,7 @@ _FOOTER = "(-v shows the full report, and -vv the Python traceback)"
 def add_brief_forms(report: Any) -> None:
     """Give a report its brief summaries, and end a failure with the command that replays it."""
     summaries = briefly(value for name, value in report.user_properties if name in _SUMMARIES)
+    summaries = list(filter(None, summaries))
     commands = briefly(value[1] for name, value in report.user_properties if name == _TRACE)
     replays = [f"  Replay: {each}" for each in dict.fromkeys(commands)]
     if replays and isinstance(report.longrepr, str):

@@ -6,7 +6,7 @@ import os
 import re
 import shlex
 from collections.abc import Iterable, Iterator
-from itertools import groupby, takewhile
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -120,10 +120,7 @@ def format_brief_counterexample(trace: Trace) -> list[str]:
 
 def brief_trace(trace: Trace) -> Trace:
     """Return a trace for printing, whose evidence begins with its claim and repeats no cause."""
-    sections = []
-    for section in trace.explanation:
-        text = list(takewhile(lambda line: not line.startswith(DIFF_HEADING), section.lines))
-        sections.append(evolve(section, lines=(*briefly(text), *section.lines[len(text) :])))
+    sections = (evolve(each, lines=tuple(briefly(each.lines))) for each in trace.explanation)
     trace = evolve(trace, explanation=tuple(each for each in sections if each.lines))
     if trace.machine is None or not trace.is_own_check or not trace.evidence:
         return trace

@@ -9,7 +9,7 @@ from wavetank.core.proofs.refinement import (
     format_refinement_coverage,
 )
 from wavetank.core.runs.run import Run
-from wavetank.core.support.brief import briefly, detail, with_brief
+from wavetank.core.support.brief import briefly, detail, labelled, with_brief
 from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
@@ -181,7 +181,10 @@ def _describe_search(totals: MachineTotals) -> Iterator[str]:
     if totals.timelines is not None:
         more = "" if totals.timelines.is_complete else "; a higher max_examples tries more"
         text = totals.timelines.describe()
-        yield with_brief(f"timelines: {text}{more}", f"{'sampled' if more else 'complete'}: {text}")
+        yield with_brief(
+            f"timelines: {text}{more}",
+            *briefly([labelled("sampled" if more else "complete", [text])]),
+        )
     yield from totals.assumptions
     yield from map(detail, _describe_counts(totals))
 

@@ -192,9 +192,9 @@ def test_injections_precede_other_corners_and_the_total_only_grows(app, only_key
     shown = []
     with showing_test_progress(lambda: nullcontext(shown.append)):
         run_test(Grow)
-    played = [int(each.split()[0]) for each in shown if "known timelines" in each]
+    played = [int(each.split()[0]) for each in shown if "planned runs" in each]
     assert played == sorted(played)
-    assert "known timelines; random runs" in shown[-1]
+    assert "planned runs; random runs" in shown[-1]
     text = "\n".join(shown)
     assert text.index("; inside rules") < text.index("; singles (")
 

@@ -9,28 +9,10 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 
-_PLAIN_WORDS = {
-    "this timeline": "this run",
-    "its timelines and": "its planned runs and",
-    "without timelines": "without planned runs",
-    "known timelines": "planned runs",
-    "the timelines nearest to a failure": "the runs with the least margin",
-    "of the timelines": "of the search",
-    "a slice with": "a part of the cluster with",
-    "single disturbances": "single faults or operations",
-    "single disturbance": "single fault or operation",
-    "the one disturbance": "the one fault or operation",
-    "no disturbance": "no fault or operation",
-    "start-up 0 s, shutdown 0 s, endpoint propagation 0 s": (
-        "instant start-up, shutdown and routing"
-    ),
-    "probe phase early": "probes start with the container",
-    "probe phase late": "a probe just misses the end of the start-up",
-}
-"""The terms of the full text, which saved traces have too, in words that need no glossary."""
 
+class ReportLine(str):
+    """A text with the lines of its ``brief`` form."""
 
-class _Line(str):
     brief: tuple[str, ...]
 
 
@@ -41,7 +23,7 @@ def wants_full_reports() -> bool:
 
 def with_brief(text: str, *brief: str) -> str:
     """Return ``text`` with the lines that replace it in a brief report."""
-    line = _Line(text)
+    line = ReportLine(text)
     line.brief = brief
     return line
 
@@ -53,10 +35,12 @@ def detail(text: str) -> str:
 
 def briefly(lines: Iterable[str]) -> list[str]:
     """Return the brief form of these lines."""
-    brief = [each for line in lines for each in getattr(line, "brief", (line,)) if each]
-    for term, plain in _PLAIN_WORDS.items():
-        brief = [each.replace(term, plain) for each in brief]
-    return brief
+    return [each for line in lines for each in getattr(line, "brief", (line,))]
+
+
+def joined(*parts: str, separator: str = "") -> str:
+    """Join the parts of a line, and likewise their brief forms."""
+    return with_brief(separator.join(parts), separator.join(briefly(parts)))
 
 
 def labelled(label: str, phrases: Iterable[str], brief_label: str = "") -> str:

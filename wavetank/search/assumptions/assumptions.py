@@ -9,6 +9,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.brief import joined
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.core.variants.warm_ups import WarmUps
@@ -428,7 +429,7 @@ class AssumptionSpace:
 
     def describe_ranges(self) -> str:
         """Return the ranges, such as ``start-up 0 to 30 s, shutdown 0 to 30 s``."""
-        return ", ".join(self.describe_each_range())
+        return joined(*self.describe_each_range(), separator=", ")
 
     def describe_each_range(self) -> tuple[str, ...]:
         """Return a phrase for each duration, such as ``start-up 0 to 30 s``."""

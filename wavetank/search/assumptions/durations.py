@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.brief import detail
+from wavetank.core.support.brief import detail, with_brief
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.manifests.inventory.workloads import (
@@ -257,8 +257,11 @@ class DurationRanges:
             ENDPOINTS: "endpoint propagation",
             LOAD_BALANCER: "load balancer",
         }
-        for name, title in titles.items():
-            yield from _phrase(title, shown[name])
+        phrases = [e for name, title in titles.items() for e in _phrase(title, shown[name])]
+        if phrases and not any(map(is_above_zero, titles)):
+            instant = ", ".join(title for name, title in titles.items() if shown[name])
+            phrases = [with_brief(phrases[0], f"instant {instant}"), *map(detail, phrases[1:])]
+        yield from phrases
         yield from _phrase("a host's boot", shown[BOOT])
         if is_above_zero(CREATION):
             yield from _phrase("container creation", shown[CREATION])

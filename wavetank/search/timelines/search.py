@@ -21,6 +21,7 @@ from typing import Self, TypeAlias
 from attrs import define, evolve, field
 
 from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.support.brief import joined, with_brief
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.corners import Peer
@@ -62,6 +63,8 @@ STAGE_SHARES = {
 
 The stages inside rules have a budget of their own (:meth:`TimelineSearch.set_limit`).
 """
+
+SINGLES_NOUN = with_brief("single disturbances", "single faults or operations")
 
 _STAGE_TITLES = {
     SearchStage.SINGLES: "singles",
@@ -176,12 +179,16 @@ class TimelineCoverage:
         ):
             return singles
         if self.played[SearchStage.RETRIES] or self.left[SearchStage.RETRIES]:
-            singles += f", {self.format_progress(SearchStage.RETRIES)} sequences of Job retries"
+            singles = joined(
+                singles, f", {self.format_progress(SearchStage.RETRIES)} sequences of Job retries"
+            )
         if self.played[SearchStage.VARIATIONS] or self.left[SearchStage.VARIATIONS]:
-            singles += f" (and {self.format_progress(SearchStage.VARIATIONS)} other timings)"
+            singles = joined(
+                singles, f" (and {self.format_progress(SearchStage.VARIATIONS)} other timings)"
+            )
         if not self.played[SearchStage.PAIRS] and not self.left[SearchStage.PAIRS]:
             return singles
-        return f"{singles} and {self.format_progress(SearchStage.PAIRS)} pairs"
+        return joined(singles, f" and {self.format_progress(SearchStage.PAIRS)} pairs")
 
     def describe_singles(self) -> str:
         """Return a phrase such as ``all 6 single disturbances``."""
@@ -189,10 +196,14 @@ class TimelineCoverage:
         if not self.played[SearchStage.SINGLES]:
             return "none was completed within the limit" if is_cut_short else "none could be played"
         if is_cut_short:
-            return f"{self.format_progress(SearchStage.SINGLES, count)} single disturbances"
+            return joined(f"{self.format_progress(SearchStage.SINGLES, count)} ", SINGLES_NOUN)
         if not count:
-            return "the undisturbed run; no disturbance is possible"
-        return f"all {count:,} single disturbances" if count > 1 else "the one disturbance"
+            return with_brief(
+                "the undisturbed run; no disturbance is possible", "the undisturbed run"
+            )
+        if count == 1:
+            return with_brief("the one disturbance", "the one fault or operation")
+        return joined(f"all {count:,} ", SINGLES_NOUN)
 
     def describe_progress(self) -> str:
         """Return a phrase such as ``singles 12 of 12, pairs 40 of about 900``, in timelines."""

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 from hypothesis import settings
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.support.brief import labelled, with_brief
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import play_search
@@ -58,7 +58,7 @@ def add_failing_subjects(test: MachineTest, failure: CaseFailure, wanted: settin
     if (subject := failed_subject(shrunk.error)) is None:
         return
     if not has_timelines(machine) or not test.may_generate(wanted):
-        line = f"{shrunk.name} fails for {subject}; without timelines, no other is looked for"
+        line = f"{shrunk.name} fails for {subject}; without planned runs, no other is looked for"
         add_section(shrunk.error, FAILING_SUBJECTS_TITLE, [line])
         return
     survey = _Survey(test, MachineClient(machine, wanted), (shrunk.name, subject))
@@ -152,7 +152,7 @@ class _Survey:
 
     def _describe_search(self) -> Iterator[str]:
         others = [each for key, each in self._played.items() if key != LUCKIEST]
-        yield f"searched: {self._played[LUCKIEST].describe()}"
+        yield labelled("searched", [self._played[LUCKIEST].describe()])
         if others:
             count = format_count(
                 len(others), "other timing or placement", "other timings and placements"

@@ -10,6 +10,7 @@ from typing import Any
 from hypothesis import settings
 
 from wavetank.core.runs.run import Run
+from wavetank.core.support.brief import joined
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.load_margins import describe_load_margins
 from wavetank.engine.reduction import describe_slice
@@ -65,7 +66,9 @@ def add_assumed(test: MachineTest, failure: MachineFailure) -> None:
         lines = list(_assumed(space, assumptions, failure, test))
     if part is not None:
         where = describe_slice(test.setups.slices.plan(part))
-        lines.append(f"this run is on {where}; reduce = False searches the whole cluster")
+        lines.append(
+            joined("this run is on ", where, "; reduce = False searches the whole cluster")
+        )
     add_section(failure.error, "Assumed", lines)
 
 

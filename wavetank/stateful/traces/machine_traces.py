@@ -272,6 +272,8 @@ def present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section,
     now = _as_saved(evolve(trace, explanation=compared), failure.run.config)
     if (now.explanation, now.config) != (saved, trace.config):
         trace = evolve(trace, explanation=cause)
+    for section in (each for each in cause if each in saved):  # a file has no brief forms
+        trace = with_section(trace, section.title, section.lines)
     return with_section(with_calls(trace, failure), NOTES_TITLE, notes).explanation
 
 
