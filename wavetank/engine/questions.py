@@ -210,7 +210,8 @@ class ServiceSurvey:
 
     def _answering(self, names: list[str], part: ServiceSlice) -> list[str]:
         """Return the Services that answer without a disturbance. The others are undecided."""
-        self._update(names, self._questions, assumed=part.setups.space.describe_each_range())
+        assumed = tuple(map(str, part.setups.space.describe_each_range()))
+        self._update(names, self._questions, assumed=assumed)
         plane = part.setups.under().start.state
         silent = [e for e in names if plane.failing_requests(f"service/{key_in(e)}")]
         self._set_undecided(silent, self._questions, NO_ANSWER)
