@@ -43,5 +43,6 @@ def health_check_delays(plane: ControlPlane) -> Iterator[int]:
 
 
 def _healthy_nodes(plane: ControlPlane) -> dict[ObjectKey, list[NodeName]]:
-    router, services = Router(plane), filter(has_load_balancer, plane.stored_objects(Service.kind))
+    router = Router(plane)
+    services = filter(has_load_balancer, plane.stored_objects(Service.kind))
     return {key_of(each): router.nodes_passing_health_check(each) for each in services}

@@ -70,7 +70,8 @@ def _route_call(
     protocol, source = protocol or "TCP", network_policy_peer(plane, pod)
     if reason := why_not_cluster_dns(pod):
         return plane, "", RequestOutcome(REFUSED, f"the DNS name does not resolve: {reason}")
-    policies, namespaces = plane.objects(NetworkPolicy.kind), plane.stored_objects(Namespace.kind)
+    policies = plane.objects(NetworkPolicy.kind)
+    namespaces = plane.stored_objects(Namespace.kind)
     if denial := find_dns_denial(policies, source, namespaces):
         return plane, "", RequestOutcome(LOST, f"the DNS query times out: {denial}", is_denied=True)
     if not plane.processes[CLUSTER_DNS.name].up:

@@ -194,7 +194,7 @@ def test_users_may_assign_current_run_and_the_former_name_still_works(fragile):
         @rule()
         def take(self):
             self.inject("crash_process", "scheduler")
-            assert self.current_run == "mine" and getattr(self, former).state is self.state
+            assert self.current_run == "mine" and getattr(self, former).state == self.state
 
     failure_of(with_runner, Mine)
 

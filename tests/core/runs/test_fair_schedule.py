@@ -4,7 +4,8 @@ from itertools import chain
 
 import pytest
 
-from wavetank import KUBE, KubeConfig, Restrictions
+from wavetank import KUBE, Delete, KubeConfig, Pod, Restrictions, add_controller, controller
+from wavetank.core.models import model_named
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
@@ -78,6 +79,23 @@ def test_a_livelock_under_a_lasting_fault_takes_few_steps_for_each_tick():
         schedule.note(before, action, run.state)
     assert run.state.clock == start + 60
     assert 100 < len(run.actions) < 1000
+
+
+def delete_new_pod(view, key):
+    pod = view.get(Pod, key)
+    if pod is not None and pod.metadata.deletion_timestamp is None:
+        yield Delete("Pod", key, grace_period_seconds=0)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("registries")
+def test_a_hot_loop_takes_few_steps_for_each_later_tick():
+    add_controller(controller("reaper", Pod, delete_new_pod))
+    model = model_named("kube")
+    run = Run(model, KubeConfig(), Checker.of(model, ()))
+    schedule = FairSchedule(model, lambda: run.state)
+    steps = [len([run.step(action) for action in schedule.run_for(1)]) for _ in range(4)]
+    assert 0 < steps[-1] < steps[0] / 10 < 100
 
 
 def test_play_out_does_not_skip_the_timers_of_an_earlier_change():

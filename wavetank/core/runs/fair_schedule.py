@@ -30,6 +30,7 @@ from wavetank.invariants.deadlines.timers import (
     seconds_until_all_polled,
     seconds_until_timers,
 )
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.cluster.clock import (
     LEADER_ELECTION_TIME_STEPS,
     PassTime,
@@ -72,9 +73,12 @@ MAX_BUSY_PASSES, MIN_BUSY_PASSES = 30, 2
 """Number of successive passes with work, besides one for each pod, that count as a livelock.
 
 A fault can keep controllers undoing each other's work for as long as it is in place. Time then
-passes, and the number falls to the minimum while the livelock lasts. Without a fault, only a
-cluster that is still busy after ``MAX_PASSES`` is in a livelock: a controller has a hot loop.
+passes, and the number falls to the minimum while the livelock lasts. Without a fault, the work
+may be progress. It counts as a controller's *hot loop* if it has created and deleted more than
+``MAX_DISCARDED_PODS`` pods, or is not finished after ``MAX_PASSES``.
 """
+
+MAX_DISCARDED_PODS = 5
 
 QUIESCENCE_SECONDS = 330
 """Seconds without a change after which a repeating timer is taken to have no further effect."""
@@ -221,6 +225,7 @@ class FairSchedule:
         livelocks = self._livelocks if is_disturbed or self._has_hot_loop else 0
         self._livelocks = 0
         pods, busy_passes = len(self._plane.objects("Pod")), 0
+        earlier_pods = len(self._plane.pods)
         max_busy_passes = max(MIN_BUSY_PASSES, (MAX_BUSY_PASSES + pods) >> 2 * livelocks)
         for _ in range(MAX_PASSES + pods):
             before = self.pass_start = self._current()
@@ -242,7 +247,9 @@ class FairSchedule:
                     break
             elif not no_op_passes:
                 busy_passes += 1
-                if busy_passes >= max_busy_passes and (is_disturbed or livelocks):
+                if busy_passes == max_busy_passes and not (is_disturbed or livelocks):
+                    self._has_hot_loop = _discards_new_pods(self._plane, earlier_pods)
+                if busy_passes >= max_busy_passes and (is_disturbed or self._has_hot_loop):
                     self._livelocks = livelocks + 1
                     break
         else:
@@ -464,6 +471,11 @@ class FairSchedule:
         if seconds > lease_step and self._memoized(has_lease_traffic, self._plane):
             seconds = lease_step
         return PassTime(self.limit_jump(seconds) if seconds > 1 else seconds)
+
+
+def _discards_new_pods(plane: ControlPlane, earlier_pods: int) -> bool:
+    pods = (plane.object("Pod", key) for key in plane.pods[earlier_pods:])
+    return sum(pod is None or is_deleting(pod) for pod in pods) > MAX_DISCARDED_PODS
 
 
 def is_fair_work(model: Model[Any], action: Action) -> bool:
