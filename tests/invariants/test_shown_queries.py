@@ -111,9 +111,10 @@ def clients_match_writes(state, seen, pods):
     else:
         found = [each.obj for each in getattr(seen, "events", None) or ()]
         found += [seen.response.obj] if isinstance(seen, Answered) else []
-    for each in found:
-        if each in pods.values():
-            assert encode_object(each) == encode_object(pods[each.metadata.uid])
+    for each in filter(None, found):
+        written = pods.get(each.metadata.uid, each)
+        if each.metadata.resource_version == written.metadata.resource_version:
+            assert encode_object(each) == encode_object(written)
     return state
 
 def containers_ready(event):
