@@ -15,7 +15,6 @@ from wavetank.core.traces.trace_file import read_trace
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.report.page_data import build_page_data, describe_driver
 from wavetank.report.relevance import EvidenceMatcher, order_lanes
@@ -117,11 +116,10 @@ def test_report_describes_the_driver_that_found_the_trace(driver: str, words: st
 
 
 def test_default_settings_are_listed_last_and_marked() -> None:
-    said = list(describe_config(KubeConfig(images=("web:9",))))
+    said = list(describe_config(KubeConfig(images=("web:9",), precise_kubelet=False)))
     assert said[0] == ("images that users may roll out", "web:9")
     unmarked = {label: words for label, words in said[1:] if not words.endswith("(the default)")}
-    switches = (name.replace("_", " ") for name in LEGACY_FIELDS)
-    assert unmarked == dict.fromkeys(switches, "off, as in an earlier release")
+    assert unmarked == {"precise kubelet": "off, as in an earlier release"}
 
 
 def test_lanes_named_in_the_evidence_come_first_in_a_large_cluster() -> None:

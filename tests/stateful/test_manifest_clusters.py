@@ -50,7 +50,8 @@ def test_a_machine_has_every_field_that_its_manifests_set(app):
     loaded, config = load_manifest_model([machine.manifests]).config, load_machine_setup(machine)
     default = KubeConfig()
     names = [n for n in fields_dict(KubeConfig) if getattr(loaded, n) != getattr(default, n)]
-    assert "extra_controllers" in names
+    names.remove("extra_controllers")
+    assert set(loaded.extra_controllers) < set(config.start.config.extra_controllers)
     assert [n for n in names if getattr(loaded, n) != getattr(config.start.config, n)] == []
 
 

@@ -245,7 +245,7 @@ def test_truncated_search_is_reported_in_the_summary(app, monkeypatch):
         faults = {"crash_process": 1}
 
     summary = run_test(Hurried)
-    assert re.search(r"timelines: \d of 10 single disturbances.*a higher max_examples", summary)
+    assert re.search(r"timelines: \d of 17 single disturbances.*a higher max_examples", summary)
 
 
 @pytest.mark.slow

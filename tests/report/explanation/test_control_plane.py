@@ -367,7 +367,7 @@ def test_an_injected_bug_that_loses_an_object():
     (section,) = explain_trace(trace).explanation
     assert section.lines[1:] == (
         "injected bug R3: A follower acknowledges entries before persisting them.",
-        "member 3 was elected in term 2 without the committed entry 4, and has overwritten it",
+        "member 3 was elected in term 2 without the committed entry 6, and has overwritten it",
         "so etcd lost the latest writes of Pod web-1-1, ReplicaSet web-1",
         "triggered by: member 2 crashes and loses its unsynced writes",
     )

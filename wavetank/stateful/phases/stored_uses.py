@@ -1,6 +1,7 @@
-"""Finds the uses that a search had allowed for when it stored a trace or a case.
+"""Finds the uses, and the parts of the cluster, with which a trace or a case was stored.
 
-Neither records them. Releases up to 0.8.0 guessed them from the names in the test's code, so a
+A case records neither, and a trace no uses.
+Releases up to 0.8.0 guessed them from the names in the test's code, so a
 stored run may have had more uses than the test has, or fewer.
 """
 
@@ -99,7 +100,7 @@ def use_parts_of_stored_case(test: MachineTest) -> None:
     # A blob does not tell its release, but is known to fail.
     is_blob = hasattr(test.machine, "_hypothesis_internal_use_reproduce_failure")
     if (is_earlier or is_blob) and _fails(test, defaults=StoredParts()):
-        if is_blob and _fails(test, defaults=ClusterDefaults()):
+        if is_blob and _fails(test, defaults=ClusterDefaults()):  # a copy, to end the recursion
             return
         test.set_up_again(StoredParts())
         if isinstance(database, VersionedDatabase):
