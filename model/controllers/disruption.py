@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS
-from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting, key_of
+from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import (
     PodDisruptionBudget,
@@ -184,7 +184,10 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
         # appear in its cache.
         if old is not None and old.metadata.uid == obj.metadata.uid:
             return ()
-        return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
+        budgets = view.cache(PodDisruptionBudget)
+        pods = (obj.spec.template, *view.managed_by(Pod, obj.metadata.uid))
+        covering = {key for e in pods for key in budgets.selecting(namespace, e.metadata.labels)}
+        return tuple(sorted(covering))
     # ``getPdbForPod`` ignores the old labels (anomaly F20), and picks one budget of several (F21).
     keys = view.cache(PodDisruptionBudget).selecting(namespace, obj.metadata.labels)
     return (min(keys),) if keys else ()

@@ -12,6 +12,7 @@ from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.assembled import fair_round
 from wavetank.model.cluster import informers
 from wavetank.model.cluster.initial_addresses import with_service_addresses
+from wavetank.model.controllers import disruption
 from wavetank.model.services import proxy
 from wavetank.stateful.execution import budgets
 
@@ -60,7 +61,7 @@ def test_a_rollout_among_more_services_makes_hardly_more_calls(start):
         profile.runcall(roll_out, cluster, "app1")
         return pstats.Stats(profile).total_calls
 
-    assert calls_among(60) < 1.3 * calls_among(15)
+    assert calls_among(60) < 1.2 * calls_among(15)
 
 
 def test_proxies_build_the_same_rules_once(start, monkeypatch):
@@ -69,6 +70,13 @@ def test_proxies_build_the_same_rules_once(start, monkeypatch):
     syncs = calls_of(monkeypatch, proxy._SharedRules, "for_node")
     roll_out(cluster, "app0")
     assert 0 < len(builds) < len(syncs) / 2
+
+
+def test_a_rollout_syncs_only_its_own_budget(start, monkeypatch):
+    cluster = start(2)
+    syncs = calls_of(monkeypatch, disruption, "_controller_scale")
+    roll_out(cluster, "app0")
+    assert {owner.name.partition("-")[0] for _, _, owner in syncs} == {"app0"}
 
 
 def test_informers_with_copies_of_a_cache_share_it_again(start, monkeypatch):
