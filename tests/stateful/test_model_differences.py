@@ -122,9 +122,8 @@ def test_a_compacted_write(start, is_met, monkeypatch):
         assert any(differences_met(before, compacted)) is is_met
 
 
-@pytest.mark.parametrize("limit", ["MAX_ADDRESSES", "MAX_CLUSTER_IPS"])
-def test_a_size_above_a_real_limit(start, is_met, limit, monkeypatch):
-    monkeypatch.setattr(model_differences, limit, 0 if is_met else 2)
+def test_a_size_above_a_real_limit(start, is_met, monkeypatch):
+    monkeypatch.setattr(model_differences, "MAX_ADDRESSES", 0 if is_met else 2)
     cluster = start(*app("db"))
     subsets = [{"addresses": [{"ip": "10.1.0.1"}]}]
     metadata = {"name": "outside"}

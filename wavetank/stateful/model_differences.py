@@ -40,9 +40,6 @@ MAX_REJECTED_AT_ONCE = 15
 MAX_ADDRESSES = 1000
 """``maxCapacity`` in pkg/controller/endpoint/endpoints_controller.go."""
 
-MAX_CLUSTER_IPS = 254
-"""The usable addresses of a /24."""
-
 
 def differences_met(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
     """Yield a warning for each difference that a run between two states has met."""
@@ -95,11 +92,6 @@ def _check_rates(writes: Iterable[tuple[Any, Any]]) -> Iterator[str]:
 
 
 def _check_sizes(plane: ControlPlane) -> Iterator[str]:
-    if len(plane.stored_objects(Service.kind)) > MAX_CLUSTER_IPS:
-        yield (
-            f"the cluster has over {MAX_CLUSTER_IPS} Services; Kubernetes rejects one that gets "
-            "no cluster IP, so check that your Service CIDR is larger than a /24"
-        )
     for each in plane.stored_objects("Endpoints"):
         subsets = (subset for _, subset in enumerate_list_field(each.rest, "subsets"))
         lists = (e.get(name) or () for e in subsets for name in ("addresses", "notReadyAddresses"))
