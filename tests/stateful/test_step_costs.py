@@ -7,6 +7,7 @@ import pytest
 
 from examples.busy_day import APP, DURATIONS, NODE
 from wavetank import requests_succeed
+from wavetank.engine.acceptance.outages import MAX_KEPT_DISTURBANCES
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.assembled import fair_round
@@ -77,6 +78,13 @@ def test_a_rollout_syncs_only_its_own_budget(start, monkeypatch):
     syncs = calls_of(monkeypatch, disruption, "_controller_scale")
     roll_out(cluster, "app0")
     assert {owner.name.partition("-")[0] for _, _, owner in syncs} == {"app0"}
+
+
+def test_a_long_test_keeps_no_state_for_each_operation(start):
+    cluster = start(1)
+    for version in range(MAX_KEPT_DISTURBANCES + 3):
+        assert cluster.kubectl.set_image("app0", f"next:{version}")
+    assert len(cluster._wavetank.outages.disturbances) == MAX_KEPT_DISTURBANCES
 
 
 def test_informers_with_copies_of_a_cache_share_it_again(start, monkeypatch):

@@ -45,6 +45,9 @@ _TRIGGERS_OF_DROPS = {
 }
 """The trigger for each way in which requests fail although the Service has a ready pod."""
 
+MAX_KEPT_DISTURBANCES = 32
+"""Each holds a state. Without accepted findings, they serve only to suggest an entry."""
+
 _OPERATIONS = {ids.DRAIN_OUTAGE: "drain", ids.ROLLOUT_OUTAGE: "rollout"}
 
 
@@ -118,6 +121,12 @@ class RunOutages:
     _last_failures: dict[str, tuple[list[FailingRequest], ControlPlane, Requests]] = field(
         factory=dict, init=False
     )
+
+    def note(self, disturbance: Disturbance) -> None:
+        """Record a disturbance, and forget the old ones if no verdict can depend on them."""
+        self.disturbances.append(disturbance)
+        if not self.accepted.entries:
+            del self.disturbances[:-MAX_KEPT_DISTURBANCES]
 
     def unaccepted(
         self,

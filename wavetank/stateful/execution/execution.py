@@ -344,7 +344,7 @@ class Execution(Generic[W]):
         if self.outages is not None and is_disturbance(self.run.model, action):
             is_own = self.rule_run is not None and self.rule_run.is_procedures_step
             kind = ProcedureDisturbance if is_own else Disturbance
-            self.outages.disturbances.append(kind(control_plane_of(before), action))
+            self.outages.note(kind(control_plane_of(before), action))
         if self.setup.assumptions is not None:
             self._note_boots()
         self.events.note_step(before, self.run)
