@@ -20,6 +20,7 @@ from wavetank.model.api.selectors import (
     node_affinity_matches,
 )
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -88,6 +89,16 @@ def provisions_local_volumes(of: StorageClass) -> bool:
     """Return whether the class's provisioner, or an assumed class's name, suggests local disks."""
     is_assumed = of.provisioner == PLACEHOLDER_PROVISIONER
     return bool(LOCAL_STORAGE.search(of.metadata.name if is_assumed else of.provisioner))
+
+
+def is_unpinned_local_volume(volume: PersistentVolume, classes: Iterable[StorageClass]) -> bool:
+    """Return whether the volume's first pod decides its node. The user's own volumes stay free."""
+    if "nodeAffinity" in volume.spec.rest:
+        return False
+    is_assumed = nested_object(volume.spec.rest, "csi").get("driver") == PLACEHOLDER_PROVISIONER
+    if not is_assumed and volume.metadata.name != f"pvc-{claim_ref_of(volume)[1]}":
+        return False
+    return provisions_local_volumes(class_of_volume(volume, classes))
 
 
 def volume_capacity_bytes(volume: PersistentVolume) -> int:

@@ -29,16 +29,15 @@ from wavetank.model.api.storage import (
     StorageClass,
     VolumeStatus,
 )
-from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, pod_claim_keys
 from wavetank.model.api.volume_binding import (
     NO_PROVISIONER,
-    PLACEHOLDER_PROVISIONER,
     SELECTED_NODE_ANNOTATION,
     access_modes_of,
     claim_ref_of,
     class_of_volume,
     find_matching_volumes,
+    is_unpinned_local_volume,
     provisions_local_volumes,
     requested_storage_bytes,
     storage_class_name_of,
@@ -133,19 +132,11 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 
 def _volume_on_consumer_node(view: View, claim: PersistentVolumeClaim) -> PersistentVolume | None:
-    """Return the claim's volume pinned to its pod's node, if it is local and has no node yet.
-
-    Only a provisioned or assumed volume is pinned. One that the user wrote stays as it is.
-    """
+    """Return the claim's volume pinned to its pod's node, if it is local and has no node yet."""
     volume = view.get(PersistentVolume, claim.spec.rest.get("volumeName", ""))
-    if volume is None or "nodeAffinity" in volume.spec.rest:
-        return None
-    is_assumed = nested_object(volume.spec.rest, "csi").get("driver") == PLACEHOLDER_PROVISIONER
-    if not is_assumed and volume.metadata.name != f"pvc-{claim.metadata.uid}":
+    if volume is None or not is_unpinned_local_volume(volume, view.list(StorageClass)):
         return None
     of = class_of_volume(volume, view.list(StorageClass))
-    if not provisions_local_volumes(of):
-        return None
     if not (term := _topology_term(of, view.get(Node, _selected_node(view, claim)))):
         return None
     rest = volume.spec.rest.set("nodeAffinity", _node_affinity(term))

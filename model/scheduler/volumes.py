@@ -22,6 +22,7 @@ from wavetank.model.api.volume_binding import (
     access_modes_of,
     can_provision_for_node,
     claim_ref_of,
+    is_unpinned_local_volume,
     requested_storage_bytes,
     storage_class_of,
     volume_affinity_matches,
@@ -43,6 +44,9 @@ from wavetank.model.scheduler.storage import CachedStorage
 InlineDisk: TypeAlias = tuple[tuple[object, ...], bool]
 """An inline disk volume's identity, and whether it can be shared with other read-only users."""
 
+VolumeUse: TypeAlias = tuple[list[InlineDisk], bool, list[str]]
+"""A pod's inline disks, whether a ReadWriteOncePod claim is in use, and its placed local claims."""
+
 INLINE_DISK_SOURCES = (
     ("awsElasticBlockStore", ("volumeID",)),
     ("gcePersistentDisk", ("pdName",)),
@@ -63,11 +67,13 @@ READ_WRITE_ONCE_POD_CONFLICT = Refusal(
     )
 )
 
+VOLUME_NODE_CONFLICT = unresolvable_rejection(
+    "node(s) didn't match PersistentVolume's node affinity"
+)
 
-def pre_filter_volume_restrictions(
-    pod: Pod, snapshot: Snapshot
-) -> tuple[list[InlineDisk], bool] | None:
-    """PreFilter: return the pod's inline disks, and whether a ReadWriteOncePod claim is in use."""
+
+def pre_filter_volume_restrictions(pod: Pod, snapshot: Snapshot) -> VolumeUse | None:
+    """PreFilter: return the volumes of the pod that other pods can restrict."""
     if "volumes" not in pod.spec.rest:
         return None
     claims = {} if snapshot.storage is None else snapshot.storage.claims
@@ -80,7 +86,25 @@ def pre_filter_volume_restrictions(
         key in sum_over_nodes(_claims_on_node, None, snapshot.nodes) for key in exclusive_claims
     )
     disks = list(_inline_disks(pod))
-    return (disks, is_claim_in_use) if disks or is_claim_in_use else None
+    use = disks, is_claim_in_use, _placed_local_claims(pod, snapshot)
+    return use if any(use) else None
+
+
+def _placed_local_claims(pod: Pod, snapshot: Snapshot) -> list[str]:
+    """Return the claims whose local volumes are on another pod's node, but do not say so yet.
+
+    A real volume has its node affinity from the start. The model's binder adds it later.
+    """
+    storage = snapshot.storage
+    if storage is None or not storage.is_whole:
+        return []
+    return [
+        key
+        for key in pod_claim_keys(pod)
+        if (volume := storage.volume_of(key))
+        and is_unpinned_local_volume(volume, storage.classes)
+        and key in sum_over_nodes(_claims_on_node, None, snapshot.nodes)
+    ]
 
 
 def _claims_on_node(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
@@ -96,13 +120,13 @@ def _inline_disks(pod: Pod) -> Iterator[InlineDisk]:
                 yield (source, *map(fields.get, names)), is_shareable
 
 
-def filter_volume_restrictions(
-    pod: Pod, info: NodeInfo, state: tuple[list[InlineDisk], bool]
-) -> Refusal | None:
+def filter_volume_restrictions(pod: Pod, info: NodeInfo, state: VolumeUse) -> Refusal | None:
     """Filter: reject a node with a conflicting disk, and all nodes if a ReadWriteOncePod claim is
     in use.
     """
-    disks, is_claim_in_use = state
+    disks, is_claim_in_use, local_claims = state
+    if any(key not in dict(_claims_on_node(None, info)) for key in local_claims):
+        return VOLUME_NODE_CONFLICT
     for other in info.pods:
         for disk, is_shareable in _inline_disks(other):
             if any(
@@ -166,7 +190,7 @@ def filter_volume_binding(pod: Pod, info: NodeInfo, storage: CachedStorage) -> R
     """Filter: check bound volumes' node affinity, and that unbound claims can get a volume here."""
     volumes = filter(None, map(storage.volume_of, pod_claim_keys(pod)))
     if not all(volume_affinity_matches(each, info.node) for each in volumes):
-        return unresolvable_rejection("node(s) didn't match PersistentVolume's node affinity")
+        return VOLUME_NODE_CONFLICT
     for claim, volume in _match_claims_to_volumes(pod, info, storage):
         is_here = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION, info.name) == info.name
         if not is_here or not (

@@ -162,6 +162,24 @@ def test_a_local_volume_stays_on_its_node(tank_simulation, tmp_path, storage, mo
     assert bool(cluster.state.ready_pods("db")) is moves
 
 
+@pytest.mark.parametrize(
+    "storage",
+    [
+        [claim("fast"), storage_class("microk8s.io/hostpath", "Immediate")],
+        [claim("local-path", volumeName="assumed")],
+    ],
+)
+@pytest.mark.filterwarnings("ignore:.*seems to have local disks")
+def test_pods_that_share_a_local_volume_share_its_node(tank_simulation, tmp_path, storage):
+    db = database()
+    db["spec"]["replicas"] = 2
+    path = write(tmp_path, node("n1"), node("n2"), db, *storage)
+    cluster = tank_simulation(path, check_model=True, start_converged=False)
+    assert cluster.converge()
+    first, second = cluster.state.ready_pods("db")
+    assert first.spec.node_name == second.spec.node_name
+
+
 def test_network_storage_is_not_local():
     assert all(map(LOCAL_STORAGE.search, ("cluster.local/local-path", "topolvm.io")))
     names = ("cluster.local/files", "org.democratic-csi.zfs-nfs", "fsx.openzfs.csi.aws.com")

@@ -31,6 +31,7 @@ from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.volume_binding import is_unpinned_local_volume
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.identity_cache import memoize_last_call
 
@@ -185,10 +186,16 @@ def is_volume_fit_uncertain(
     """Return whether the scheduler may reject a node that has no volume conflict.
 
     It matches claims to volumes greedily, and attach limits also count ephemeral and in-tree
-    volumes.
+    volumes. A local volume without a node affinity is on the node of its first pod.
     """
     if storage is None or not pod.spec.rest.get("volumes"):
         return False
+    for claim in filter(None, map(storage.claims.get, claim_keys(pod))):
+        volume = storage.volume_of(claim)
+        if volume and is_unpinned_local_volume(volume, storage.classes.values()):
+            users = {name for each, name in placed if key_of(claim) in claim_keys(each)}
+            if users and node.metadata.name not in users:
+                return True
     pods = [pod, *(each for each, name in placed if name == node.metadata.name)]
     if limits := _attach_limits(storage, node):
         volumes = (volume for each in pods for volume in each.spec.rest.get("volumes") or ())
