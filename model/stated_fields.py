@@ -21,11 +21,14 @@ C = TypeVar("C", bound=type[Any])
 STATED_DEFAULTS = "stated_defaults"
 
 
-def records_stated(*names: str) -> Callable[[C], C]:
+def records_stated(*names: str, **sources: str) -> Callable[[C], C]:
     """Make an attrs class and its subclasses record which of these fields a caller has stated.
 
     The class must declare ``stated_defaults`` before them. ``evolve`` passes its changes first and
     then the other fields in order, so the keywords after that one are only copied.
+
+    ``sources`` names, for a switch, the field that decides whether it is on by default. If
+    ``evolve`` changes that field, the switch does not stay on merely because it was copied.
     """
 
     def wrap_constructor(cls: Any) -> None:
@@ -35,8 +38,11 @@ def records_stated(*names: str) -> Callable[[C], C]:
 
         @wraps(initialize)
         def construct(self: Any, *arguments: Any, **keywords: Any) -> None:
+            named = set(takewhile(lambda name: name != STATED_DEFAULTS, keywords))
+            for name, source in sources.items():
+                if source in named and name not in named and keywords.get(name):
+                    del keywords[name]
             initialize(self, *arguments, **keywords)
-            named = takewhile(lambda name: name != STATED_DEFAULTS, keywords)
             given = {*positional[: len(arguments)], *named, *self.stated_defaults}
             stated = (n for n in names if n in given and getattr(self, n) == defaults[n])
             object.__setattr__(self, STATED_DEFAULTS, tuple(stated))

@@ -132,7 +132,14 @@ def _validate_lag(config: Any, attribute: Any, seconds: object) -> None:
         )
 
 
-@records_stated("api_servers", "controller_replicas", "apply_with", "watch_window", *LEGACY_FIELDS)
+@records_stated(
+    "api_servers",
+    "controller_replicas",
+    "apply_with",
+    "watch_window",
+    *LEGACY_FIELDS,
+    copies_topology_labels="release",
+)
 @frozen
 class KubeConfig(LegacySwitches):
     """Configuration of the ``kube`` model.

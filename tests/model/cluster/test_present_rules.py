@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.shipped_traces import shipped_traces
-from wavetank import KubeConfig
+from wavetank import KubeConfig, evolve
 from wavetank.cli import main
 from wavetank.core.models import model_named
 from wavetank.core.traces.codec import from_json_data, to_json_data
@@ -207,6 +207,12 @@ def test_a_program_and_its_file_keep_a_switch(fields, off):
     config = kube.KUBE.start(KubeConfig(**fields)).config
     assert switches_of(config) == PRESENT_RULES - off
     assert from_json_data(KubeConfig, to_json_data(config, terse=True), "file", "$") == config
+
+
+@pytest.mark.parametrize("fields", [{}, {"copies_topology_labels": True}])
+def test_an_earlier_release_has_its_rules_also_in_a_copy(fields):
+    copied = evolve(KubeConfig(), release="1.34", **fields)
+    assert evolve(copied, warm_up=1) == KubeConfig(release="1.34", warm_up=1, **fields)
 
 
 def test_the_shipped_traces():
