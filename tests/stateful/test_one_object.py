@@ -54,7 +54,7 @@ def test_copies_of_a_state_answer_alike(start):
     cluster = start()
     state = cluster.state
     answers = {kind: state.objects(kind) for kind in ("Pod", "Service", "Event")}
-    assert all(answers.values())
+    assert all(objects[0].metadata.resource_version for objects in answers.values())
     assert cluster.kubectl.scale("web", 2)
     cluster.run_for(2)
     for copy in (state, evolve(state), pickle.loads(pickle.dumps(state))):

@@ -121,6 +121,22 @@ def test_code_that_is_not_read_permits_no_reduction(spelt, spelling):
     assert (state.view(machine._wavetank) is not None) == is_read
 
 
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda state: state.get("Service", "web").metadata.resource_version,
+        lambda state: state.get("Service", "web").metadata.rest["resourceVersion"],
+        lambda state: state.objects("Event")[0].metadata.name,
+    ],
+)
+def test_a_claim_about_versions_or_events_has_no_explored_states(read):
+    def claim(cluster):
+        assert read(cluster.state)
+
+    machine = type("History", (Small,), {"play": invariant()(claim)})()
+    assert ClaimState(machine).view(machine._wavetank) is None
+
+
 @pytest.fixture(scope="module")
 def etcd_test():
     return MachineTest(Etcd)
@@ -140,6 +156,7 @@ def etcd_test():
         (lambda machine: machine.state.get("Node", "n1"), Use.PODS),
         (lambda machine: machine.state.objects("Lease"), ANY_READ),
         (lambda machine: machine.state.plane.store, ANY_READ),
+        (lambda machine: pickle.loads(pickle.dumps(machine.state)).plane.clock, ANY_READ),
         (lambda machine: machine.current_run, ANY_READ),
     ],
 )

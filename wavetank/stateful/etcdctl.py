@@ -110,8 +110,6 @@ class _AnswerOnSlice(WatchedState):
         return self
 
     def __getattr__(self, name: str) -> Any:
-        if name in WatchedState.__slots__:
-            raise AttributeError(name)
         # The test may keep an answer beyond the search.
         if name.startswith(("revision", "db_size")) and self._setups.reduction is not None:
             self._watcher.note_everything(f"reads etcd's {name}")

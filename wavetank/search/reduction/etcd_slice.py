@@ -90,8 +90,6 @@ class _WatchedHosts(WatchedState):
     _watcher: EtcdWatcher
 
     def __getattr__(self, name: str) -> Any:
-        if name in WatchedState.__slots__:
-            raise AttributeError(name)
         if name in ("host", "hosts"):
             self._watcher.note_host_readiness()
         elif name not in _SLICE_QUERIES:

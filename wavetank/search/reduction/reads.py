@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from copy import copy
 from typing import Any, Protocol
 
 from attrs import evolve, frozen
@@ -274,9 +275,13 @@ class WatchedState:
         self._watcher.note_everything("compares whole states")
         return hash(self._state)
 
+    def __copy__(self) -> WatchedState:
+        return self
+
+    def __reduce__(self: Any) -> tuple[Any, ...]:
+        return copy, (evolve(self),)  # the plain value; it reads every field
+
     def __getattr__(self, name: str) -> Any:
-        if name in self.__slots__:  # a copy that is being built
-            raise AttributeError(name)
         value = getattr(self._state, name)
         if name in _NAMED_QUERIES or name in _LOOKUPS or name in _LISTS:
             return self._watched(name, value)
@@ -305,8 +310,6 @@ class _WatchedConfig(WatchedState):
     __slots__ = ()
 
     def __getattr__(self, name: str) -> Any:
-        if name in WatchedState.__slots__:
-            raise AttributeError(name)
         if name in _SLICED_CONFIG_FIELDS:
             self._watcher.note_everything(f"reads state.config.{name}")
         return getattr(self._state, name)

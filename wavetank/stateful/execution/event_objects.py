@@ -9,6 +9,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.model.api.codec import decode
 from wavetank.model.api.event import Event
+from wavetank.model.api.meta import with_resource_version
 from wavetank.model.api.times import format_time
 from wavetank.model.cluster.events import EventRecord, event_json
 from wavetank.model.grouping import group_pairs
@@ -71,4 +72,4 @@ def _warm_up(model: Model[Any], config: Any) -> tuple[Any, list[TimedEvent]]:
 def _event_object(record: EventRecord, number: int, first: int, last: int, count: int) -> Event:
     data = event_json(record, f"{record.subject.name}.{number:016x}", first)
     event: Event = decode(Event, data | {"count": count, "lastTimestamp": format_time(last)})
-    return event
+    return with_resource_version(event, count)  # no etcd stores it, and only a repeat changes it

@@ -34,6 +34,9 @@ _HISTORY_NAMES = frozenset(
 ) - {*dir(ClusterQueries), "now", "object", "stored_object", "stored_objects"}
 """The names by which code can read the history of a run, or may do so."""
 
+_HISTORY_IN_OBJECTS = frozenset(("resource_version", "resourceVersion", "Event", "past_events"))
+"""The names and strings by which a query gives different results in states with one view."""
+
 _COUNTING_NAMES = (
     *("pods_of", "ready_pods", "serving_pods", "failing_requests", "clock"),
     *("endpoints", "ready_endpoints", "serving_endpoints"),
@@ -62,6 +65,7 @@ class ClaimState:
         )
         self._is_watchable = is_read and not (
             self._shared.names & _HISTORY_NAMES
+            or (self._shared.names | self._shared.strings) & _HISTORY_IN_OBJECTS
             or execution.definitions.has_assertions
             or execution.definitions.control_plane_claims
             or machine.defect is not None

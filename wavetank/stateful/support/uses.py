@@ -112,8 +112,6 @@ class _NotedState(WatchedState):
     _watcher: Uses
 
     def __getattr__(self, name: str) -> Any:
-        if name in WatchedState.__slots__:
-            raise AttributeError(name)
         value = getattr(self._state, name)
         if name == "plane":
             return _NotedState(value, self._watcher)
