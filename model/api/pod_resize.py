@@ -29,7 +29,7 @@ def apply_pod_resize(pod: Pod, wanted: Pod) -> Pod:
     """Return ``pod`` with only its resources and resize policies taken from ``wanted``.
 
     If the container names differ, return ``wanted`` unchanged, so that validation rejects it. The
-    status gets the present resources, which the model's kubelet omits until a pod is resized.
+    status gets the present resources, in case it was imported or written without them.
     """
     old_spec, spec = pod.spec, wanted.spec
     if _container_names(old_spec) != _container_names(spec):

@@ -13,7 +13,6 @@ from typing import Any, TypeVar
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.conversion import convert_to_served_version
-from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.job_selector import default_job_labels
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, freeze
@@ -114,8 +113,7 @@ def render_object(
     is_custom = isinstance(obj, CustomResource)
     if schema is not None:
         data = prepare_for_response(data, schema)
-    if isinstance(obj, Lease):
-        add_derived_fields(data)
+    add_derived_fields(data)
     metadata = data["metadata"]
     metadata.pop("resourceVersion", None)
     if resource_version:

@@ -4,7 +4,6 @@ Models ``patchResource`` (apiserver/pkg/endpoints/handlers/patch.go) with the sa
 and update code as the HTTP handlers. The patch is applied again to the current object after every
 failed compare-and-swap, so it conflicts only if it sets a resourceVersion itself.
 
-The patch sees the object as it is stored, without the fields that are derived for external clients.
 Field ownership is tracked only in patches: a typed update leaves ``managedFields`` unchanged.
 """
 

@@ -11,7 +11,6 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.account import ServiceAccount
-from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES, Namespace
 from wavetank.model.api.node import Node
@@ -24,7 +23,6 @@ from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION
 from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.apiserver.body_decoding import without_gated_fields
 from wavetank.model.apiserver.complete_cluster import disabled_feature_gates
-from wavetank.model.apiserver.kubelet_fields import node_address
 from wavetank.model.apiserver.range_allocator import offset_to_ip
 from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
@@ -87,7 +85,7 @@ def complete_cluster_config(
         config,
         complete=True,
         feature_gates=FrozenMap(feature_gates),
-        nodes=tuple(_as_registered_node(node, n) for n, node in enumerate(config.nodes)),
+        nodes=tuple(map(_as_registered_node, config.nodes)),
         objects=(
             *namespaces,
             *(each for each in built_in if (each.kind, key_of(each)) not in present),
@@ -110,19 +108,14 @@ def with_namespaces(config: KubeConfig) -> KubeConfig:
     return evolve(config, objects=(*added, *config.objects))
 
 
-def _as_registered_node(node: Node, index: int) -> Node:
-    """Return the node with the labels and addresses that its kubelet would register."""
-    name, status = node.metadata.name, node.status
+def _as_registered_node(node: Node) -> Node:
+    """Return the node with the labels that its kubelet would register."""
+    name = node.metadata.name
     labels = with_missing_defaults(
         node.metadata.labels, {**_PLATFORM_LABELS, "kubernetes.io/hostname": name}
     )
     labels = with_missing_defaults(labels, {f"beta.{key}": labels[key] for key in _PLATFORM_LABELS})
-    address = node_address(index)
-    addresses = [{"type": "InternalIP", "address": address}, {"type": "Hostname", "address": name}]
-    status = evolve(
-        status, rest=with_missing_defaults(status.rest, {"addresses": freeze(addresses)})
-    )
-    return evolve(node, metadata=evolve(node.metadata, labels=labels), status=status)
+    return evolve(node, metadata=evolve(node.metadata, labels=labels))
 
 
 def _built_in_objects(

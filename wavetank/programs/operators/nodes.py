@@ -53,16 +53,8 @@ def with_node_names_of_samples(config: KubeConfig) -> KubeConfig:
     def renamed(node: Node) -> Node:
         if node.metadata.name in wanted or (name := next(missing, None)) is None:
             return node
-        labels, status = node.metadata.labels.set(HOSTNAME_LABEL, name), node.status
-        addresses = tuple(
-            each.set("address", name) if each["type"] == "Hostname" else each
-            for each in status.rest["addresses"]
-        )
-        return evolve(
-            node,
-            metadata=evolve(node.metadata, name=name, labels=labels),
-            status=evolve(status, rest=status.rest.set("addresses", addresses)),
-        )
+        labels = node.metadata.labels.set(HOSTNAME_LABEL, name)
+        return evolve(node, metadata=evolve(node.metadata, name=name, labels=labels))
 
     return evolve(config, nodes=tuple(map(renamed, config.nodes)))
 

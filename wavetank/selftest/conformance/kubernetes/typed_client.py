@@ -45,7 +45,7 @@ _COMPARED_METADATA_FIELDS = (
 )
 
 
-_IGNORED_CONDITIONS = (["PodScheduled", "True"], ["DisruptionTarget", "True"])
+_IGNORED_CONDITIONS = (["DisruptionTarget", "True"],)
 
 
 def summarise_response(code: int, body: Any, is_update: bool = False) -> Any:
