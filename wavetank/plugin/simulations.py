@@ -207,9 +207,10 @@ class SimulationFactory(ExitStack):
         frames = [frame for frame, _ in walk_tb(error.__traceback__)]
         running = {frame.f_code.co_name for frame in frames}
         receivers = [frame.f_locals.get("self") for frame in frames]
+        queried = self._reads[self._name].last_state
         machines = (
             [each for each in self.machines if any(each is other for other in receivers)]
-            or [each for each in self.machines if each.state is self._reads[self._name].last_state]
+            or [each for each in self.machines if each._wavetank.run.state == queried]
             or self.machines
         )
         return [self._failure_of(each, error, running) for each in machines]
