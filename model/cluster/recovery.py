@@ -45,7 +45,8 @@ def spontaneous_container_actions(plane: ControlPlane) -> tuple[Action, ...]:
 
 def pending_container_actions(plane: ControlPlane) -> tuple[Action, ...]:
     """Return :func:`spontaneous_container_actions`, without the pods that can take none."""
-    return _container_actions(pods_with_pending_action(plane), spontaneous_action_types(plane))
+    action_types: _ActionTypes = spontaneous_action_types(plane)
+    return _container_actions(pods_with_pending_action(plane), action_types)
 
 
 def _container_action_inputs(

@@ -266,7 +266,7 @@ class DurationRanges:
         if is_above_zero(CREATION):
             yield from _phrase("container creation", shown[CREATION])
         if is_above_zero(PROBE_PHASE) or is_above_zero(STARTUP) or self.scripted:
-            phrases = _phrase("probe phase", shown[PROBE_PHASE], _phase_names)
+            phrases = list(_phrase("probe phase", shown[PROBE_PHASE], _phase_names))
             is_varied = any(each.least < each.most for each in shown[PROBE_PHASE].values())
             yield from map(detail, phrases) if is_varied else phrases
         exceptions = []
