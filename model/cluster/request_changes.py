@@ -6,7 +6,8 @@ repeated here. It may name too many Services, but never too few.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from wavetank.model.api.meta import key_of
@@ -14,7 +15,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.client.view import View
-from wavetank.model.cluster.delivery import is_powered_off
+from wavetank.model.cluster.delivery import has_node_ports, is_powered_off
 from wavetank.model.cluster.load import loaded_workloads
 from wavetank.model.cluster.request_cache import ROUTING_STREAMS
 from wavetank.model.cluster.request_paths import Router
@@ -23,7 +24,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.forwarding import ServiceChain
-from wavetank.model.semantic_types import ObjectKey, ProcessName
+from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.gateway import ROUTE_KINDS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
@@ -33,17 +34,34 @@ from wavetank.model.services.proxy import KUBE_PROXY_PREFIX, needs_proxy_rules, 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
 
+    _NodeReader = Callable[[ControlPlane, NodeName], object]
+
 _SHARED_KINDS = frozenset({"Ingress", "NetworkPolicy", "Namespace", *ROUTE_KINDS})
 """The kinds of object that can affect requests to any Service."""
 
 _SHARED_PROCESSES = (CLUSTER_DNS.name, INGRESS_CONTROLLER.name)
 _EVERY_SERVICE = "*"
 
+MAX_SCANNED_NODES = 8
+"""Size of a cluster up to which a request from every node is cheap."""
+
 
 class RequestChanges:
-    """Follows the states of one run, from ``start`` on. ``needs`` is from ``resolve_needs``."""
+    """Follows the states of one run, from ``start`` on. ``needs`` is from ``resolve_needs``.
 
-    def __init__(self, start: ControlPlane, needs: Mapping[ObjectKey, list[RequestTarget]]) -> None:
+    A change reaches each node's kube-proxy in a step of its own. Only the first and the last of
+    these steps can change whether requests fail, and the others only from which nodes. Given the
+    ``options`` of the query, those others do not name a Service whose requests all succeed.
+    """
+
+    def __init__(
+        self,
+        start: ControlPlane,
+        needs: Mapping[ObjectKey, list[RequestTarget]],
+        options: Mapping[str, Any] | None = None,
+    ) -> None:
+        self._options = None if needs or len(start.nodes) <= MAX_SCANNED_NODES else options
+        self._succeeding: set[str] = set()
         self._plane, self._needs = start, needs
         self._shared_view = Router(start).shared_view
         self._services_by_pod = dict(_services_by_pod(start))
@@ -62,7 +80,30 @@ class RequestChanges:
             *self._with_time(before, plane),
             *self._under_load(before, plane),
         }
-        return None if _EVERY_SERVICE in changed else self._with_callers(changed)
+        if _EVERY_SERVICE in changed:
+            self._succeeding.clear()
+            return None
+        self._succeeding -= changed
+        return self._with_callers(changed)
+
+    def _depends_on_node(self, plane: ControlPlane, key: str) -> bool:
+        """Return whether it can matter to a Service which nodes have which version of its rules."""
+        if self._options is not None and key not in self._succeeding:
+            service = plane.object(Service, key)
+            is_internal = service is not None and not has_node_ports(service)
+            if is_internal and not plane.failing_requests(f"service/{key}", **self._options):
+                self._succeeding.add(key)
+        return key not in self._succeeding
+
+    def _is_on_other_nodes(
+        self, before: ControlPlane, after: ControlPlane, read: _NodeReader, old: Any, new: Any
+    ) -> bool:
+        """Return whether one entry node already had the new value, and one keeps the old."""
+        return (
+            self._options is not None
+            and any(read(before, n) == new and _is_entry(before, n) for n in before.nodes)
+            and any(read(after, n) == old and _is_entry(after, n) for n in reversed(after.nodes))
+        )
 
     def _in_store(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
         for _, old, new in _changes(before.store.keys, after.store.keys):
@@ -95,7 +136,12 @@ class RequestChanges:
                     continue
                 has_changed = True
                 if old and new and old.position and new.position:
-                    yield from self._in_cache(old.objects, new.objects)
+                    keys = self._in_cache(old.objects, new.objects)
+                    if name not in _SHARED_PROCESSES and self._is_on_other_nodes(
+                        before, after, partial(_proxy_position, stream), old.position, new.position
+                    ):
+                        keys = filter(partial(self._depends_on_node, before), keys)
+                    yield from keys
                 else:
                     yield _EVERY_SERVICE
         if has_changed:  # another proxy may be the most advanced now
@@ -121,8 +167,17 @@ class RequestChanges:
                 yield _EVERY_SERVICE
             for _, was, now in _changes(old.pods, new.pods):
                 yield from self._behind((now or was).key)
-            for _, was, now in _changes(old.forwarding.chains, new.forwarding.chains):
-                if was != now:
+            for destination, was, now in _changes(old.forwarding.chains, new.forwarding.chains):
+                is_repeated = (
+                    was
+                    and now
+                    and was.service == now.service
+                    and self._is_on_other_nodes(
+                        before, after, partial(_rule, destination), was, now
+                    )
+                    and not self._depends_on_node(before, now.service)
+                )
+                if was != now and not is_repeated:
                     yield from (each.service for each in (was, now) if each)
 
     def _in_processes(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
@@ -185,6 +240,20 @@ _NOTHING: FrozenMap[Any, Any] = FrozenMap()
 
 def _changes(before: FrozenMap[Any, Any], after: FrozenMap[Any, Any]) -> Iterable[Any]:
     return () if before is after else after.changes_from(before)
+
+
+def _is_entry(plane: ControlPlane, name: NodeName) -> bool:
+    node = plane.object(Node, name)
+    return node is not None and node.status.ready == "True" and not is_powered_off(plane, name)
+
+
+def _proxy_position(stream: str, plane: ControlPlane, node: NodeName) -> int | None:
+    informer = plane.informers[stream].get(ProcessName(KUBE_PROXY_PREFIX + node))
+    return None if informer is None else informer.position
+
+
+def _rule(destination: str, plane: ControlPlane, node: NodeName) -> ServiceChain | None:
+    return plane.machines[node].forwarding.chains.get(destination)
 
 
 def _as_entry(node: Node | None) -> tuple[bool, bool] | None:

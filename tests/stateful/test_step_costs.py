@@ -13,6 +13,7 @@ from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.assembled import fair_round
 from wavetank.model.cluster import informers
 from wavetank.model.cluster.initial_addresses import with_service_addresses
+from wavetank.model.cluster.request_changes import RequestChanges
 from wavetank.model.controllers import disruption
 from wavetank.model.services import proxy
 from wavetank.stateful.execution import budgets
@@ -133,3 +134,28 @@ def test_services_beyond_the_cidr_get_addresses_of_their_own():
     addresses = [each.spec.cluster_ip for each in with_service_addresses(tuple(services))]
     assert set(addresses[:253]) == {f"10.0.0.{n}" for n in range(2, 255)}
     assert addresses[253:] == ["10.0.1.0", "10.0.1.2", "10.0.1.3", "10.0.1.1"]
+
+
+@pytest.mark.parametrize("options", [{}, {"allow_partial": True}, {"connection_seconds": 3}])
+def test_most_proxies_cause_no_new_request_and_no_change_is_missed(start, options):
+    cluster = start(1, nodes=12)
+    state = cluster.state
+    changes = RequestChanges(state, {}, options)
+    without_options = RequestChanges(state, {})
+    last = state.failing_requests("app0", **options)
+    skipped = 0
+
+    def compare(state):
+        nonlocal last, skipped
+        found = state.failing_requests("app0", **options)
+        is_unchanged = changes.advance(state) == set()
+        assert found == last or not is_unchanged
+        skipped += bool(without_options.advance(state)) and is_unchanged
+        last = found
+        return False
+
+    assert cluster.kubectl.set_image("app0", "next")
+    assert not cluster.run_until(compare, within=15)
+    assert cluster.inject("crash_node", "n0")
+    assert not cluster.run_until(compare, within=70)
+    assert skipped >= 10

@@ -176,7 +176,9 @@ class RequestClaim(Claim):
     def _changed_services(self, start: ControlPlane, selection: Selection) -> ChangedSubjects:
         """Follow a run. What fails at its start is known from other runs with the same start."""
         unseen = set(_failing_at_start(self, start, selection))
-        changes = RequestChanges(start, resolve_needs(start, self.options.get("needs")))
+        changes = RequestChanges(
+            start, resolve_needs(start, self.options.get("needs")), self.options
+        )
 
         def changed(plane: ControlPlane) -> set[ObjectKey] | None:
             if (services := changes.advance(plane)) is not None:
