@@ -90,22 +90,29 @@ class CheckOptions:
         self, check: Callable[[CheckOptions], CheckResult], environments: Sequence[Manifests]
     ) -> CheckResult:
         """Run a check. If it is long or lacks input, first give ``on_rules`` the rules' result."""
-        if self.on_rules and self._needs_early_result(environments):
+        is_long = self._may_take_long(environments)
+        if self.on_rules and (is_long or _may_lack_input(environments)):
             checked = check(evolve(self, rules_only=True, on_table=lambda *_: None))
             if checked.result.interrupted:
                 return checked
-            self.on_rules(checked)
+            if is_long or checked.skipped:  # a comparison needs only the input that has changed
+                self.on_rules(checked)
         return check(self)
 
-    def _needs_early_result(self, environments: Sequence[Manifests]) -> bool:
+    def _may_take_long(self, environments: Sequence[Manifests]) -> bool:
         pods = sum(max(e.replicas, 1) for each in environments for e in all_pod_sources(each))
         has_long_hunt = (self.limit.steps or inf) >= THOROUGH_HUNT_STEPS
         is_large = pods > MAX_PODS_IN_SHORT_CHECK or len(environments) > 1
-        reasons = {each.obstacle for manifests in environments for each in manifests.unread}
-        cannot_pass = bool(reasons & {UnreadReason.UNAVAILABLE, UnreadReason.FAILED})
-        return pods > 0 and (is_large or has_long_hunt or cannot_pass)
+        return pods > 0 and (is_large or has_long_hunt)
 
     def empty_result(self, why: str = "") -> CheckResult:
         """Return the result of checking nothing. With a reason, it is undecided."""
         no_hunt = HuntResult(MANIFESTS_MODEL, self.seed, self.limit, None, 0, 0, 0.0, ())
         return CheckResult(self.paths, Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
+
+
+def _may_lack_input(environments: Sequence[Manifests]) -> bool:
+    """Return whether there are workloads to simulate, besides input that could not be read."""
+    reasons = {each.obstacle for manifests in environments for each in manifests.unread}
+    has_workloads = any(any(all_pod_sources(each)) for each in environments)
+    return has_workloads and bool(reasons & {UnreadReason.UNAVAILABLE, UnreadReason.FAILED})
