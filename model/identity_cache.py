@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from inspect import CO_VARARGS
+from inspect import CO_VARARGS, CO_VARKEYWORDS, isfunction
 from typing import Any, Generic, ParamSpec, TypeVar
 
 from attrs import field
@@ -33,9 +33,25 @@ class IdentityKey(Generic[T]):
 
 def _fixed_argument_count(function: Any) -> int:
     """Return the number of parameters, or 0 unless all are required and positional."""
+    if not isfunction(function):
+        return 0
     code = function.__code__
-    is_variable = function.__defaults__ or code.co_kwonlyargcount or code.co_flags & CO_VARARGS
+    has_stars = code.co_flags & (CO_VARARGS | CO_VARKEYWORDS)
+    is_variable = function.__defaults__ or code.co_kwonlyargcount or has_stars
     return 0 if is_variable else int(code.co_argcount)
+
+
+def _fitting_wrapper(
+    function: Callable[P, T], by_count: dict[int, Any], general: Any, clear: Callable[[], None]
+) -> Callable[P, T]:
+    """Return the wrapper with the function's number of parameters. It is faster than ``*args``."""
+    count = _fixed_argument_count(function)
+    memoized: Any = wraps(function)(by_count.get(count, general))
+    if count in by_count:  # so that arguments can be passed by name
+        names = function.__code__.co_varnames[:count] + memoized.__code__.co_varnames[count:]
+        memoized.__code__ = memoized.__code__.replace(co_varnames=names)
+    memoized.cache_clear = clear
+    return memoized  # type: ignore[no-any-return]
 
 
 def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
@@ -44,7 +60,6 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
     One entry suffices because several callers inspect the same state in succession.
     """
     no_args = (object(),)
-    count = _fixed_argument_count(function)
     last_args: tuple[Any, ...] = no_args
     last_result: Any = None
 
@@ -85,45 +100,42 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
         nonlocal last_args, last_result
         last_args, last_result = no_args, None
 
-    wrapper_by_count: dict[int, Any] = {1: call_1, 2: call_2, 3: call_3}  # faster than ``*args``
-    memoized: Any = wraps(function)(wrapper_by_count.get(count, call_n))
-    if count in wrapper_by_count:  # so that arguments can be passed by name
-        names = function.__code__.co_varnames[:count]
-        memoized.__code__ = memoized.__code__.replace(co_varnames=names)
-    memoized.cache_clear = cache_clear
-    return memoized  # type: ignore[no-any-return]
+    return _fitting_wrapper(function, {1: call_1, 2: call_2, 3: call_3}, call_n, cache_clear)
 
 
 def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Memoize up to ``size`` calls of a pure function, comparing the arguments by identity.
 
-    The cache keeps them alive, and is emptied when it is full. A call with keywords is not cached.
+    The cache keeps them alive, and is emptied when it is full. Keywords may bypass the cache.
     """
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:
         results: dict[int | tuple[int, ...], tuple[T, Any]] = {}
+        compute: Callable[..., T] = function
 
-        @wraps(function)
-        def memoized(*args: P.args, **named: P.kwargs) -> T:
+        def keep(key: int | tuple[int, ...], result: T, args: object) -> T:
+            if len(results) >= size:
+                results.clear()
+            results[key] = result, args
+            return result
+
+        # The parameters get the function's names, which those of the variables must not repeat.
+        def call_1(one: Any) -> T:
+            cache_entry = results.get(id(one))
+            return cache_entry[0] if cache_entry else keep(id(one), compute(one), one)
+
+        def call_2(one: Any, two: Any) -> T:
+            cache_key = id(one), id(two)
+            cache_entry = results.get(cache_key)
+            return cache_entry[0] if cache_entry else keep(cache_key, compute(one, two), (one, two))
+
+        def call_n(*args: Any, **named: Any) -> T:
             if named:
-                return function(*args, **named)
-            key: int | tuple[int, ...]
-            if len(args) == 1:
-                key = id(args[0])
-            elif len(args) == 2:
-                key = id(args[0]), id(args[1])
-            elif len(args) == 3:
-                key = id(args[0]), id(args[1]), id(args[2])
-            else:
-                key = tuple(map(id, args))
+                return compute(*args, **named)
+            key = tuple(map(id, args))
             found = results.get(key)
-            if found is None:
-                if len(results) >= size:
-                    results.clear()
-                found = results[key] = function(*args), args  # type: ignore[call-arg]
-            return found[0]
+            return found[0] if found else keep(key, compute(*args), args)
 
-        memoized.cache_clear = results.clear  # type: ignore[attr-defined]
-        return memoized
+        return _fitting_wrapper(function, {1: call_1, 2: call_2}, call_n, results.clear)
 
     return decorate

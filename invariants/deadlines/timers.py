@@ -9,11 +9,13 @@ resumes at the next timer, so its later runs can shift by less than its period.
 from __future__ import annotations
 
 from collections.abc import Container, Hashable, Iterator
+from functools import cache
 from operator import itemgetter
 
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.node import Node
+from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.behaviour_change import SetBehaviour
@@ -145,10 +147,15 @@ def _may_have_node_pressure(plane: ControlPlane) -> bool:
     return any(each.memory or each.leaks or each.disk or each.writes for each in behaviours)
 
 
+@cache
+def _node_monitor_named(name: str) -> Controller:
+    return evolve(NODE_LIFECYCLE_CONTROLLER, name=name)
+
+
 def _node_monitor_delays(plane: ControlPlane, monitor: Process) -> Iterator[int]:
     """Yield the seconds until each run of the node monitor that can act on a node or a pod."""
     now = plane.now(monitor)
-    view = plane.view(evolve(NODE_LIFECYCLE_CONTROLLER, name=monitor.name))
+    view = plane.view(_node_monitor_named(monitor.name))
     next_run = min(due_time for due_time, key in monitor.later if key == MONITOR_QUEUE_KEY)
     for deadline in _node_deadlines(plane, view, monitor.memory):
         # Ceiling division: the periods from the next run to the first run at or after the deadline.

@@ -49,11 +49,11 @@ def control_plane_delays(plane: ControlPlane) -> Iterator[int]:
             yield stop.boot_ends - plane.clock
     if plane.etcd is None:
         return
-    from wavetank.model.cluster.etcd_calls import etcd_call_delays  # slow to import
-    from wavetank.model.etcd.ticks import needs_ticks
+    import wavetank.model.cluster.etcd_calls as etcd_calls  # `from` is slow in every step
+    import wavetank.model.etcd.ticks as ticks
 
-    yield from etcd_call_delays(plane)
-    if needs_ticks(plane.etcd.group):
+    yield from etcd_calls.etcd_call_delays(plane)
+    if ticks.needs_ticks(plane.etcd.group):
         yield 1
     if (deadline := infrastructure_of(plane).etcdctl_deadline) is not None:
         yield deadline - plane.clock

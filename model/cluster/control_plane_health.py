@@ -169,10 +169,10 @@ def server_obstacle(
     if reason := why_host_not_running(plane, host):
         return Obstacle(ObstacleKind.HOST_DOWN, reason, server=server, host=host)
     if plane.etcd is not None:
-        from wavetank.model.cluster.etcd_health import storage_obstacle  # slow to import
+        import wavetank.model.cluster.etcd_health as etcd_health  # `from` is slow in a claim
 
         # An API server cannot start without etcd, so that obstacle comes first.
-        if obstacle := storage_obstacle(plane, server, request.obj):
+        if obstacle := etcd_health.storage_obstacle(plane, server, request.obj):
             return obstacle
     if reason := why_backing_off(plane, server):
         return _back_off_obstacle(f"API server {reason}", host, server)

@@ -55,7 +55,7 @@ def deliver_under_policies(
 ) -> RequestOutcome:
     """Return the outcome of a connection to a backend, which the NetworkPolicies must allow."""
     outcome = evolve(backend_outcome(plane, backend), port=backend.port, protocol=protocol)
-    policies = plane.objects(NetworkPolicy.kind)
+    policies = plane.stored_objects(NetworkPolicy.kind)
     pod = plane.object(Pod.kind, outcome.pod) if policies and outcome.pod else None
     if pod is None or pod.metadata.uid != outcome.uid or source.address == backend.address:
         return outcome

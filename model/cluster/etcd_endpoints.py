@@ -12,8 +12,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.hosts import infrastructure_of, member_host_names, topology_of
 from wavetank.model.cluster.infrastructure import MEMBER_PAUSE, PARTITION, PAUSE, POWER_LOSS
 from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.ticks import can_commit_through
 from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.semantic_types import MemberId, Moment
 from wavetank.model.values import frozen
 
@@ -51,8 +53,12 @@ def replicated_etcd_of(plane: ControlPlane) -> EtcdState:
 
 def etcd_voters(plane: ControlPlane) -> tuple[MemberId, ...]:
     """Return the voting members, according to the member that has applied the most."""
-    config = replicated_etcd_of(plane).group.config
-    return plane.store.membership.voters() or config.founders().voters
+    return _voters(plane.store.membership, replicated_etcd_of(plane).group.config)
+
+
+@memoize_recent_calls(16)
+def _voters(membership: Membership, config: RaftConfig) -> tuple[MemberId, ...]:
+    return membership.voters() or config.founders().voters
 
 
 def etcd_members(plane: ControlPlane) -> tuple[MemberId, ...]:

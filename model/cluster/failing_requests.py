@@ -176,7 +176,7 @@ class _Search:
         if outcome.fate != ANSWERED:
             reason, why = self._diagnose(outcome, node)
             why += self._selector_note(path.service, key, backend.port)
-        elif failed := self._failed_sidecar(path.service, outcome):
+        elif self._needs and (failed := self._failed_sidecar(path.service, outcome)):
             reason, why = failed
         elif not self._allow_partial and (
             shortage := shortage_for_requests(plane, self._sandbox_of(outcome))

@@ -53,7 +53,7 @@ def _container_action_inputs(
     plane: ControlPlane,
 ) -> tuple[tuple[ObjectKey, ...], _ActionTypes]:
     """Return the keys of the pods on machines or in the store, and the actions that they have."""
-    return _pod_keys(plane.machines, plane.objects("Pod")), spontaneous_action_types(plane)
+    return _pod_keys(plane.machines, plane.stored_objects("Pod")), spontaneous_action_types(plane)
 
 
 @memoize_last_call

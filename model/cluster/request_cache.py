@@ -27,20 +27,22 @@ ROUTING_STREAMS = ("Service", "EndpointSlice", "Ingress")
 
 _UNREAD_KINDS = ("Lease", "Deployment", "ReplicaSet", "PodDisruptionBudget")
 _UNREAD_PREFIXES = tuple(map(store_prefix, _UNREAD_KINDS))
+_ENDPOINTS_PREFIX = store_prefix("Endpoints")
+"""A request depends only on whether such an object exists."""
 
 
 class RequestCache:
     """The results of queries, by the identity of their state."""
 
     def __init__(self) -> None:
-        self._results_in = memoize_recent_calls(MAX_CACHED_STATES)(self._first_results)
+        self._results_in = memoize_recent_calls(MAX_CACHED_STATES)(RequestCache._first_results)
         self._last: tuple[ControlPlane, _Results] | None = None
 
     def get(
         self, plane: ControlPlane, query: Hashable, search: Callable[[], tuple[FailingRequest, ...]]
     ) -> tuple[FailingRequest, ...]:
         """Return ``search()``, which must be the result of this query in this state."""
-        results = self._results_in(plane)
+        results = self._results_in(self, plane)
         self._last = plane, results
         if query not in results:
             results[query] = search()
@@ -68,8 +70,12 @@ def _routes_alike(one: ControlPlane, two: ControlPlane) -> bool:
         if two.config.has_instant_overload:  # a workload's annotation holds its load
             unread = (store_prefix("Lease"),)
         changed = two.store.keys.keys_changed(one.store.keys)
-        if changed is None or not all(key.startswith(unread) for key in changed):
+        if changed is None:
             return False
+        for key in changed:
+            is_update = key in one.store.keys and key in two.store.keys
+            if not (key.startswith(unread) or (is_update and key.startswith(_ENDPOINTS_PREFIX))):
+                return False
     for name, old, new in two.processes.changes_from(one.processes):
         if not old or not new or old.up != new.up or old.skew != new.skew:
             return False

@@ -350,14 +350,14 @@ class Router:
         """The Ready nodes that have power or, if the API server has lost them all, the others."""
         plane = self._plane
         powered = [n for n in plane.nodes if not is_powered_off(plane, n)]
-        ready = _ready_node_names(plane.objects(Node))
+        ready = _ready_node_names(plane.stored_objects(Node.kind))
         return [node for node in powered if node in ready] or powered
 
-    @cached_property
+    @property
     def _ingresses(self) -> tuple[Ingress, ...]:
         if self._view_of(INGRESS_CONTROLLER.name):
             return self._plane.view(INGRESS_CONTROLLER).list(Ingress)
-        return self._plane.objects(Ingress)
+        return self._plane.stored_objects(Ingress.kind)
 
     def _is_down(self, controller: Controller) -> bool:
         process = self._plane.processes.get(controller.name)
@@ -366,6 +366,8 @@ class Router:
     def _view_of(self, process: str) -> View | None:
         """Return a process's Services and EndpointSlices, or None unless it has listed both."""
         name, streams = ProcessName(process), self._plane.informers
+        if name not in self._plane.processes:
+            return None
         informers = [streams[kind].get(name) for kind in _ROUTING_KINDS if kind in streams]
         caches = tuple(each.objects for each in informers if each and each.position)
         return View(_ROUTING_KINDS, caches) if len(caches) == len(_ROUTING_KINDS) else None

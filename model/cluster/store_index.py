@@ -9,6 +9,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.map_index import MapIndex
 
 StoredObjects = FrozenMap[str, KeyValue]
@@ -67,6 +68,7 @@ class AnswerCache:
         return answers
 
 
+@memoize_last_call
 def stored_slices(stored: StoredObjects, service: str) -> list[EndpointSlice]:
     """Return the EndpointSlices of the Service with this key, by key."""
     return [stored[key].value for key in _keys_with(stored, [("service", service)])]

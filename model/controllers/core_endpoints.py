@@ -9,6 +9,7 @@ Not modelled: truncation at 1,000 addresses.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from itertools import product
 from typing import Any
 
@@ -74,7 +75,7 @@ def _repack_subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str,
         for each in endpoints:
             key = "addresses" if each.conditions.ready else "notReadyAddresses"
             address = _encode_nonempty_fields(each, "hostname", "nodeName", "targetRef")
-            subset.setdefault(key, []).append(address | {"ip": each.addresses[0]})
+            subset.setdefault(key, []).append(address.set("ip", each.addresses[0]))
         encoded_ports = [
             _encode_nonempty_fields(each, "name", "port", "protocol", "appProtocol")
             for each in shared_ports
@@ -82,8 +83,9 @@ def _repack_subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str,
         yield subset | {"ports": encoded_ports} if encoded_ports else subset
 
 
-def _encode_nonempty_fields(value: Any, *keys: str) -> dict[str, Any]:
-    return {key: item for key, item in encode(value).items() if item and key in keys}
+@lru_cache(256)
+def _encode_nonempty_fields(value: Any, *keys: str) -> Any:
+    return freeze({key: item for key, item in encode(value).items() if item and key in keys})
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[Any, ...]:

@@ -53,6 +53,7 @@ from wavetank.model.controllers.topology_hints import (
 )
 from wavetank.model.controllers.writes import send_writes
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
@@ -78,6 +79,7 @@ def service_selects_pod(service: Service, pod: Pod) -> bool:
     )
 
 
+@memoize_recent_calls(64)
 def pod_to_endpoint(service: Service, pod: Pod) -> Endpoint | None:
     """Return the pod's endpoint, or None if the pod has no IP or is terminal."""
     if not pod.status.pod_ip or is_terminal(pod):
@@ -117,6 +119,7 @@ def resolve_target_port(port: ServicePort, pod: Pod) -> int | None:
     return None
 
 
+@memoize_recent_calls(64)
 def resolve_endpoint_ports(service: Service, pod: Pod) -> EndpointPorts:
     """Return the Service's ports as resolved on the pod."""
     resolved = ((port, resolve_target_port(port, pod)) for port in service.spec.ports)

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import ceil
 from typing import Any
 
-from wavetank.model.api.json_mapping import UntypedFields, freeze
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.node import ZONE_LABEL, Node
 from wavetank.model.api.service import Endpoint, Service
 from wavetank.model.evolve import evolve
@@ -63,7 +63,7 @@ def with_topology_hints(
     fields: dict[str, Any] = {"zone": zone} if zone else {}
     if hints and endpoint.conditions.ready:
         fields["hints"] = hints
-    return evolve(endpoint, rest=UntypedFields({**endpoint.rest, **freeze(fields)}))
+    return evolve(endpoint, rest=endpoint.rest.update(freeze(fields))) if fields else endpoint
 
 
 def with_automatic_hints(endpoints: Sequence[Endpoint], nodes: Iterable[Node]) -> list[Endpoint]:

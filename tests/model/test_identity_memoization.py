@@ -24,8 +24,9 @@ def test_recent_calls_are_shared_by_identity_and_bounded():
         lambda a, b, c, d: [a, b, c, d],
     ],
 )
-def test_the_last_call_is_shared_only_if_every_argument_is_identical(function):
-    remembering, count = memoize_last_call(function), function.__code__.co_argcount
+@pytest.mark.parametrize("memoize", [memoize_last_call, memoize_recent_calls(2)])
+def test_the_last_call_is_shared_only_if_every_argument_is_identical(memoize, function):
+    remembering, count = memoize(function), function.__code__.co_argcount
     arguments = [[] for _ in range(count)]
     for place in range(count):
         first = remembering(*arguments)
@@ -34,8 +35,9 @@ def test_the_last_call_is_shared_only_if_every_argument_is_identical(function):
         assert remembering(*arguments) is not first
 
 
-def test_once_accepts_arguments_by_name():
-    assert memoize_last_call(lambda whole, part: whole - part)(part=1, whole=3) == 2
+@pytest.mark.parametrize("memoize", [memoize_last_call, memoize_recent_calls(2)])
+def test_once_accepts_arguments_by_name(memoize):
+    assert memoize(lambda whole, part: whole - part)(part=1, whole=3) == 2
 
 
 def test_a_function_that_remembers_recent_calls_takes_keywords():

@@ -2,19 +2,23 @@
 
 import cProfile
 import pstats
+from functools import partial
 
 import pytest
 
 from examples.busy_day import APP, DURATIONS, NODE
 from wavetank import requests_succeed
 from wavetank.engine.acceptance.outages import MAX_KEPT_DISTURBANCES
+from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.assembled import fair_round
 from wavetank.model.cluster import informers
 from wavetank.model.cluster.initial_addresses import with_service_addresses
+from wavetank.model.cluster.request_cache import RequestCache
 from wavetank.model.cluster.request_changes import RequestChanges
 from wavetank.model.controllers import disruption
+from wavetank.model.evolve import evolve
 from wavetank.model.services import proxy
 from wavetank.stateful.execution import budgets
 
@@ -159,3 +163,16 @@ def test_most_proxies_cause_no_new_request_and_no_change_is_missed(start, option
     assert cluster.inject("crash_node", "n0")
     assert not cluster.run_until(compare, within=70)
     assert skipped >= 10
+
+
+def test_requests_are_searched_again_only_if_an_endpoints_object_comes_or_goes(start):
+    plane = start(1)._wavetank.plane
+    keys = plane.store.keys
+    key = store_key("Endpoints", "default/app0")
+    updated, deleted = (
+        evolve(plane, store=evolve(plane.store, keys=each))
+        for each in (keys.set(key, evolve(keys[key])), keys.discard(key))
+    )
+    cache = RequestCache()
+    states = enumerate((plane, updated, plane, deleted))
+    assert [cache.get(state, "query", partial(int, n)) for n, state in states] == [0, 0, 0, 3]

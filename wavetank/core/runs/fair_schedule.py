@@ -224,7 +224,8 @@ class FairSchedule:
         is_disturbed = bool(self.outages.held or self.outages.late)
         livelocks = self._livelocks if is_disturbed or self._has_hot_loop else 0
         self._livelocks = 0
-        pods, busy_passes = len(self._plane.objects("Pod")), 0
+        pods = len(self._plane.stored_objects("Pod"))
+        busy_passes = 0
         earlier_pods = len(self._plane.pods)
         max_busy_passes = max(MIN_BUSY_PASSES, (MAX_BUSY_PASSES + pods) >> 2 * livelocks)
         for _ in range(MAX_PASSES + pods):

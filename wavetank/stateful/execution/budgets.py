@@ -7,6 +7,7 @@ the same as one that had the higher limit from the start, and its trace replays 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 from typing import Any
 
 import attrs
@@ -48,9 +49,12 @@ _NAMED_OPERATIONS = (
 """The operations that a configuration allows only by naming them."""
 
 
+_fields_by_name: Callable[[Any], dict[str, Any]] = lru_cache(32)(attrs.fields_dict)
+
+
 def _apply_to_nested(value: Any, change: Callable[[Any], dict[str, Any]]) -> Any:
     """Apply ``change`` to a state or configuration and to those nested in it."""
-    fields = attrs.fields_dict(type(value))
+    fields = _fields_by_name(type(value))
     nested = {name: getattr(value, name) for name in _NESTED_MODEL_FIELDS if name in fields}
     parts = {
         name: _apply_to_nested(part, change) for name, part in nested.items() if part is not None

@@ -357,11 +357,10 @@ class Execution(Generic[W]):
 
     def _note_boots(self) -> None:
         """Any code can boot a host: a rule, a claim, ``__init__`` or a custom fault."""
-        if Use.BOOTS not in self.uses.seen:
-            for stop in self.plane.planned_stops.values():
-                if stop.boot_ends is not None:
-                    self.uses.relevant |= Use.BOOTS
-                    self.uses.note(Use.BOOTS)
+        for stop in self.plane.planned_stops.values():
+            if stop.boot_ends is not None and Use.BOOTS not in self.uses.seen:
+                self.uses.relevant |= Use.BOOTS
+                self.uses.note(Use.BOOTS)
 
     def with_raised_limit(self, key: Any, grant: Callable[[], Run[W]]) -> Run[W]:
         """Return the run with a higher limit. Equal runs share its state, and so cached steps."""

@@ -14,7 +14,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any
 from unittest import SkipTest
 
-from attrs import Factory, define, evolve, field, frozen
+from attrs import Factory, define, evolve, field
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
 from hypothesis.reporting import verbose_report
@@ -27,6 +27,7 @@ from wavetank.core.traces.places import Injection, InjectionRecord
 from wavetank.engine.acceptance.outages import RunOutages
 from wavetank.model.api.meta import ApiObject, key_of
 from wavetank.model.interface import Action
+from wavetank.model.values import frozen
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.options.own_invariants import is_failed_assertion, is_invalid_invariant
 from wavetank.stateful.support.call_sites import CallSite
