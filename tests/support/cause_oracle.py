@@ -30,6 +30,7 @@ RERUN_MODULES = (
 )
 
 STATED_BY = {
+    "Scale": r"a user scaled \w+ \S+ from \d+ to {0.replicas}\b",
     "CrashHost": r"{0.host}( in \S+)? has no power",
     "CutHost": r"{0.host}( in \S+)? is cut off",
     "PauseMember": r"member {0.member}[^;\n]* is paused",

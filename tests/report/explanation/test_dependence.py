@@ -59,6 +59,15 @@ def test_a_failover_explains_only_what_it_has_changed(hosts, request):
     assert_only_circumstance(explain(hosts, labels), "no replica holds the Lease")
 
 
+def test_a_count_of_pods_that_were_not_all_examined_is_a_lower_bound(tank_simulation):
+    cluster = start(tank_simulation, workload("web", 1))
+    assert all(cluster.kubectl.cordon(e.metadata.name) for e in cluster.state.objects("Node"))
+    assert cluster.kubectl.scale("web", 24)
+    cluster.run_for(1)
+    found = explain(cluster, lambda state: state.ready_pods("web"))
+    assert "likewise at least 19 other pods" in found.lines()[1]
+
+
 def test_a_dead_node_does_not_explain_what_a_template_prescribes(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2))
     assert cluster.inject("crash_node", "n1")

@@ -11,6 +11,7 @@ from wavetank import ControlPlaneConfig
 from wavetank.core.traces.objects_read import recording_reads
 from wavetank.model.api.meta import key_of
 from wavetank.report.explanation.failures import explain_failure
+from wavetank.stateful import FullMachine
 
 pytestmark = pytest.mark.slow
 
@@ -101,6 +102,27 @@ def test_only_a_check_that_reads_the_control_plane_blames_it(start_two):
     assert_always_explained(cluster, label, "")
     leader = "self.state.controller_leader('scheduler') and self.state.get('Deployment', 'web')"
     assert_always_explained(cluster, leader, "the control plane does not work")
+
+
+def test_a_failover_explains_a_leader_that_is_compared_but_not_one_that_is_asked(tank_simulation):
+    plane = ControlPlaneConfig(hosts=3)
+    hosts = tank_simulation(machine=FullMachine, control_plane=plane, check_model=False)
+    assert hosts.inject("crash_host", "cp1")
+    hosts.run_for(15)
+    status, leader = "self.etcdctl.endpoint_status", "self.state.leader()"
+    for body in (
+        f"assert {status}({leader}).db_size < 0",
+        f"member = {leader}\nassert len({status}(member).members) == 5",
+        f"assert {status}({leader}).members == ()",
+    ):
+        assert cause_of(hosts, body) == ("",), body
+    for body in (
+        f"member = {leader}\nassert {status}(member) and member == 1",
+        f"assert max({status}(each).leader for each in (2, 3)) == 1",
+        f"assert len({status}(2).members) == 3 and {leader} == 1",
+        "assert self.run_until(lambda state: state.leader() == 1, within=1)",
+    ):
+        assert cause_of(hosts, body)[0] == "the control plane has failed over", body
 
 
 def test_extracting_one_of_two_queries_keeps_the_subject(start_two):

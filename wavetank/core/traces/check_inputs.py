@@ -38,15 +38,19 @@ class CheckInputs:
     """What flows into some statements.
 
     - ``fields``: the attributes of the cluster, and the functions of libraries, such as ``len``.
+    - ``compared``: the attributes whose own values are tested. The others are only passed to a
+      library, as ``leader`` is in ``endpoint_status(state.leader()).db_size``.
     - ``strings``: the strings, in the order that they would have in a single expression.
     - ``statements``: the statements that compute any of it.
     """
 
     def __init__(self) -> None:
         self.fields: set[str] = set()
+        self.compared: set[str] = set()
         self.strings: list[str] = []
         self.statements: set[ast.stmt] = set()
-        self._visited: set[ast.AST] = set()
+        self._visited: set[tuple[ast.AST, bool]] = set()
+        self._is_argument = False
 
     def add_statement(self, frame: FrameType, statement: Any) -> None:
         """Add what a statement tests. One that only reports a failure stands for its conditions."""
@@ -71,12 +75,14 @@ class CheckInputs:
         for each in tested:
             self._visit(each, scope)
         if not self.fields.isdisjoint(("getattr", "attrgetter", "rest")):
-            self.fields.update(name for each in self.strings for name in each.split("."))
+            names = {name for each in self.strings for name in each.split(".")}
+            self.fields |= names
+            self.compared |= names
 
     def _visit(self, node: Any, scope: _Scope) -> None:
-        if node in self._visited or isinstance(node, ast.JoinedStr):
+        if (node, self._is_argument) in self._visited or isinstance(node, ast.JoinedStr):
             return
-        self._visited.add(node)
+        self._visited.add((node, self._is_argument))
         if isinstance(node, ast.expr):
             self.statements.add(scope.tree.statements[node.lineno])
         if isinstance(node, ast.FunctionDef):
@@ -89,8 +95,7 @@ class CheckInputs:
             and not any(scope.tree.assignments_to(node.func))
         ):
             self._add_value(scope.value_of(node.func), *map(scope.value_of, node.args))
-        for child in ast.iter_child_nodes(node):
-            self._visit(child, scope)
+        self._visit_children(node, scope)
         if isinstance(node, ast.Constant):
             self._add_value(node.value)
         elif isinstance(node, ast.Attribute):
@@ -101,6 +106,17 @@ class CheckInputs:
                 self._follow(each.value, node, scope)
             if not assignments:
                 self._add_value(scope.value_of(node))
+
+    def _visit_children(self, node: ast.AST, scope: _Scope) -> None:
+        outer = self._is_argument
+        for child in ast.iter_child_nodes(node):
+            if isinstance(node, ast.Compare | ast.Lambda) or child is getattr(node, "elt", None):
+                self._is_argument = False
+            elif isinstance(node, ast.Call) and child is not node.func:
+                function = scope.value_of(node.func)  # a class, such as set, only converts a value
+                self._is_argument |= not (isclass(function) or _is_helper(function))
+            self._visit(child, scope)
+            self._is_argument = outer
 
     def _follow(self, source: ast.AST, use: ast.AST, scope: _Scope) -> None:
         """Visit the source of a value, and the conditions under which that reaches its use."""
@@ -113,6 +129,8 @@ class CheckInputs:
         owner = scope.value_of(node.value)
         if not _is_users_attribute(owner, node.attr):
             self.fields.add(node.attr)
+            if not self._is_argument:
+                self.compared.add(node.attr)
             return
         self._add_value(scope.value_of(node), owner)
         for each in scope.tree.assignments:

@@ -24,6 +24,8 @@ from wavetank.model.machines.machine import CpuShortage
 
 MORE_NODES = "more or larger nodes"
 
+MAX_PODS_EXPLAINED = 20
+
 
 class CauseKind(Enum):
     """The kinds of cause. Remedies are chosen by these, never by the text."""

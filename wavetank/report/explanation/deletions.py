@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -13,6 +15,7 @@ from wavetank.model.apiserver.requests import Evict
 from wavetank.model.client.observed import MakesRoom
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.users import Scale
 from wavetank.model.controllers.deployment_scaling import resolve_fenceposts
 from wavetank.model.interface import Action
 from wavetank.report.explanation.autoscalers import autoscaler_of
@@ -187,4 +190,5 @@ def explain_scaling(history: History, index: int, write: ApiEvent) -> Cause:
     text = f"{'kubectl apply' if is_apply else _name_writer(write)} {text}"
     if scaler is not None and scaler.status.desired_replicas == old:
         text += f", overwriting the count that {scaler_name} had set"
-    return object_cause(CauseKind.SCALED, plane, workload, text, "spec.replicas", operation)
+    cause = object_cause(CauseKind.SCALED, plane, workload, text, "spec.replicas", operation)
+    return evolve(cause, states_trigger=isinstance(operation, Scale) and write.by == KUBECTL)

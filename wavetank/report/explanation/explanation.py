@@ -19,6 +19,7 @@ from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.users import Drain
 from wavetank.model.interface import Action
 from wavetank.report.explanation.causes import (
+    MAX_PODS_EXPLAINED,
     Cause,
     CauseKind,
     is_in_control_plane,
@@ -147,6 +148,8 @@ def _merge_alike(causes: Iterable[Cause], *, by_text: bool) -> list[tuple[Cause,
         if len(first.text) > MAX_LINE_LENGTH:
             first = evolve(first, text=f"{first.text[: MAX_LINE_LENGTH - 3]}...")
         also = names[0] if len(names) == 1 else format_count(len(names), "other pod")
+        if 1 + len(names) >= MAX_PODS_EXPLAINED:
+            also = f"at least {also}"
         rows.append((first, f"{first}; likewise {also}" if any(names) else str(first)))
     return rows
 

@@ -202,8 +202,8 @@ def _explain_by_outage(
         if linked := causes if is_delayed else explain_part_read(history, causes, question):
             return _with_blockers(history, Explanation("the control plane does not work", linked))
     failover = tuple(explain_failover(history, question))
-    # A completed failover changes who leads, but no count.
-    if failover and "len" not in question.fields:
+    # A completed failover changes who leads. What is computed from that may be unchanged.
+    if failover and question.compares(Topic.LEASES, Topic.ETCD_LEADER):
         return Explanation("the control plane has failed over", failover)
     return Explanation(circumstances=failover or causes) if failover or causes else None
 

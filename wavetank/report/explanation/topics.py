@@ -27,16 +27,22 @@ class Topic(Enum):
 
 @frozen
 class Question:
-    """The ``fields`` that a check has read, and the ``names`` that it has given."""
+    """The ``fields`` that a check has read, those that it has ``compared``, and its ``names``."""
 
     fields: frozenset[str] = frozenset()
     names: frozenset[str] = frozenset()
+    compared: frozenset[str] = frozenset()
 
     @classmethod
     def of(cls, inputs: CheckInputs, queries: Sequence[Query]) -> Question:
         """Return the question of a check with these inputs and queries."""
         names = {each for query in queries for each in query.args if isinstance(each, str)}
-        return cls(frozenset(inputs.fields), frozenset(names.union(inputs.strings)))
+        names.update(inputs.strings)
+        return cls(frozenset(inputs.fields), frozenset(names), frozenset(inputs.compared))
+
+    def compares(self, *topics: Topic) -> bool:
+        """Return whether the check tests the value of a field of one of these topics."""
+        return Question(self.compared).is_about(*topics)
 
     def is_about(self, *topics: Topic) -> bool:
         """Return whether the check has read a field of one of these topics."""

@@ -22,6 +22,7 @@ from wavetank.model.controllers.daemon_set.nodes import node_should_run_daemon_p
 from wavetank.model.fault_impact import stopped_by
 from wavetank.report.explanation.budgets import explain_refused_eviction
 from wavetank.report.explanation.causes import (
+    MAX_PODS_EXPLAINED,
     Cause,
     CauseKind,
     display_name,
@@ -65,8 +66,6 @@ _CONTAINER_FAILURES = (
 )
 
 _LEAST_TELLING = (CauseKind.ROLLOUT, CauseKind.STARTING)
-
-MAX_PODS_EXPLAINED = 20
 
 
 def is_pod_ready(_plane: ControlPlane, pod: Pod) -> bool:
