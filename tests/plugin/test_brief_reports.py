@@ -48,6 +48,31 @@ def test_passes(tank_simulation):
     assert cluster.state.serving_pods("web")
 """
 
+MESSAGE = """
+def test_fails(tank_simulation):
+    cluster = tank_simulation("k8s/")
+    cluster.kubectl.scale("web", 0)
+    cluster.run_for(5)
+    assert cluster.state.ready_pods("web"), "wanted:\\nReady"
+"""
+
+FIXED_LEADERS = """
+from hypothesis import settings
+from wavetank import ControlPlaneConfig
+from wavetank.stateful import RunbookMachine, procedure, writes_succeed
+
+class Idle(RunbookMachine):
+    control_plane, vary = ControlPlaneConfig(hosts=3), ()
+    writes_resume = writes_succeed(within=10)
+
+    @procedure
+    def cordon(self):
+        assert self.kubectl.cordon("n1")
+
+TestIdle = Idle.TestCase
+TestIdle.settings = settings(TestIdle.settings, max_examples=1, stateful_step_count=1)
+"""
+
 PASS = """
 from hypothesis import settings
 from wavetank.stateful import KubeMachine, requests_succeed
@@ -102,6 +127,16 @@ def test_a_loop_is_folded_and_a_report_without_a_cause_keeps_its_values(run):
     assert all(each in full for each in ("cordon('new4')", "Configuration:", "view:   wavetank"))
 
 
+def test_the_message_of_an_assertion_is_printed_as_it_is(run):
+    assert re.search(r"(?m)^ +wanted:\n +Ready\n(.*\n)?  Cause:", run(MESSAGE, "-q"))
+
+
+def test_a_pass_names_leaders_that_were_not_varied_and_each_gap_once(run):
+    output = run(FIXED_LEADERS, "-q")
+    assert re.search(r"assumed: .*cp1", output)
+    assert re.search(r"not tried: (.*)", output)[1].count("faults") == 1
+
+
 def test_junit_properties_keep_the_full_text(run, tmp_path):
     output = run(PLAIN, "-q", "--junitxml=report.xml")
     assert "test_runbook.py:6: cluster.claim(" in output
@@ -125,5 +160,5 @@ def test_a_pass_names_its_claim_its_gaps_and_a_start_up_that_was_cut(run):
     headline, *lines = output.partition("= wavetank =")[2].splitlines()[1:-1]
     assert headline == "Web: recovers held without faults, with rollout_restart"
     assert len(lines) <= 4 and not GLOSSARY.search(output)
-    assert lines[-2].startswith("  not tried: faults")
+    assert lines[-2].startswith("  not tried: faults; pairs of faults or operations, except in ")
     assert "start-up 0 to 20 s" in lines[-1] and "start-up of web is cut" in lines[-1]

@@ -1,6 +1,7 @@
 """A machine counts its placement questions, and ``confirm_with_z3`` has z3 check the answers."""
 
 import re
+from typing import get_args
 
 import pytest
 from hypothesis.stateful import invariant
@@ -9,10 +10,12 @@ from tests.stateful.apps import deployment, node, run_test, with_resources
 from tests.stateful.test_workers import accepted  # noqa: F401
 from wavetank import BadInput, Question, Z3Disagreement, always, place
 from wavetank.core.runs.step_failures import InvariantRaised
+from wavetank.core.support.brief import briefly
 from wavetank.engine.placement import _decide_placement_of_objects
 from wavetank.invariants.feasibility import z3_checks
 from wavetank.invariants.feasibility.deciders import exact
 from wavetank.stateful import FullMachine, KubeMachine
+from wavetank.stateful.options.placement_questions import Z3Check, describe_questions
 from wavetank.stateful.plain_summary import describe_plain_run
 from wavetank.stateful.statistics import count_user_code
 
@@ -134,3 +137,9 @@ def test_the_option_warns_if_no_question_is_asked(machine):
 def test_the_option_must_be_a_bool(machine):
     with pytest.raises(BadInput, match="confirm_with_z3: expected True or False, found 'yes'"):
         run_test(machine(BOUND, confirm_with_z3="yes"))
+
+
+@pytest.mark.parametrize("check", get_args(Z3Check))
+def test_a_brief_summary_counts_questions_only_if_z3_was_asked(check):
+    lines = list(describe_questions({"question": check}))
+    assert briefly(lines) == (lines if check in ("decided", "confirmed", "unconfirmed") else [])

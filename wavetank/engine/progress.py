@@ -35,7 +35,7 @@ class _Progress:
 
     def _describe_total(self) -> str:
         total = self.other_searches + self.count_search()
-        return f"{total['played']:,} of {total.total():,} planned runs; " if total else ""
+        return f"{total['played']:,} of {total.total():,} possible runs; " if total else ""
 
     def show(self, describe: Callable[[], str]) -> None:
         if monotonic() < self._due:

@@ -114,11 +114,12 @@ def _add_singles(
         brief = f"the same from {format_count(count, 'worst-case placement')} of pods"
         brief += ", with slow start-up" if space.varying() else ""
         scope.complete.append(with_brief(f"{same} {_describe_placements(space, count)}", brief))
-    if begun := len(played) - len(done):
-        others = format_count(begun, "other corner or placement", "other corners and placements")
-        scope.sampled.append(
-            with_brief(f"single disturbances in {others}", OTHER_TIMINGS, OTHER_PLACEMENTS)
+    if begun := [each for each in played if each not in done]:
+        others = format_count(
+            len(begun), "other corner or placement", "other corners and placements"
         )
+        kinds = (OTHER_PLACEMENTS if each.placement else OTHER_TIMINGS for each in begun)
+        scope.sampled.append(with_brief(f"single disturbances in {others}", *kinds))
     if between:
         points = format_count(between, "point")
         scope.sampled.append(

@@ -130,8 +130,19 @@ def brief_trace(trace: Trace) -> Trace:
         rest.insert(0, first)
         first = str(source)
     for cause in (each.lines[0] for each in trace.explanation if each.title == CAUSE_TITLE):
-        rest = [e for e in rest if not (cause.endswith(e.strip()) or e.startswith(f"{cause}: "))]
-    return evolve(trace, evidence=(first, *(each.removesuffix(":") for each in rest)))
+        rest = _without_repeats(rest, cause)
+    return evolve(trace, evidence=(first, *rest))
+
+
+def _without_repeats(evidence: Iterable[str], cause: str) -> list[str]:
+    """Leave out each line that the headline of a cause states in full."""
+    kept: list[str] = []
+    for line in evidence:
+        if not (f": {cause}".endswith(f": {line.strip()}") or line.startswith(f"{cause}: ")):
+            kept.append(line)
+        elif kept:  # it has introduced this line
+            kept[-1] = kept[-1].removesuffix(":")
+    return kept
 
 
 def _format_violation(trace: Trace, small_actions: list[Action]) -> list[str]:

@@ -99,7 +99,7 @@ def _gaps(covered: InsideCoverage, name: str, rule: RuleOptions, has_faults: boo
     elif has_faults and (name, FAULT) not in covered.kinds:
         yield f"faults in {name}, because no run found an injection point"
     elif rule.is_procedure and not has_faults:
-        yield f"faults in {name}, because the machine allows none"
+        yield detail(f"faults in {name}, because the machine allows none")
     if rule.is_procedure and rule.restart_after is None:
         yield with_brief(f"killing {name} (set restart_after)", f"killing {name}")
     if rule.is_procedure and not rule.lost_replies:

@@ -70,7 +70,7 @@ def describe_totals(totals: MachineTotals, *, is_verbose: bool = False) -> list[
         brief = [f"{totals.machine}: {each}" for each in notes]
     else:
         runs = f"sampled: {format_count(totals.runs, 'random run')}"
-        facts = (_describe_limits(totals), *details, runs, *defaults)
+        facts = (labelled("not tried", _describe_limits(totals)), *details, runs, *defaults)
         brief = summarize(f"{totals.machine}: {describe_verdict(totals)}", facts)
         details += tuple(defaults) if is_verbose else ()
     return [with_brief(line, *brief), *(detail(f"  {each}") for each in details)]
@@ -105,12 +105,14 @@ def describe_verdict(totals: MachineTotals, claims: str = "") -> str:
     return f"{claims or ' and '.join(held)} held {faults}{during}"
 
 
-def _describe_limits(totals: MachineTotals) -> str:
-    if not totals.faults:
-        return "not tried: faults"
+def _describe_limits(totals: MachineTotals) -> Iterator[str]:
+    yield "other faults" if totals.faults else "faults"
     limits = totals.fault_limits if isinstance(totals.fault_limits, Mapping) else {}
     most = " or ".join(f"{count} {name}" for name, count in limits.items() if count)
-    return f"not tried: other faults; more than {most}" if most else "not tried: other faults"
+    if most and totals.faults:
+        yield f"more than {most}"
+    if totals.max_disturbances == 1:
+        yield "pairs of faults or operations, except in random runs"
 
 
 def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:

@@ -121,7 +121,7 @@ class MachineTotals(Coverage):
     - ``has_faults``, ``has_operations``: whether its limits allow any faults, and user operations.
     - ``has_request_faults``: whether one of those faults hits a single request.
     - ``declared_claims``: the names of the user's ``@always`` functions and their like.
-    - ``fault_limits``: the option ``faults``.
+    - ``fault_limits``, ``max_disturbances``: the options ``faults`` and ``max_disturbances``.
     - ``defaults``: the assumptions that may decide a claim, besides the ranges of durations.
     """
 
@@ -169,6 +169,7 @@ class MachineTotals(Coverage):
     has_operations: bool = False
     declared_claims: tuple[str, ...] = ()
     fault_limits: Any = None
+    max_disturbances: int = 0
     defaults: set[str] = field(factory=set)
 
     def end_timelines(self, coverage: TimelineCoverage) -> None:
@@ -370,6 +371,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
                 e.name for e in declared if is_user_declared(e) and e not in targets
             ),
             fault_limits=machine.faults,
+            max_disturbances=getattr(machine, "max_disturbances", 0),
         )
         if setup.assumptions is not None:
             _totals[machine].defaults.update(setup.assumptions.describe_defaults())

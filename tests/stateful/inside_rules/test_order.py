@@ -192,9 +192,9 @@ def test_injections_precede_other_corners_and_the_total_only_grows(app, only_key
     shown = []
     with showing_test_progress(lambda: nullcontext(shown.append)):
         run_test(Grow)
-    played = [int(each.split()[0]) for each in shown if "planned runs" in each]
+    played = [int(each.split()[0]) for each in shown if "possible runs" in each]
     assert played == sorted(played)
-    assert "planned runs; random runs" in shown[-1]
+    assert "possible runs; random runs" in shown[-1]
     text = "\n".join(shown)
     assert text.index("; inside rules") < text.index("; singles (")
 

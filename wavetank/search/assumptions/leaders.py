@@ -136,7 +136,8 @@ class LeaderSpace:
     def describe_assumed(self) -> Iterator[str]:
         """Yield what a pass assumes about the leaders."""
         if fixed := {role: host for role, host in self.usual.items() if role not in self.varied}:
-            yield detail(describe_leaders(FrozenMap(fixed)))
+            text = describe_leaders(FrozenMap(fixed))
+            yield detail(text) if self.varied else text
         if self.varied and not self.others:
             yield detail(
                 f"one placement of {self.title} stands for all, because the hosts are symmetric"

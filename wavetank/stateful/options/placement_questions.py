@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager
 from typing import Any
 
+from wavetank.core.support.brief import detail
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility.z3_checks import Z3Check, recording_questions
 from wavetank.stateful.options.shadowed import read_option
@@ -40,4 +41,4 @@ def describe_questions(questions: Mapping[str, Z3Check]) -> Iterator[str]:
     if counts["unconfirmed"]:
         line += f", {counts['unconfirmed']:,} unconfirmed"
     if questions:
-        yield line
+        yield line if answered or counts["unconfirmed"] else detail(line)
