@@ -101,7 +101,7 @@ def test_no_timelines_says_that_none_were_played(capsys):
     write_files(PARALLEL)
     _, text = command(capsys, "--no-save", "--no-timelines")
     assert OUTAGE not in text
-    assert "operation timelines: none played; not tried: pairs of operations" in text
+    assert "sequences of operations: none played; not tried: pairs of operations" in text
 
 
 @pytest.mark.usefixtures("no_requests_or_faults")

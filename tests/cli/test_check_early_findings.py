@@ -89,7 +89,7 @@ def test_the_assumptions_take_one_line(check):
     write_files(shop("replicas: 1") + SERVICE)
     *_, row, assumed, _ = check()[2].splitlines()
     assert row.startswith("shop ")
-    assert assumed.startswith("assumed: one disturbance at a time, start-up 0 to 30 s; --verbose")
+    assert assumed.startswith("assumed: one event at a time, start-up 0 to 30 s; --verbose")
 
 
 def test_a_suggested_command_quotes_its_path(tmp_path, monkeypatch, capsys):

@@ -62,11 +62,11 @@ def test_a_margin_claims_all_pairs_only_if_they_were_played(app, request):
     options = {"faults": {"lose_readiness": 3}, "max_disturbances": 2, "margins": True}
     found = "the smallest failing set that was found has 3 disturbances: the readiness probe"
     assert f"margin: {found}" in run_test(serving(app, 3, **options))
+    assert_documented(run_test(serving(app, 3, **options), is_brief=True))
     request.getfixturevalue("whole_search")
     survives = "survives every single disturbance and pair of the timelines"
     summary = run_test(serving(app, 3, **options))
     assert f"margin: {survives}; {found}" in summary
-    assert_documented(summary)
 
 
 @pytest.mark.parametrize("value", [-1, 2.5, "3"])

@@ -326,7 +326,7 @@ def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
     assert re.match(r"\d+ of \d+ possible runs; .*; 2 workers", shown[-1])
     title, timelines, runs = stop.value.__notes__[0].splitlines()
     assert title.startswith("Base was interrupted, so it is undecided")
-    assert timelines.startswith("  timelines: singles ") and runs == "  random runs: 0"
+    assert timelines.startswith("  systematic runs: single events ") and runs == "  random runs: 0"
     assert_no_child_is_left()
 
 

@@ -289,7 +289,7 @@ class AnswerTable(NamedTuple):
             return ""
         ((usual, _),) = startups.most_common(1)
         exceptions = " with exceptions" if len(startups) > 1 else ""
-        return f"one disturbance at a time, {usual}{exceptions}"
+        return f"one event at a time, {usual}{exceptions}"
 
     def _in_each_environment(
         self, describe: Callable[[AnswerTable], Iterable[str]]

@@ -388,7 +388,7 @@ def _format_scope(checked: CheckResult, with_assumptions: bool) -> Iterator[str]
         yield from map(": ".join, describe_model_differences(checked))
     yield from map(": ".join, describe_acceptances(checked))
     if checked.timelines and (with_assumptions or checked.timelines.omitted):
-        yield f"operation timelines: {checked.timelines.describe()}"
+        yield f"sequences of operations: {checked.timelines.describe()}"
     yield from filter(None, (checked.upgrade, *checked.gaps))
     if (checked.problems or checked.warnings) and len(checked.environments) < 2:
         yield from _suggest_namespace(checked)

@@ -141,6 +141,7 @@ def format_no_findings(result: HuntResult) -> list[str]:
         if inv.kind is not Kind.SOMETIMES and not is_refinement(inv)
     ]
     number = format_count(len(invariants), "invariant")
+    held = f"{number if is_verbose() else 'the applicable invariants'} held in every run"
     if result.interrupted:
         first = f"Interrupted: none of {number} was violated until then."
     elif not result.episodes:
@@ -153,11 +154,11 @@ def format_no_findings(result: HuntResult) -> list[str]:
             "try a larger --timeout or another --seed."
         )
     elif result.left_out:
-        first = f"Some manifests were not simulated. For the rest, {number} held in every run."
+        first = f"Some manifests were not simulated. For the rest, {held}."
     elif result.refinement and not invariants:
         first = "No refinement failure in the covered steps."
     else:
-        first = f"{number} held in every run."
+        first = f"{held.capitalize()}."
     return [
         first,
         *format_hunt_coverage(result),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.support.brief import detail, joined, with_brief
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.coverage import COMBINATIONS, Coverage
 from wavetank.engine.thresholds import with_fewest_assumptions
@@ -57,7 +57,9 @@ def _search_margin(
     """Report a failing set that is too large to fail the test. Return one that is not."""
     if (outcome := first_failure(client, search, is_counted=False)).failing_timeline is None:
         if search.sets:
-            coverage.margins += (f"no failing set was found in {_describe(search)}",)
+            text = f"no failing set was found in {_describe(search)}"
+            brief = f"sampled combinations of up to {search.largest} faults or operations pass"
+            coverage.margins += (with_brief(text, brief),)
         return outcome
     if outcome.failure is None:
         return outcome
@@ -70,8 +72,12 @@ def _search_margin(
     if len(timeline.disturbances) <= client.budget.max_disturbances:
         return outcome
     coverage.margins += (
-        f"{_describe_survived(coverage)}the smallest failing set that was found has "
-        f"{len(timeline.disturbances)} disturbances: {timeline.describe()}",
+        joined(
+            _describe_survived(coverage),
+            f"the smallest failing set that was found has {len(timeline.disturbances)} ",
+            with_brief("disturbances", "faults or operations"),
+            f": {timeline.describe()}",
+        ),
     )
     return TimelineOutcome()
 
@@ -91,4 +97,4 @@ def _describe_survived(coverage: Coverage) -> str:
     if played is None or not played.is_complete:
         return ""
     pairs = " and pair" if played.played[SearchStage.PAIRS] else ""
-    return f"survives every single disturbance{pairs} of the timelines; "
+    return detail(f"survives every single disturbance{pairs} of the timelines; ")

@@ -8,9 +8,10 @@ from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from time import monotonic
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.support.brief import briefly, with_brief
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.support.status_line import status_line_of_test
+from wavetank.invariants.plurals import format_count
 
 SECONDS_BEFORE_PROGRESS = 2.0
 """A shorter test shows no progress."""
@@ -35,7 +36,10 @@ class _Progress:
 
     def _describe_total(self) -> str:
         total = self.other_searches + self.count_search()
-        return f"{total['played']:,} of {total.total():,} possible runs; " if total else ""
+        if not total:
+            return ""
+        text = f"{total['played']:,} of {total.total():,} possible runs; "
+        return with_brief(text, format_count(total["played"], "run"))
 
     def show(self, describe: Callable[[], str]) -> None:
         if monotonic() < self._due:
@@ -45,7 +49,7 @@ class _Progress:
         total = self._describe_total()
         text = total + describe()
         self._due = began + max(REFRESH_SECONDS, (monotonic() - began) / MAX_TIME_SHARE)
-        self._show(with_brief(self._prefix + text, self._prefix + (total.rstrip("; ") or text)))
+        self._show(with_brief(self._prefix + text, self._prefix + (briefly([total])[0] or text)))
 
 
 _PROGRESS: ContextVar[_Progress | None] = ContextVar("progress", default=None)

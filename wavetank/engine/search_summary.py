@@ -64,9 +64,8 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
             detail("other durations of pods" if space.varying() else "other durations")
         )
     if PLACEMENT not in space.vary:
-        scope.not_tried.append(
-            "other placements of pods" if space.leaders.varied else "other placements"
-        )
+        of_pods = with_brief("other placements of pods", "other pod placements")
+        scope.not_tried.append(of_pods if space.leaders.varied else OTHER_PLACEMENTS)
     elif space.worst.gaps:
         scope.not_tried.append(f"some placements, because {' and '.join(space.worst.gaps)}")
     if reason := space.worst.fixed_because:

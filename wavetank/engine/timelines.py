@@ -147,7 +147,7 @@ def outcome_of(
     return TimelineOutcome(search.timeline.to_json(failure.run.model), failure)
 
 
-def title_of(search: TimelineSearch, noun: str = "timelines") -> str:
-    """Return a phrase such as ``timelines (startup=longest)``."""
+def title_of(search: TimelineSearch, noun: str = "systematic runs") -> str:
+    """Return a phrase such as ``systematic runs (startup=longest)``."""
     words = search.timeline.assumptions.words()
     return f"{noun} ({', '.join(words)})" if words else noun

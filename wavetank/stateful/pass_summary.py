@@ -9,7 +9,7 @@ from wavetank.core.proofs.refinement import (
     format_refinement_coverage,
 )
 from wavetank.core.runs.run import Run
-from wavetank.core.support.brief import briefly, detail, labelled, with_brief
+from wavetank.core.support.brief import briefly, detail, joined, labelled, with_brief
 from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
@@ -139,7 +139,7 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
     yield from (text for key, text in totals.gaps.items() if text and key.startswith(PREVENTED))
     yield from describe_questions(totals.placement_questions)
     yield from totals.reduction
-    yield from (f"margin: {each}" for each in totals.margins)
+    yield from (joined("margin: ", each) for each in totals.margins)
     if totals.sampled:
         names = ", ".join(sorted(totals.sampled))
         yield with_brief(
@@ -175,7 +175,7 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
     if totals.defers_built_ins and has_all:
         yield _MODEL_NOT_CHECKED
     if totals.cluster and (has_all or NO_MANIFESTS in totals.cluster):
-        brief = ["assumed: wavetank's example workloads"] if NO_MANIFESTS in totals.cluster else []
+        brief = ["assumed: example workloads"] if NO_MANIFESTS in totals.cluster else []
         yield with_brief(f"cluster: {totals.cluster}", *brief)
 
 

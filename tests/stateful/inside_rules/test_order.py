@@ -9,6 +9,7 @@ from tests.docs.output import assert_documented
 from tests.stateful.apps import counterexample, deployment, node, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
+from wavetank.core.support.brief import briefly
 from wavetank.core.support.status_line import showing_test_progress
 from wavetank.core.traces.places import DELAY_EVENTS, Injection, Interruption, Place, When
 from wavetank.engine.inside_summary import InsideCoverage, Progress
@@ -194,9 +195,10 @@ def test_injections_precede_other_corners_and_the_total_only_grows(app, only_key
         run_test(Grow)
     played = [int(each.split()[0]) for each in shown if "possible runs" in each]
     assert played == sorted(played)
+    assert briefly(shown)[-1] == f"{played[-1]} runs"
     assert "possible runs; random runs" in shown[-1]
     text = "\n".join(shown)
-    assert text.index("; inside rules") < text.index("; singles (")
+    assert text.index("; inside rules") < text.index("; single events (")
 
 
 def test_the_sample_is_even_and_has_each_injection_once():

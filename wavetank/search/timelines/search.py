@@ -67,7 +67,7 @@ The stages inside rules have a budget of their own (:meth:`TimelineSearch.set_li
 SINGLES_NOUN = with_brief("single disturbances", "single faults or operations")
 
 _STAGE_TITLES = {
-    SearchStage.SINGLES: "singles",
+    SearchStage.SINGLES: "single events",
     SearchStage.RETRIES: "Job retries",
     SearchStage.INSIDE: "inside rules",
     SearchStage.REPAIRS: "early repairs",
@@ -206,7 +206,7 @@ class TimelineCoverage:
         return joined(f"all {count:,} ", SINGLES_NOUN)
 
     def describe_progress(self) -> str:
-        """Return a phrase such as ``singles 12 of 12, pairs 40 of about 900``, in timelines."""
+        """Return a phrase such as ``single events 12 of 12, pairs 4 of 9``, in timelines."""
         titles = _STAGE_TITLES.items()
         begun = (
             (stage, title) for stage, title in titles if self.played[stage] or self.left[stage]

@@ -10,7 +10,7 @@ from typing import Any
 from hypothesis import settings
 
 from wavetank.core.runs.run import Run
-from wavetank.core.support.brief import joined
+from wavetank.core.support.brief import joined, with_brief
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.load_margins import describe_load_margins
 from wavetank.engine.reduction import describe_slice
@@ -107,7 +107,8 @@ def add_pass_margins(test: MachineTest, wanted: settings) -> None:
     setup = test.setup()
     totals = totals_of(test.machine, setup)
     if totals.timelines is None or setup.assumptions is None:
-        totals.margins = ("not measured, because no timelines were played",)
+        text = "not measured, because no timelines were played"
+        totals.margins = (with_brief(text, "not measured, because all runs were random"),)
         return
     client = MachineClient(new_template_machine(test.machine), wanted)
     totals.margins += (*test.availability.describe_stops(), *test.availability.describe())

@@ -73,7 +73,7 @@ class SharedSearch:
             workers.close()
 
     def _stop(self) -> None:
-        self._obstacle = "a timeline had a side effect, or a worker was lost"
+        self._obstacle = "a run had a side effect, or a worker was lost"
         self.close()
 
     def _seconds_per_visit(self) -> float:
