@@ -31,7 +31,7 @@ from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.volume_binding import is_unpinned_local_volume
+from wavetank.model.api.volume_binding import LOCAL_STORAGE, PLACEHOLDER_PROVISIONER
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.identity_cache import memoize_last_call
 
@@ -124,6 +124,18 @@ def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]
     ]
 
 
+def _follows_first_pod(storage: StorageObjects, volume: Any) -> bool:
+    """Return whether a provisioned or assumed volume is local, but has no node affinity."""
+    is_assumed = (volume.spec.rest.get("csi") or {}).get("driver") == PLACEHOLDER_PROVISIONER
+    is_provisioned = volume.metadata.name == f"pvc-{claim_reference(volume)[1]}"
+    if "nodeAffinity" in volume.spec.rest or not (is_assumed or is_provisioned):
+        return False
+    name = storage.class_name(volume)
+    if name in storage.classes and storage.classes[name].provisioner != PLACEHOLDER_PROVISIONER:
+        name = storage.classes[name].provisioner
+    return bool(LOCAL_STORAGE.search(name))
+
+
 def _has_claimless_ephemeral_volume(pod: Pod) -> bool:
     """Return whether an ephemeral volume gets no claim. Only a real scheduler waits for one."""
     is_ignored = _EPHEMERAL_CLAIMS_ANNOTATION not in pod.metadata.annotations
@@ -192,7 +204,7 @@ def is_volume_fit_uncertain(
         return False
     for claim in filter(None, map(storage.claims.get, claim_keys(pod))):
         volume = storage.volume_of(claim)
-        if volume and is_unpinned_local_volume(volume, storage.classes.values()):
+        if volume and _follows_first_pod(storage, volume):
             users = {name for each, name in placed if key_of(claim) in claim_keys(each)}
             if users and node.metadata.name not in users:
                 return True
