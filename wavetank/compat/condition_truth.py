@@ -40,6 +40,8 @@ def truth_value(self: Condition | str) -> bool:
     if not _is_library(caller) and isinstance(self, Condition) and is_guard(self, caller):
         _warn_once(caller, "is taken as a test of presence", ConditionGuardWarning)
         return True
+    if caller.f_code.co_name == "holds" and _is_library(caller):  # tests it for ``run_until``
+        caller = caller.f_back or caller
     if caller.f_code.co_name in _TESTING_FUNCTIONS:
         while _is_library(caller) and caller.f_back:
             caller = caller.f_back
