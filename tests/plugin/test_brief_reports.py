@@ -9,6 +9,7 @@ from tests.docs.output import matches_transcript
 from tests.docs.pages import blocks, commands
 from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
+from wavetank.cli import main
 
 pytestmark = pytest.mark.slow
 
@@ -162,3 +163,16 @@ def test_a_pass_names_its_claim_its_gaps_and_a_start_up_that_was_cut(run):
     assert len(lines) <= 4 and not GLOSSARY.search(output)
     assert lines[-2].startswith("  not tried: faults; pairs of faults or operations, except in ")
     assert "start-up 0 to 20 s" in lines[-1] and "start-up of web is cut" in lines[-1]
+
+
+def test_a_probe_phase_is_explained(run):
+    source = PLAIN.replace('("k8s/")', '("k8s/", durations={"startup": 5})')
+    output = run(source, "-q", "-k", "passes")
+    assert "probes timed as by a real kubelet" in output and "phase" not in output
+
+
+def test_a_hunt_needs_no_glossary(run, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    main(["hunt", "k8s/", "--start-converged", "--steps", "600", "--jobs", "1", "--seed", "1"])
+    output = capsys.readouterr().out
+    assert "systematic runs: " in output and not GLOSSARY.search(output)

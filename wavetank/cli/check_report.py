@@ -42,6 +42,7 @@ from wavetank.cli.terminal import (
     print_result,
     wrap_line,
 )
+from wavetank.core.support.brief import as_requested
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_limits
 from wavetank.invariants.invariant import Kind
@@ -380,7 +381,7 @@ def _format_scope(checked: CheckResult, with_assumptions: bool) -> Iterator[str]
             lines = [f"{len(lines):,} files are not manifests; --verbose lists them"]
         yield from lines
     if not checked.result.traces:
-        yield from format_hunt_coverage(checked.result)
+        yield from as_requested(format_hunt_coverage(checked.result), is_verbose())
     yield from map(": ".join, checked.change.lines() if checked.change else ())
     if with_assumptions:
         yield from map(": ".join, describe_unmodelled_input(checked))

@@ -29,6 +29,7 @@ from wavetank.core.proofs.refinement import (
     is_refinement,
     summarize_refinement_coverage,
 )
+from wavetank.core.support.brief import as_requested
 from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
@@ -161,7 +162,7 @@ def format_no_findings(result: HuntResult) -> list[str]:
         first = f"{held.capitalize()}."
     return [
         first,
-        *format_hunt_coverage(result),
+        *as_requested(format_hunt_coverage(result), is_verbose()),
         *format_refinement_coverage(result.refinement),
         *format_unreached_targets(result, names=is_verbose()),
         *format_unchanged_fields(result),

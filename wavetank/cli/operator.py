@@ -44,7 +44,7 @@ from wavetank.core.extensions import (
     lookup_level,
 )
 from wavetank.core.models import model_named
-from wavetank.core.support.brief import briefly, wants_full_reports
+from wavetank.core.support.brief import as_requested
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.script_words import Notation
@@ -293,7 +293,13 @@ def print_coverage_gaps(result: Any) -> None:
     if result.unanswered and result.fault_free and result.fault_free.cluster.is_blocked:
         coverage = evolve(coverage, untested_fields=())  # they would bury the one cause
     lines = coverage.lines() if result.fault_free else ()
-    print_lines(lines if is_verbose() or wants_full_reports() else briefly(lines))
+    print_lines(as_requested(lines, is_verbose()))
+    if result.fault_free:
+        seconds = result.fault_free.cluster.session.plane.config.shutdown_seconds
+        print_line(
+            f"faults injected: {', '.join(sorted(result.injected)) or 'none'}; assumed, unless "
+            f"declared: start-up 0 s, shutdown {seconds} s"
+        )
     for doubt in result.doubts:
         print_line(doubt, style="bold")
     if result.never_found:

@@ -19,7 +19,7 @@ from attrs import evolve
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.models import model_named
-from wavetank.core.support.brief import with_brief
+from wavetank.core.support.brief import detail, joined, with_brief
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
@@ -308,14 +308,14 @@ class HuntItem(_Item):
             else ""
         )
         checked = sum(each.kind is not Kind.SOMETIMES for each in result.invariants)
-        details = (
-            f"  driver: {_DRIVER_DESCRIPTIONS[self.order.driver]}; "
-            f"{format_count(checked, 'invariant')} checked{targets}"
+        details = joined(
+            f"driver: {_DRIVER_DESCRIPTIONS[self.order.driver]}",
+            detail(f"; {format_count(checked, 'invariant')} checked"),
+            targets,
         )
-        details += "".join(
-            f"\n  {each}" for each in format_hunt_coverage(result) if not result.traces
-        )
-        self.user_properties.append(("wavetank hunt", f"{line}\n{details}"))
+        coverage = [] if result.traces else format_hunt_coverage(result)
+        summary = joined(line, details, *coverage, separator="\n  ")
+        self.user_properties.append(("wavetank hunt", summary))
         if result.interrupted:
             self.session.shouldstop = escape_output(line)
         if result.traces:

@@ -11,6 +11,7 @@ from attrs import asdict
 from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.models import custom_rules, model_named
+from wavetank.core.support.brief import joined, with_brief
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.faults import fault_label
@@ -69,7 +70,8 @@ def format_hunt_coverage(result: HuntResult) -> list[str]:
     if result.timelines is not None:
         more = "" if result.timelines.is_complete else "; a longer search tries more"
         faults = ", ".join(f"{name} {n:,}" for name, n in injected_fault_counts(result).items())
-        lines.append(f"timelines: {result.timelines.describe()}{more}")
+        label = with_brief("timelines: ", "systematic runs: ")
+        lines.append(joined(label, result.timelines.describe(), more))
         lines.append(f"faults injected: {faults or 'none'}")
     if not result.why_untested:
         lines += (f"warning: {each}" for each in result.impossible_faults)

@@ -206,3 +206,10 @@ def test_handler_state_is_bookkeeping_under_any_prefix():
     retry = [(f"{prefix}/on_create", None, progress), (f"{prefix}/touch-dummy", "now", None)]
     assert is_kopf_bookkeeping(retry)
     assert not is_kopf_bookkeeping([(f"{prefix}/backup", None, '{"started": "2026-01-01"}')])
+
+
+@pytest.mark.slow
+def test_a_hunt_without_findings_names_its_faults_and_times(capsys):
+    run_hunt(EXAMPLES / "websites.py", "--faults", "crash", "--runs", "6", "--jobs", "1")
+    assumed = "assumed, unless declared: start-up 0 s, shutdown 3 s"
+    assert f"faults injected: crash; {assumed}" in capsys.readouterr().out

@@ -38,6 +38,11 @@ def briefly(lines: Iterable[str]) -> list[str]:
     return [each for line in lines for each in getattr(line, "brief", (line,))]
 
 
+def as_requested(lines: Iterable[str], is_verbose: bool) -> list[str]:
+    """Return the lines for a command's output."""
+    return list(lines) if is_verbose or wants_full_reports() else briefly(lines)
+
+
 def joined(*parts: str, separator: str = "") -> str:
     """Join the parts of a line, and likewise their brief forms."""
     return with_brief(separator.join(parts), separator.join(briefly(parts)))

@@ -24,6 +24,7 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT
 from wavetank.programs.operators.field_coverage import assumed_fields, untested_fields
+from wavetank.programs.operators.finding_ids import fault_kind
 from wavetank.programs.operators.findings import (
     FINAL_STATE_INVARIANT,
     FindingLedger,
@@ -127,7 +128,8 @@ class OperatorHunt:
             for o in config.objects
             for text in describe_uncalled_webhooks(o)
         }
-        self.has_injected = self._has_effects = self._is_screened = False
+        self.injected: frozenset[str] = frozenset()
+        self._has_effects = self._is_screened = False
         self._first: OperatorRun | None = None
         self.on_first_run: Callable[[OperatorRun], None] = lambda outcome: None
         self._has_upgrade, self._is_generated = has_upgrade, user is None
@@ -204,7 +206,8 @@ class OperatorHunt:
         else:
             outcome = self.run(plan, given)
             is_decided = self.oracle.judge(plan, outcome)
-            self.has_injected |= bool(outcome.faults) and not outcome.cluster.skipped_fault
+            if not outcome.cluster.skipped_fault:
+                self.injected |= {fault_kind([each]) for each in outcome.faults}
         self.undecided += not is_decided
         self._current_runs.append(outcome)  # it may come from the cache
         if plan.operations in self._order.operations:
@@ -276,6 +279,7 @@ class OperatorHunt:
             accepted=tuple(self.ledger.accepted.values()) if self.ledger else (),
             samples=tuple(map(object_name, self._samples.usable)),
             skipped=tuple(self._samples.skipped),
+            injected=self.injected,
         )
 
     # -- The time limit ---------------------------------------------------------------------------
@@ -376,7 +380,7 @@ class OperatorHunt:
         """Yield why the runs so far are too few for a pass."""
         if not self.screening.lacks_webhook and (omitted := ", ".join(self._order.omissions())):
             yield f"the hunt ended before it tested {omitted}; give it a larger budget"
-        elif self._wants_faults and not (self.has_injected or self.screening.doubts):
+        elif self._wants_faults and not (self.injected or self.screening.doubts):
             yield "no fault took effect; select others with --faults, or give it a larger budget"
 
     def _coverage(self) -> OperatorHuntCoverage:

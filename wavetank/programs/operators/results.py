@@ -70,6 +70,7 @@ class OperatorHuntResult:
     - ``accepted``: the accepted findings that were seen.
     - ``samples``: the resources that were tested. ``skipped``: the others, which rule out a pass.
     - ``undecided_edits``: always empty. ``coverage.assumed_fields`` has the edits that are refused.
+    - ``injected``: the kinds of the faults that took effect in any run.
     """
 
     found: OperatorCounterexample | None
@@ -94,6 +95,7 @@ class OperatorHuntResult:
     samples: tuple[str, ...] = field(default=(), kw_only=True)
     skipped: tuple[SkippedSample, ...] = field(default=(), kw_only=True)
     undecided_edits: tuple[()] = field(default=(), kw_only=True)
+    injected: frozenset[str] = field(default=frozenset(), kw_only=True)
 
     @property
     def has_failed(self) -> bool:

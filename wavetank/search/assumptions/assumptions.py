@@ -421,11 +421,15 @@ class AssumptionSpace:
             seconds = self.seconds(assumptions, key, name, possible)
             return Range(seconds, seconds)
 
-        text = ", ".join((*self.ranges.describe(assumed), *self._describe_interruptions()))
+        text = joined(
+            *self.ranges.describe(assumed), *self._describe_interruptions(), separator=", "
+        )
         if not assumptions.slow_peer:
             return text
         kind = "host" if BOOT in assumptions.longest else "pod"
-        return f"{text}; only {kind} {assumptions.slow_peer} is slow, and the others are fastest"
+        return joined(
+            text, f"; only {kind} {assumptions.slow_peer} is slow, and the others are fastest"
+        )
 
     def describe_ranges(self) -> str:
         """Return the ranges, such as ``start-up 0 to 30 s, shutdown 0 to 30 s``."""

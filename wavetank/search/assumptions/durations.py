@@ -266,9 +266,10 @@ class DurationRanges:
         if is_above_zero(CREATION):
             yield from _phrase("container creation", shown[CREATION])
         if is_above_zero(PROBE_PHASE) or is_above_zero(STARTUP) or self.scripted:
-            phrases = list(_phrase("probe phase", shown[PROBE_PHASE], _phase_names))
             is_varied = any(each.least < each.most for each in shown[PROBE_PHASE].values())
-            yield from map(detail, phrases) if is_varied else phrases
+            brief = () if is_varied else _phrase("probes", shown[PROBE_PHASE], _phase_meaning)
+            for text in _phrase("probe phase", shown[PROBE_PHASE], _phase_names):
+                yield with_brief(text, *brief)
         exceptions = []
         for name, title in titles.items():
             keys = (
@@ -306,6 +307,15 @@ def _workload_of(key: str) -> str:
 
 def _phase_names(phases: Range) -> str:
     return " and ".join(PROBE_PHASES[phases.least : phases.most + 1])
+
+
+def _phase_meaning(phase: Range) -> str:
+    meanings = {
+        "early": "timed from the container's start",
+        "late": "timed to just miss each change",
+        "usual": "timed as by a real kubelet",
+    }
+    return meanings[PROBE_PHASES[phase.least]]
 
 
 def short_name(key: str) -> str:

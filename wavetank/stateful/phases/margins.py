@@ -76,7 +76,7 @@ def _assumed(
     space: AssumptionSpace, assumptions: Assumptions, failure: MachineFailure, test: MachineTest
 ) -> Iterator[str]:
     if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(failure.run):
-        yield f"{space.describe_durations(assumptions)}; the durations option changes these"
+        yield joined(space.describe_durations(assumptions), "; the durations option changes these")
     usual = space.leaders.usual
     topology = control_plane_of(failure.run.state).config.control_plane
     # The usual leaders are worth a line only if they are not the first host.

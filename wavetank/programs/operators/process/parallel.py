@@ -34,7 +34,7 @@ class _AttemptReport:
     steps: int
     undecided: int
     unrepeated: list[str]
-    has_injected: bool
+    injected: frozenset[str]
     refused: dict[str, None]
     unanswered: dict[str, None]
     notes: dict[str, None]
@@ -104,7 +104,7 @@ class ParallelProcessHunt(ProcessHunt):
             self.steps,
             self.undecided,
             self.unrepeated,
-            self.has_injected,
+            self.injected,
             self.refused,
             self.unanswered,
             self.notes,
@@ -146,7 +146,7 @@ class ParallelProcessHunt(ProcessHunt):
         self.runs += report.runs
         self.steps += report.steps
         self.unrepeated += report.unrepeated
-        self.has_injected |= report.has_injected
+        self.injected |= report.injected
         self.refused |= report.refused
         self.unanswered |= report.unanswered
         self.notes |= report.notes
