@@ -210,6 +210,6 @@ def test_handler_state_is_bookkeeping_under_any_prefix():
 
 @pytest.mark.slow
 def test_a_hunt_without_findings_names_its_faults_and_times(capsys):
-    run_hunt(EXAMPLES / "websites.py", "--faults", "crash", "--runs", "6", "--jobs", "1")
+    run_hunt(EXAMPLES / "websites.py", "--faults", "crash", "--steps", "3000")
     assumed = "assumed, unless declared: start-up 0 s, shutdown 3 s"
     assert f"faults injected: crash; {assumed}" in capsys.readouterr().out
