@@ -32,6 +32,9 @@ _SERVER_SET_PATHS: tuple[FieldPath, ...] = (
 
 _CONTAINER_LIST_PATHS: tuple[FieldPath, ...] = (("spec", "containers"), ("spec", "initContainers"))
 
+_POD_ADDRESS_PATHS: tuple[FieldPath, ...] = (("status", "podIP"), ("status", "podIPs"))
+"""The API server derives each of these from the other."""
+
 _SERVICE_MODE_FIELDS = ("type", "externalTrafficPolicy", "sessionAffinity", "ipFamilyPolicy")
 """Fields of a Service's spec whose change makes the API server set or clear other fields."""
 
@@ -41,7 +44,7 @@ _RESOURCE_STATUS_FIELDS = (
     "resources",
     "allocatedResources",
 )
-"""Fields of a pod's status in which the model lists its resources only from the first resize on."""
+"""Fields of a pod's status to which a resize adds the present resources, if they lack them."""
 
 
 def _merge_patch_paths(body: Any, prefix: FieldPath = ()) -> Iterator[FieldPath]:
@@ -186,6 +189,8 @@ def patch_changes_only_named_fields(
             named_paths += [("status", "acceptedNames"), ("status", "storedVersions")]
         if event.kind == "Secret":  # the server merges stringData into data
             named_paths += [("data", *e[1:]) for e in named_paths if e[:1] == ("stringData",)]
+        if event.kind == "Pod" and any(each[:2] in _POD_ADDRESS_PATHS for each in named_paths):
+            named_paths += _POD_ADDRESS_PATHS
         is_budget_merge = (event.kind, request.type) == ("PodDisruptionBudget", "strategic")
         if is_budget_merge and "selector" in (request.body.get("spec") or ()):
             named_paths.append(("spec", "selector"))
