@@ -123,7 +123,8 @@ def test_both_views_draw_the_request(fault, code, fate):
     action = fault(CONTROLLER)
     assert kube_arrow(SENDING, action) == kube_arrow(SENDING, Send(CONTROLLER)) is not None
     done = KUBE.step(SENDING, action)
-    request, response = (e for e in kube_events(SENDING, action, done) if isinstance(e, Arrow))
+    arrows = (e for e in kube_events(SENDING, action, done) if isinstance(e, Arrow))
+    request, response, _status_update = arrows
     assert code in response.message and code not in request.message and response.fate is fate
     assert (done.state.store == SENDING.store) == (fault is ThrottleRequest)
 

@@ -94,7 +94,7 @@ def test_a_declared_range_is_varied_for_workloads_that_rules_create(app):
     config = load_manifest_model([app(web()).manifests]).config
     ranges = duration_ranges(config, {"run": (0, 60)})
     assert "run" in ranges.varying()
-    assert "a Job's run 0 to 60 s" in ranges.describe(lambda key, name, each: str(each))
+    assert "a Job's run 0 to 60 s" in ranges.describe(lambda key, name, each: each)
 
 
 @pytest.mark.slow

@@ -40,7 +40,7 @@ class RealState(Queries, Substitute):
         self.clock = int(time.time())
         self._cluster = cluster
         self._step = cluster.step
-        self._listed: dict[str, tuple[Any, ...]] = {}
+        self._lists: dict[str, tuple[Any, ...]] = {}
 
     def objects(self, kind: Any, namespace: str | None = None, **options: Any) -> tuple[Any, ...]:
         found: tuple[Any, ...] = super().objects(kind, namespace, **options)
@@ -77,8 +77,8 @@ class RealState(Queries, Substitute):
 
     def _list(self, kind: AnyKind) -> tuple[Any, ...]:
         name = kind_name(kind)
-        if name in self._listed:
-            return self._listed[name]
+        if name in self._lists:
+            return self._lists[name]
         if name not in KINDS and "." not in name:
             raise QueryError(f"unknown kind {name!r}")
         if name == "VolumeAttachment":
@@ -88,8 +88,8 @@ class RealState(Queries, Substitute):
         if not self._cluster.is_api_up:
             unsupported("a query while the API server is down")
         found = (decode_object(each, undefined=True) for each in self._cluster.api.objects(name))
-        self._listed[name] = tuple(sorted(found, key=key_of))
-        return self._listed[name]
+        self._lists[name] = tuple(sorted(found, key=key_of))
+        return self._lists[name]
 
     def _lookup(self, kind: AnyKind, key: str) -> Any:
         return next((each for each in self._list(kind) if key_of(each) == key), None)

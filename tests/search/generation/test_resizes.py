@@ -24,7 +24,7 @@ FAULTS = {
     ),
     "a shrink counts before the kubelet has seen it": (
         "scheduled_resize",
-        ("api.pod_resize", "apply_pod_resize", "status=status,", ""),
+        ("api.pod_resize", "apply_pod_resize", "allocated_spec(pod)", "spec"),
         "pod_downsize_keeps_allocation_until_kubelet_acts",
     ),
     "a resize is allocated without room": (

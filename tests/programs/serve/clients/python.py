@@ -67,7 +67,7 @@ def status(cluster: Cluster) -> None:
     condition = {"type": "Painted", "status": "True"}
     core.patch_node_status("n3", {"status": {"conditions": [condition]}})
     types = [each.type for each in core.read_node_status("n3").status.conditions]
-    assert sorted(types) == ["Painted", "Ready"]
+    assert sorted(types) == ["DiskPressure", "MemoryPressure", "PIDPressure", "Painted", "Ready"]
 
 
 @client_operation("kubernetes (Python)", "scale")
