@@ -40,7 +40,6 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by
 from wavetank.model.semantic_types import (
-    Address,
     Generation,
     Mark,
     Moment,
@@ -78,6 +77,8 @@ The recovery phase neither changes nor consumes them, except the clock, to which
 relative. The ``full`` model adds the relevant state of a replicated etcd.
 """
 
+_GENERATED_POD_IP = re.compile(r"10\.244\.\d+\.\d+")
+
 
 def cluster_canonical_form(plane: ControlPlane) -> CanonicalForm:
     """Return the canonical form of the control plane."""
@@ -110,8 +111,7 @@ def normalizers_for(plane: ControlPlane) -> dict[Any, Normalizer]:
         Mark: number_by_occurrence,
         Unread: ignore_values,
         Words: ignore_values,
-        Address: number_by_occurrence,
-        str: generated_id_normalizer(plane.mint),
+        str: _text_normalizer(plane.mint),
     }
 
 
@@ -226,6 +226,20 @@ def _nonzero_offset_normalizer(base: int) -> Normalizer:
     def normalize(values: Sequence[Any]) -> Mapping[Any, Hashable]:
         offsets = to_offsets(values)
         return {value: offsets[value] if value else ("none", offsets[value]) for value in values}
+
+    return normalize
+
+
+def _text_normalizer(mint: IdGenerator) -> Normalizer:
+    """Return a normalizer for UIDs, generated names and pod IPs.
+
+    A pod IP is recognized by its value, because untyped fields such as ``podIPs`` repeat it.
+    """
+    rank_ids = generated_id_normalizer(mint)
+
+    def normalize(texts: Sequence[Any]) -> Mapping[Any, Hashable]:
+        addresses = enumerate(filter(_GENERATED_POD_IP.fullmatch, texts))
+        return {**rank_ids(texts), **{text: ("pod IP", number) for number, text in addresses}}
 
     return normalize
 

@@ -19,7 +19,6 @@ from wavetank.model.raft.group.canonical_form import lowest_active_term
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.renaming import apply_renaming
 from wavetank.model.semantic_types import (
-    Address,
     Mark,
     Moment,
     Revision,
@@ -110,6 +109,12 @@ def later(value: Any) -> Any:
     return value if moment is None else format_time(moment + LATER)
 
 
+def _text_after_writes(text: str) -> str:
+    """Shift times, uids and pod addresses, in untyped fields such as ``podIPs`` too."""
+    text = re.sub(r"^10\.244\.0\.(\d+)$", r"10.244.1.\1", later(text))
+    return re.sub(r"uid-(\d+)", lambda n: f"uid-{int(n[1]) + MORE:04}", text)
+
+
 AFTER_WRITES: Renaming = {
     Revision: lambda revision: revision and 3 * revision + 17,
     Version: lambda version: version + 5,
@@ -117,8 +122,7 @@ AFTER_WRITES: Renaming = {
     Since: lambda since: since and since + LATER,
     Mark: lambda mark: mark and mark + LATER,
     Stamp: lambda stamp: stamp and stamp + LATER,
-    Address: lambda address: address.replace("10.244.0.", "10.244.1."),
-    str: lambda text: re.sub(r"uid-(\d+)", lambda n: f"uid-{int(n[1]) + MORE:04}", later(text)),
+    str: _text_after_writes,
 }
 """All that was ever written was written later, between other writes, by a cluster in use."""
 
