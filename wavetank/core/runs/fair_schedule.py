@@ -143,6 +143,9 @@ class FairSchedule:
     skips_resyncs = False
     """Whether a wait also skips the periodic syncs that can have no effect (``resyncs.py``)."""
 
+    interrupts_hot_loops = True
+    """Whether :meth:`work` ends early in a hot loop, although the cluster is not idle."""
+
     pass_start: Any = None
     """The state in which the last pass began."""
 
@@ -246,7 +249,7 @@ class FairSchedule:
                         break
                 else:
                     break
-            elif not no_op_passes:
+            elif not no_op_passes and (is_disturbed or self.interrupts_hot_loops):
                 busy_passes += 1
                 if busy_passes == max_busy_passes and not (is_disturbed or livelocks):
                     self._has_hot_loop = _discards_new_pods(self._plane, earlier_pods)

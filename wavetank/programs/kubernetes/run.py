@@ -202,6 +202,7 @@ class RealRun(Run[ControlPlane]):
     def work(self) -> None:
         """Let everything work until the cluster is idle. Only short timers let time pass."""
         schedule = FairSchedule(self.model, lambda: self.state, StepOrder(containers="together"))
+        schedule.interrupts_hot_loops = False  # a busy cluster must not be judged as an idle one
         for _ in range(MAX_TIMER_ROUNDS):
             if self.follow(schedule.work()) or not self.run_short_timers():
                 return
