@@ -29,6 +29,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.status_line import showing_test_progress
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.engine.cpu_limit import CpuLimit, cpu_limit
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.support.side_effects import SharedState
@@ -243,6 +244,13 @@ def test_the_results_in_a_bounded_cache_keep_a_test_in_one_process():
     shared = SharedState(KubeMachine, [lambda: counts()])
     counts()["runs"] += 1
     assert shared.obstacle or shared.has_changed()  # Python versions differ in what they show
+
+
+def test_what_an_earlier_test_left_in_a_cache_of_the_model_is_not_read():
+    cached = memoize_last_call(lambda state: state and "current")
+    cached(lambda: os.environ["earlier"])
+    shared = SharedState(KubeMachine, [cached])
+    assert not shared.obstacle and shared.strings == {"current"}
 
 
 def test_a_change_in_the_closure_of_a_librarys_decorator_is_noticed():

@@ -48,6 +48,7 @@ from typing import Any
 
 from wavetank.core.support.imported_files import CODE_LOADERS, is_known_library
 from wavetank.invariants.visibility import with_nested_code
+from wavetank.model import identity_cache
 
 MAX_WATCHED_OBJECTS = 20_000
 """Most mutable objects that are compared after each timeline."""
@@ -166,6 +167,8 @@ class SharedState:
             if self._is_users(module):
                 return ((each, True) for each in self._visit_function(value))
             self._note_unread(module)
+            if module == identity_cache.__name__ and hasattr(value, "__wrapped__"):
+                return [(value.__wrapped__, False)]  # its entries may be those of an earlier test
             # A library's decorator, such as a cache, keeps the state of the function that it wraps.
             is_wrapper = _package(module) not in _FRAMEWORKS and self._wraps_users_code(value)
             return ((each, is_wrapper) for each in value.__closure__ or ())
