@@ -13,8 +13,9 @@ from wavetank.stateful import KubeMachine, RaftMachine, requests_succeed
 FEW_RUNS = {"max_examples": 3, "stateful_step_count": 5, "database": None, "derandomize": True}
 
 
-def run(machine):
-    run_state_machine_as_test(machine, settings=settings(machine.TestCase.settings, **FEW_RUNS))
+def run(machine, **changes):
+    chosen = settings(machine.TestCase.settings, **FEW_RUNS | changes)
+    run_state_machine_as_test(machine, settings=chosen)
 
 
 def release_machine(path, claim, **options):
@@ -138,8 +139,9 @@ def test_rolling_update_does_not_fit_into_one_endpoint_update(tmp_path):
 @pytest.mark.slow
 def test_last_old_pod_can_still_exit_before_its_replacement_is_an_endpoint(tmp_path):
     path = write(tmp_path, app(replicas=1, sleep=0))
+    machine = release_machine(path, requests_succeed("web", allow_partial=True), config=None)
     with pytest.raises(AssertionError, match="which has stopped"):
-        run(release_machine(path, requests_succeed("web", allow_partial=True), config=None))
+        run(machine, max_examples=4)  # enough to reach the order with a late EndpointSlice
 
 
 @pytest.mark.slow
