@@ -248,7 +248,7 @@ def test_the_results_in_a_bounded_cache_keep_a_test_in_one_process():
 
 def test_what_an_earlier_test_left_in_a_cache_of_the_model_is_not_read():
     cached = memoize_last_call(lambda state: state and "current")
-    cached(lambda: os.environ["earlier"])
+    cached(lambda: os.environ["EARLIER"])
     shared = SharedState(KubeMachine, [cached])
     assert not shared.obstacle and shared.strings == {"current"}
 
