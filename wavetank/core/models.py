@@ -429,3 +429,10 @@ def register_model(entry: ModelEntry, place: str) -> None:
         raise ValueError(f"model {entry.name!r} is already defined by {known}; choose another name")
     _models[entry.name] = entry
     _model_locations[entry.name] = place
+
+
+def has_built_in_start(model: Model[Any]) -> bool:
+    """Return whether it is a built-in model without the user's controllers or scheduler plugins."""
+    return any(
+        each.name == model.name and each.make(()).start is model.start for each in BUILT_IN_MODELS
+    )

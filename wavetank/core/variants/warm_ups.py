@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from itertools import count
 from typing import Any
 
-from wavetank.core.models import BUILT_IN_MODELS
+from wavetank.core.models import has_built_in_start
 from wavetank.core.runs.run import remember_initial_state, shared_warm_ups
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.assembled.fair_round import run_fair_round
@@ -38,10 +38,7 @@ class WarmUps:
     """
 
     def __init__(self, model: Model[Any], *, is_shared: bool = False) -> None:
-        self._is_shared = is_shared and any(
-            each.name == model.name and each.make(()).start is model.start
-            for each in BUILT_IN_MODELS
-        )
+        self._is_shared = is_shared and has_built_in_start(model)
         self.model = model
         self._cold: Any = None
         self._states: list[Any] = []

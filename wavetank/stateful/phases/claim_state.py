@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import Any
 
+from wavetank.core.models import has_built_in_start
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
@@ -23,6 +24,7 @@ from wavetank.model.services.outcome import FailingRequest
 from wavetank.search.timelines.state_view import HISTORY_FIELDS
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.side_effects import SharedState
+from wavetank.stateful.support.user_source import is_library_class
 
 _HISTORY_NAMES = frozenset(
     (
@@ -58,7 +60,11 @@ class ClaimState:
     def __init__(self, machine: Any) -> None:
         execution, cls = machine._wavetank, type(machine)
         own = [each for each in execution.setup.start.checker.invariants if is_user_declared(each)]
-        self._shared = SharedState(cls, (machine._wavetank_factory, own, execution.run.model))
+        model = execution.run.model
+        # The built-in rules have none of this test's code, but their caches may lead to another's.
+        own_rules = [each for each in model.rules if not is_library_class(each.action)]
+        extensions = own_rules if has_built_in_start(model) else model
+        self._shared = SharedState(cls, (machine._wavetank_factory, own, extensions))
         is_read = not (self._shared.obstacle or self._shared.has_unread_code)
         self.is_symmetric = is_read and not (
             self._shared.picks_items or self._shared.names & _IDENTIFYING_NAMES
