@@ -288,7 +288,7 @@ class _ChunkedFrozenMap(FrozenMap[K, V]):
         return takewhile(lambda pair: pair[0] < last, self.items_from(first))  # type: ignore[operator]
 
     def keys_changed(self, other: FrozenMap[K, V]) -> Iterable[K] | None:
-        """See :meth:`FrozenMap.keys_changed`. Without a history, the unshared chunks tell."""
+        """See :meth:`FrozenMap.keys_changed`. Without a history, compare the unshared chunks."""
         return super().keys_changed(other) or [key for key, _, _ in self.changes_from(other)]
 
     def _hashed(self) -> int:

@@ -59,7 +59,7 @@ class View(Queries):
     - ``flags``: the command-line flags that differ from their defaults.
     - ``cpu_capacities``: for an autoscaler, the millicores that each overloaded pod can use.
     - ``shared_pods``: for an autoscaler, the pods that the autoscaler of another workload selects.
-    - ``hash_selectors``: for the Deployment controller, those that may tell two hashes apart.
+    - ``hash_selectors``: for the Deployment controller, those that may distinguish two hashes.
     - ``template_hashes``, ``feature_gates``, ``long_hash_digits``: those of the configuration.
     """
 

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from wavetank.stateful.hosts import Hosts
 
     class RunbookState(FullState, ControlPlane):  # type: ignore[misc]
-        """The attributes of both states, because a type checker cannot tell a runbook's model."""
+        """The attributes of both states, because a type checker cannot infer a runbook's model."""
 
 
 W = TypeVar("W")

@@ -76,7 +76,7 @@ def controlled_by(source: Source, kind: str, *uids: str | None) -> list[Any]:
 
 
 def slices_of(source: Source, service_key: str) -> list[EndpointSlice]:
-    """Return the EndpointSlices that are labelled as a Service's, whoever manages them."""
+    """Return the EndpointSlices that are labelled as a Service's, from any controller."""
     return _related(source, EndpointSlice.kind, "service", service_key)
 
 

@@ -97,7 +97,7 @@ def use_parts_of_stored_case(test: MachineTest) -> None:
         return
     database = settings().database
     is_earlier = isinstance(database, VersionedDatabase) and database.has_earlier_cases
-    # A blob does not tell its release, but is known to fail.
+    # A blob does not record its release, but is known to fail.
     is_blob = hasattr(test.machine, "_hypothesis_internal_use_reproduce_failure")
     if (is_earlier or is_blob) and _fails(test, defaults=StoredParts()):
         if is_blob and _fails(test, defaults=ClusterDefaults()):  # a copy, to end the recursion
