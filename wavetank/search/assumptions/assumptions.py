@@ -466,6 +466,7 @@ class AssumptionSpace:
         if any(each and "tcpSocket" in each.rest for each in probes):
             yield "a port that passes tcpSocket serves requests"
         yield "no extra time for image pulls or volume attachments"
+        yield "no races between a controller's workers"
 
     def _describe_interruptions(self) -> Iterator[str]:
         has_jobs = any(name == RUN and key != ANY_WORKLOAD for key, name, _ in self.ranges)
