@@ -150,6 +150,11 @@ def _validate_pod_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
     yield from validate_format(
         new.get("nominatedNodeName"), dns_subdomain_error, "status.nominatedNodeName"
     )
+    claims = [each.get("name") for each in obj.spec.rest.get("resourceClaims") or ()]
+    for number, claim in enumerate(new.get("resourceClaimStatuses") or ()):
+        if claim.get("name") not in claims:
+            message = "must match the name of an entry in spec.resourceClaims"
+            yield Cause(f"status.resourceClaimStatuses[{number}].name", INVALID, message)
     addresses = [each.get("ip", "") for each in new.get("podIPs", ())] or [new.get("podIP")]
     yield from validate_formats(addresses, ip_address_error, "status.podIPs")
     yield from validate_formats(
@@ -202,6 +207,9 @@ def _validate_resource_claim_status(old: StatusJson, new: StatusJson, obj: Any) 
         yield from validate_struct(freeze(selector), "core/v1/NodeSelector", path)
     if None not in (old_allocation, allocation) and old_allocation != allocation:
         yield Cause("status.allocation", INVALID, "field is immutable")
+    for number, device in enumerate(new.get("devices") or ()):
+        for key in ("driver", "pool", "device"):
+            yield from validate_required(device.get(key, ""), f"status.devices[{number}].{key}")
 
 
 _STATUS_VALIDATORS: Mapping[str, Callable[[StatusJson, StatusJson, Any], Causes]] = {

@@ -192,8 +192,11 @@ def validate_stored_kind(obj: Any) -> Iterator[Cause]:
         yield from validate_required(_value_at_path(obj, path), path)
     if isinstance(obj, APIService):
         name = f"{string_field(obj.spec.rest, 'version')}.{string_field(obj.spec.rest, 'group')}"
+        message = f'must be `spec.version+"."+spec.group`: {name}'
+        if obj.metadata.generate_name not in ("", name):
+            yield Cause("metadata.generateName", INVALID, message)
         if obj.metadata.name != name:
-            yield Cause("metadata.name", INVALID, f'must be `spec.version+"."+spec.group`: {name}')
+            yield Cause("metadata.name", INVALID, message)
     if isinstance(obj, ServiceCIDR):
         for number, cidr in enumerate(obj.spec.rest.get("cidrs") or ()):
             if parse_cidr(str(cidr), strict=True) is None:

@@ -9,6 +9,7 @@ conflict, unless ``force`` is set.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import groupby
 from typing import Any
 
@@ -200,7 +201,11 @@ def _check_applied_config(
             f"Specified patch version: {version}, expected: {live.get('apiVersion')}"
         )
     if isinstance(schema, str):
-        causes = openapi.validate_against_openapi(stripped, schema, strict=False)
+        with_nulls = openapi.validate_against_openapi(applied, schema, strict=False)
+        causes: Iterable[Cause] = (
+            *openapi.validate_against_openapi(stripped, schema, strict=False),
+            *(each for each in with_nulls if each.reason == UNKNOWN_FIELD),
+        )
     else:
         causes = openapi.validate_against_openapi(
             metadata, "meta/v1/ObjectMeta", "metadata", strict=False

@@ -9,7 +9,7 @@ types of operands and results, and cost estimates.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
@@ -66,14 +66,14 @@ def _compile_errors_in_schema(node: Any, path: str) -> Iterator[Cause]:
         yield from _compile_errors_in_schema(node.get(key), f"{path}.{key}")
 
 
-def compile_error(rule: str, node: SchemaNode) -> str:
-    """Return the first error of a rule about a value with this schema, or ""."""
+def compile_error(rule: str, node: SchemaNode, names: Iterable[str] = ("self", "oldSelf")) -> str:
+    """Return the first error of a rule whose variables ``names`` have this schema, or ""."""
     tokens = [each for each in _TOKEN_RE.findall(rule) if not each.startswith("//")]
     try:
         # The rule ends in an operator, or a lone quote shows an unterminated string.
         if tokens and (tokens[-1] in _OPERATOR_CHARS or {"'", '"'}.intersection(tokens)):
             raise _CompileError("Syntax error: unexpected end of input")
-        _check_token_group(_group_by_brackets(tokens), {"self": node, "oldSelf": node})
+        _check_token_group(_group_by_brackets(tokens), dict.fromkeys(names, node))
     except _CompileError as error:
         return str(error)
     except RecursionError:

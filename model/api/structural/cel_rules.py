@@ -31,6 +31,7 @@ from wavetank.model.json_data import map_children
 
 _STRING_LITERALS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
 _FUNCTION_CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
+_LITERAL_OR_SIZE_CALL = re.compile(rf"({_STRING_LITERALS.pattern})|\bsize(?=\s*\()")
 _BUILT_IN_FUNCTIONS = frozenset(
     """
     all bool bytes contains double duration dyn endsWith exists exists_one filter getDate
@@ -119,6 +120,7 @@ def _to_cel_value(value: Any) -> Any:
 
 
 _KUBERNETES_FUNCTIONS: Mapping[str, Callable[..., Any]] = {
+    "_size": len,
     "quantity": _parse_quantity_nanos,
     "isQuantity": _is_quantity,
     "isLessThan": lambda left, right: int(left) < int(right),
@@ -154,7 +156,8 @@ def _compile_rule(rule: str) -> Any:
     if not set(_FUNCTION_CALLS.findall(_STRING_LITERALS.sub("''", rule))) <= known:
         return None
     try:
-        return cel.compile(rule)
+        # The package's size() counts a string's bytes, not its characters, and cannot be replaced.
+        return cel.compile(_LITERAL_OR_SIZE_CALL.sub(lambda found: found[1] or "_size", rule))
     except ValueError:
         return None
 

@@ -74,7 +74,6 @@ def version_schemas(definition: CustomResourceDefinition) -> list[tuple[SchemaNo
 
 
 _UNSUPPORTED_KEYWORDS = (
-    "$ref",
     "$schema",
     "definitions",
     "dependencies",
@@ -108,8 +107,9 @@ def _validate_schema_node(node: Any, path: str, depth: int) -> Causes:
         yield Cause(f"{path}.type", REQUIRED, f"must not be empty {where}")
     for key in filter(node.get, _UNSUPPORTED_KEYWORDS):
         yield Cause(f"{path}.{key}", FORBIDDEN, "is not supported")
-    if node.get("additionalItems") is not None:
-        yield Cause(f"{path}.additionalItems", FORBIDDEN, "is not supported")
+    for key in ("$ref", "additionalItems"):  # pointers in Go, so an empty value counts
+        if node.get(key) is not None:
+            yield Cause(f"{path}.{key}", FORBIDDEN, "is not supported")
     map_type = node.get("x-kubernetes-map-type")
     yield from validate_one_of(map_type, ("atomic", "granular"), f"{path}.x-kubernetes-map-type")
     if map_type is not None and node.get("type") != "object":

@@ -23,8 +23,10 @@ def validate_crd_names(obj: CustomResourceDefinition) -> Causes:
     """Validate the definition's names, group, scope and versions."""
     spec, names = obj.spec, obj.spec.names
     expected_name = f"{names.plural}.{spec.group}"
+    message = f"must be <spec.names.plural>.<spec.group>, which is {expected_name!r}"
+    if obj.metadata.generate_name not in ("", expected_name):
+        yield Cause("metadata.generateName", INVALID, message)
     if obj.metadata.name != expected_name:
-        message = f"must be <spec.names.plural>.<spec.group>, which is {expected_name!r}"
         yield Cause("metadata.name", INVALID, message)
     yield from validate_required(spec.group, "spec.group", _api_group_error)
     yield from validate_required(spec.scope, "spec.scope")

@@ -25,7 +25,7 @@ STRIDES = {"apiserver": 29, "cluster": 47, "validation": 23, "workloads": 2}
 
 def test_every_cause_describes_both_sides_and_names_existing_recordings():
     for cause in CAUSES:
-        assert cause.keys() == {"kubernetes", "model", "recordings"}
+        assert cause.keys() - {"harmless", "warns"} == {"kubernetes", "model", "recordings"}
         assert cause["recordings"] and cause["recordings"].keys() <= set(NAMES)
 
 

@@ -7,39 +7,43 @@
 # -- Validation
 
 - kubernetes: Rejects a CEL expression that is missing or does not compile.
-  model: Does not compile an expression when it is stored.
+  model: Stores it. Only the API server of a test or of `serve` checks a definition's rules.
+  warns: may not compile
   recordings:
     fresh/validation_9127:
       ResourceClaim-1: [29]
       MutatingWebhookConfiguration-1: [16]
       ValidatingAdmissionPolicy-1: [11, 30, 35]
       CustomResourceDefinition-1: [76]
+    zero_values_1.34: {apiextensions-v1-customresourcedefinition: [29]}
 - kubernetes: Rejects `restartPolicyRules` in a sidecar, in 1.34.
   model: Accepts them, as releases with `RestartAllContainers` do.
+  harmless: The model follows 1.36, which enables `RestartAllContainersOnContainerExits`.
   recordings:
     fresh/validation_9127: {Pod-1: [76]}
 - kubernetes: Rejects a projected token in a pod without a service account, if admission does not supply one.
   model: Accepts it.
+  harmless: ServiceAccount admission supplies one by default. It was off in the recording.
   recordings:
     fresh/validation_9127: {Pod-2: [104]}
 - kubernetes: Rejects `adminAccess` unless the namespace has the label that allows it.
   model: So does its API server, but the manifest reader does not know the namespace's labels.
+  warns: requests adminAccess
   recordings:
     fresh/validation_9127: {ResourceClaim-1: [21]}
-- kubernetes: Applies the rule for the name of an APIService or CustomResourceDefinition to `generateName` too.
-  model: Applies it to the name.
-  recordings:
-    fresh/validation_9127: {APIService-1: [4, 7], CustomResourceDefinition-1: [2, 4]}
 - kubernetes: Accepts a LimitRange without a name, a malformed `dataSource` of an unknown kind, and a number as a schema's `items`.
   model: Rejects them.
+  harmless: The model is stricter, and reports the rejection.
   recordings:
     fresh/validation_9127: {LimitRange-1: [6], PersistentVolumeClaim-2: [11], CustomResourceDefinition-1: [50]}
 - kubernetes: Rejects a pod update whose new image changes the default of an omitted `imagePullPolicy`.
   model: Accepts it.
+  warns: changed the default imagePullPolicy
   recordings:
     updates_1.34: {pods: [3]}
 - kubernetes: Rejects every resize of a pod with pod-level resources, in 1.34.
   model: Rejects one that exceeds them, and so names another field.
+  harmless: The model follows 1.36, which enables `InPlacePodLevelResourcesVerticalScaling`.
   recordings:
     updates_1.34: {pods: [11]}
 
@@ -47,10 +51,12 @@
 
 - kubernetes: Writes an unchanged object again, probably because its stored encoding differs.
   model: Does not write, so later resourceVersions differ too.
+  harmless: The extra write changes no field. A client sees one more watch event, or a conflict that any write can cause.
   recordings:
     fresh/apiserver_2701: {kinds-2701-1: [24, 25, 26, 27, 28], custom-2701-47: [16, 20, 28, 30, 31, 33]}
 - kubernetes: Makes further writes around the allocation of a Service's addresses and node ports. Which ones is not known.
   model: Does not.
+  harmless: Only resourceVersions differ.
   recordings:
     fresh/apiserver_2701: {scopes-2701-14: [21, 24], services-2701-103: [24, 27], services-2701-125: [7]}
     fresh/apiserver_2703:
@@ -64,63 +70,77 @@
       services-2750-81: [15, 16, 17, 18, 19, 20, 21, 22, 24, 27]
 - kubernetes: Writes again after losing a race for an IP address, and for node ports that a Service named but never got.
   model: Does not write.
+  harmless: Only resourceVersions differ.
   recordings:
     services_1.34: {ports-never-taken: [6], raced-address: [6]}
 - kubernetes: Ends a watch without a resourceVersion with 504 while its cache is behind. The recorder's etcd 3.5.1 cannot report progress.
   model: Sends the initial events.
+  harmless: It needs an outdated etcd, and a client then only opens the watch again.
   recordings:
     fresh/apiserver_2701: {corners-2701-41: [22, 23], corners-2701-63: [18], corners-2701-85: [27]}
 - kubernetes: Returns `internalTrafficPolicy` when an `ExternalName` Service that is already terminating is deleted.
   model: Omits it.
+  harmless: Only the response differs, and not what is stored.
   recordings:
     fresh/apiserver_2701: {services-2701-15: [17]}
     fresh/apiserver_2703: {services-2703-1: [6]}
     fresh/apiserver_2750: {services-2750-59: [11]}
 - kubernetes: Lets a Service that becomes `ExternalName` change `clusterIP` if it drops `clusterIPs`.
   model: Rejects it.
+  harmless: The model is stricter, and reports the rejection.
   recordings:
     services_1.34: {left-as-it-was: [38]}
 - kubernetes: Ignores a changed `kind` in a StatefulSet's claim template.
   model: Rejects it as a change of an immutable field.
+  harmless: The model is stricter, and reports the rejection.
   recordings:
     fresh/apiserver_2701: {fields-2701-90: [28]}
 - kubernetes: Echoes the resourceVersion that a dry-run create or apply sends.
   model: Omits it.
+  harmless: Only the response differs, and not what is stored.
   recordings:
     storage_1.34: {new-metadata: [13, 27, 41]}
     apply_1.34: {apply-nonsense: [16]}
 - kubernetes: Returns an empty object for a dry run that removes the last finalizer.
   model: Returns a Status.
+  harmless: Only the response differs, and not what is stored.
   recordings:
     storage_1.34: {dependents: [14, 18]}
 - kubernetes: Sends a retry hint for a list at an exact future version, on etcd 3.5.16.
   model: Sends none, as on etcd 3.5.1.
+  harmless: Both reject the request.
   recordings:
     storage_1.34: {collections: [7]}
     reads_1.34: {versions: [22]}
 - kubernetes: Lists from a cache that has not seen the latest writes to other kinds, with an older resourceVersion.
   model: Has one cache for all kinds.
+  harmless: The items are the same, and each informer of the model can lag by itself.
   recordings:
     reads_1.34: {lagging-lists: [4]}
 - kubernetes: Returns 500 for a Binding without a name.
   model: Returns 400.
+  harmless: Both reject the request.
   recordings:
     storage_1.34: {bindings-odd: [20]}
     fresh/apiserver_2701: {corners-2701-63: [30]}
 - kubernetes: Names the plural resource if a deletion's precondition fails only at the write.
   model: Names the kind.
+  harmless: Both reject the request.
   recordings:
     storage_1.34: {raced-namesake: [7]}
 - kubernetes: Removes an object that gets its first finalizer between a deletion's read and write.
   model: Marks it for deletion.
+  warns: got its first finalizer
   recordings:
     storage_1.34: {raced-finalizer: [6, 7]}
 - kubernetes: Ends a watch with 504 while a conversion that its cache did not need at startup keeps failing.
   model: Rejects it with 429.
+  harmless: The watch fails on both, and a client retries it.
   recordings:
     reads_1.34: {unconverted: [9]}
 - kubernetes: Repeats some validation causes, and adds some that follow from another.
   model: Does so only for the common ones.
+  harmless: Both reject the request.
   recordings:
     storage_1.34: {typed-workloads: [6]}
     patches_1.34: {json-patch-moves: [28], strict-sleeps: [9]}
@@ -128,32 +148,38 @@
     fresh/apiserver_2701: {fields-2701-112: [20]}
 - kubernetes: Ignores a JSON patch that replaces the whole object with a non-object, or rejects it with a cause.
   model: Rejects it without a cause.
+  harmless: Neither changes the object.
   recordings:
     patches_1.34: {json-patch-nonsense: [23, 24]}
     fresh/apiserver_2701: {pointers-2701-74: [8]}
 - kubernetes: Orders new list items in its own way if `$setElementOrder` is empty, or names only them next to a deletion.
   model: Orders them differently.
+  harmless: The items are the same. Only an order that the patch does not state differs.
   recordings:
     patches_1.34: {strategic-order-of-values: [6], strategic-order-of-items: [5, 24], strategic-new-lists: [11, 14]}
-- kubernetes: Rejects an owner with an empty `apiVersion`, and an applied unknown field that is null.
-  model: Accepts them.
+- kubernetes: Rejects an owner with an empty `apiVersion`.
+  model: Accepts it, because an owner that is built in Python may omit the field.
+  warns: has an owner without an apiVersion
   recordings:
     patches_1.34: {reading-owners: [7]}
-    apply_1.34: {apply-nonsense: [21, 45]}
 - kubernetes: Updates a CustomResourceDefinition's accepted names in a later write.
   model: Updates them in the same write.
+  harmless: The real write follows at once.
   recordings:
     custom_1.34: {definition-changes: [8, 10]}
 - kubernetes: Returns 500 for an applied value of the wrong type in a custom resource.
   model: Returns 422.
+  harmless: Both reject the request.
   recordings:
     custom_1.34: {custom-apply-by-schema: [9, 10, 33, 34]}
 - kubernetes: Keeps a top-level null in a custom resource.
   model: Drops it.
+  harmless: Only the null itself differs, and the generation that counts it.
   recordings:
     custom_1.34: {custom-apply-by-schema: [15, 39]}
-- kubernetes: Responds without the stored version's defaults to a write in another version.
-  model: Adds them.
+- kubernetes: Does not store the storage version's defaults for a write in another version, but adds them to each read.
+  model: Stores them, so they outlast a change of the schema.
+  warns: may lose their defaults
   recordings:
     custom_1.34: {custom-stored-and-typed: [12]}
 - kubernetes: Polls for the last object of a terminating CustomResourceDefinition, so it finalizes the definition seconds later.
@@ -162,10 +188,12 @@
     fresh/apiserver_2750: {definitions-2750-61: [17, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34]}
 - kubernetes: Leaves a pod without a phase if a status update omits it.
   model: Sets `Pending`.
+  harmless: Neither phase is running or terminal, and the kubelet overwrites it.
   recordings:
     fresh/apiserver_2750: {kinds-2750-89: [12, 16, 18, 19, 21, 23, 26, 27]}
 - kubernetes: Reports a RoleBinding's subject without a name only as required.
   model: Also reports it as invalid.
+  harmless: Both reject the request.
   recordings:
     fresh/apiserver_2750: {fields-2750-2: [12]}
 
@@ -319,6 +347,7 @@
 
 - kubernetes: Records the managers of some empty structs, atomic fields and lists in its own way, and its own writes to a definition.
   model: Stores the same object, with slightly different `managedFields`.
+  harmless: Only the ownership of empty values, and of what the server writes, differs.
   recordings:
     typed_custom_1.34:
       optional-status: [15]
@@ -336,6 +365,7 @@
       resource-v1-resourceslice: [4, 10, 11, 12, 13]
 - kubernetes: Rejects an invalid zero value, with one list of causes.
   model: Rejects it too, but names other fields or reasons.
+  harmless: Both reject the request.
   recordings:
     typed_custom_1.34:
       optional-status: [64]
@@ -369,7 +399,7 @@
       policy-v1-poddisruptionbudget: [13]
       rbac-v1-clusterrole: [3]
       resource-v1-deviceclass: [3, 5]
-      resource-v1-resourceclaim: [3, 4, 13]
+      resource-v1-resourceclaim: [3, 4, 13, 14]
       resource-v1-resourceclaimtemplate: [2, 3, 6, 7]
       resource-v1-resourceslice: [3, 5, 6, 8, 9]
       scheduling-v1-priorityclass: [2]
@@ -378,41 +408,40 @@
       storage-v1-storageclass: [5, 6]
       storage-v1-volumeattachment: [2, 3, 4]
       storage-v1-volumeattributesclass: [2]
-- kubernetes: Rejects an empty `$ref` or validation rule in a definition, and an empty entry in the claim statuses of a pod or the devices of a ResourceClaim.
-  model: Accepts them.
-  recordings:
-    zero_values_1.34:
-      apiextensions-v1-customresourcedefinition: [6, 29]
-      core-v1-pod: [138]
-      resource-v1-resourceclaim: [14]
 - kubernetes: Reports whether an APIService is available, which changes its resourceVersion.
   model: Only stores it.
+  warns: is not simulated, so the object is stored and has no effect
   recordings:
     zero_values_1.34:
       apiregistration-v1-apiservice: [7, 8, 9, 10, 11, 12, 13, 14]
 - kubernetes: Drops a Node's `configSource`, and gives an autoscaling/v1 status its metrics as an annotation.
   model: Keeps the first, and omits the second.
+  harmless: No component acts on either.
   recordings:
     zero_values_1.34:
       autoscaling-v1-horizontalpodautoscaler: [13]
       core-v1-node: [4]
 - kubernetes: Gives a Job a new resourceVersion for a status update that changes no visible field.
   model: Sees no change.
+  harmless: Only resourceVersions differ.
   recordings:
     zero_values_1.34:
       batch-v1-job: [38, 39]
 - kubernetes: Records the recording's user, `admin`, in a CertificateSigningRequest, with a UID.
   model: Records its own administrator, `wavetank`, who has none.
+  harmless: The user depends on the cluster's credentials.
   recordings:
     zero_values_1.34:
       certificates-v1-certificatesigningrequest: [4, 5, 6, 7, 8, 9, 11, 12]
 - kubernetes: Keeps the empty phase of a pod's status update.
   model: Reads it as `Pending`.
+  harmless: Neither phase is running or terminal, and the kubelet overwrites it.
   recordings:
     zero_values_1.34:
       core-v1-pod: [129, 130, 134, 135, 136, 137, 139, 140]
 - kubernetes: Adds a protection finalizer to a VolumeAttributesClass.
   model: Does not.
+  warns: is not simulated, so the object is stored and has no effect
   recordings:
     zero_values_1.34:
       storage-v1-volumeattributesclass: [3, 4, 6]
