@@ -44,6 +44,7 @@ from wavetank.model.faults import fault_label
 from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.api_differences import api_differences_met
 from wavetank.stateful.early_recoveries import early_recoveries
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunMode, RunPhase
@@ -93,6 +94,7 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         found += _spare_node_gaps(execution, gaps)
         start = control_plane_of(setup.start.state)
         found += ((e, e) for e in differences_met(start, plane))
+        found += ((e, e) for e in api_differences_met(start, plane, execution.run.actions))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         found += _early_recovery_gaps(execution, plane)
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
