@@ -54,14 +54,6 @@ def test_a_relabelled_revision(start, is_met):
     assert ("relabelled" in warnings_after(cluster, revision, patch)) is is_met
 
 
-def test_a_pod_that_leaves_its_budget(start, is_met):
-    spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": "db"}}}
-    cluster = start(workload(), small.obj("PodDisruptionBudget", "db", spec=spec))
-    patch = {"metadata": {"labels": {"app" if is_met else "team": "other"}}}
-    [pod] = cluster.state.pods_of("db")
-    assert ("eviction too many" in warnings_after(cluster, pod, patch)) is is_met
-
-
 def test_recreate_beside_a_failed_pod(start, is_met):
     cluster = start(workload(strategy={"type": "Recreate"}))
     if is_met:

@@ -11,8 +11,10 @@ from typing import Any
 
 from wavetank.manifests.inventory.assumed_storage import describe_unpinned_classes
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
+from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.stateful_set.controller import resolve_max_unavailable
 from wavetank.model.controllers.topology_hints import has_automatic_hints
@@ -24,12 +26,25 @@ TOLERATED_SECONDS = 5
 def describe_differences(objects: Sequence[Any], config: KubeConfig) -> Iterator[str]:
     """Yield a note for each such feature of these objects."""
     for each in objects:
+        if isinstance(each, Deployment | StatefulSet):
+            yield from _describe_missed_requeue(each)
         if isinstance(each, StatefulSet):
             yield from describe_assumed_gate(each, config)
             yield from describe_early_availability(each)
         elif isinstance(each, Service):
             yield from describe_automatic_hints(each)
     yield from describe_unpinned_classes(objects)
+
+
+def _describe_missed_requeue(owner: Deployment | StatefulSet) -> Iterator[str]:
+    template = owner.spec.template
+    affinity = template.spec.affinity
+    terms = affinity.pod_anti if affinity else ()
+    if not all(matches(each.label_selector, template.labels) for each in terms):
+        yield (
+            f"{owner.kind} {key_of(owner)} has anti-affinity to other workloads; Kubernetes 1.34 "
+            "may retry a pod that this has blocked only after 330 s"
+        )
 
 
 def describe_assumed_gate(owner: StatefulSet, config: KubeConfig) -> Iterator[str]:

@@ -184,6 +184,7 @@
     custom_1.34: {custom-stored-and-typed: [12]}
 - kubernetes: Polls for the last object of a terminating CustomResourceDefinition, so it finalizes the definition seconds later.
   model: Finalizes it at once.
+  warns: a long wait for its objects
   recordings:
     fresh/apiserver_2750: {definitions-2750-61: [17, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34]}
 - kubernetes: Leaves a pod without a phase if a status update omits it.
@@ -201,94 +202,107 @@
 
 - kubernetes: Removes a terminating namespace later after an overdue pod is gone, probably because its retries have backed off.
   model: Removes it at once.
+  warns: an overdue pod
   recordings:
     fresh/cluster_2750: {namespaces-2750-0027: [4], namespaces-2750-0043: [4]}
 - kubernetes: Probably fires a StatefulSet's availability timer just after the snapshot, because repeated timers drift.
   model: Fires it in the snapshot's second.
+  warns: can wait twice its
   recordings:
     fresh/cluster_2750: {sets-2750-0018: [3]}
-- kubernetes: Leaves `desired-replicas` on a ReplicaSet that it does not scale, and stops rolling out.
-  model: Updates it and continues.
+- kubernetes: Leaves the reason of `Progressing` while a stale `desired-replicas` stops a rollout (anomaly B20).
+  model: Stops too, but updates the reason.
+  harmless: Only the reason differs; the rollout stalls in both.
   recordings:
     fresh/workloads: {deployments-annotated-for-this-size-0007: [1]}
 - kubernetes: Does not wake a Recreate Deployment for its last old pod while a failed pod remains.
   model: Wakes it.
+  warns: beside a pod that has ended
   recordings:
     fresh/workloads: {deployments-recreate-waits-for-all-0002: [3]}
 - kubernetes: Writes a Deployment's revision and status in the sync that creates a ReplicaSet.
   model: Writes them in the next sync.
+  harmless: The model writes the same values later, and scales the same ReplicaSets.
   recordings:
     fresh/workloads: {deployments-own-name-unseen-0009: [0], deployments-begins-empty-0012: [1]}
 - kubernetes: Keeps a non-numeric revision, and rejects such a rollback.
   model: Treats it as 0.
+  warns: needs a numeric revision
   recordings:
     fresh/workloads: {deployments-annotated-with-nonsense-0011: [1], deployments-back-to-nonsense-0008: [1]}
 - kubernetes: Adopts a pod by a patch, which cannot conflict.
   model: Waits for its cache.
+  harmless: The model adopts the pod later, never sooner.
   recordings:
     fresh/workloads: {replicas-orphan-changed-unseen-0010: [1]}
 - kubernetes: Counts a StatefulSet's pod as replaced when it deletes it.
   model: Counts it when it observes the deletion.
+  harmless: Only `currentReplicas` differs, and it falls later in the model.
   recordings:
     fresh/workloads: {sets-rolls-the-gone-0005: [2]}
 - kubernetes: Has no default partition without `rollingUpdate`, so a pod can return in the old version.
   model: Uses partition 0.
+  warns: recreates it in the old version
   recordings:
     fresh/workloads: {sets-bare-strategy-0001: [3], sets-bare-strategy-grows-0006: [3]}
-- kubernetes: Fails to write an inconsistent Job status.
+- kubernetes: In 1.34.3, fails to write the status of a Job that backs off beside ready pods, and so releases no pod.
   model: Writes it.
+  warns: until the Job's back-off ends
   recordings:
-    fresh/workloads: {jobs-backs-off-beside-the-ready-0015: [0], jobs-shrinks-and-tells-0003: [2], jobs-suspended-and-done-0014: [0], jobs-index-won-and-lost-0016: [0]}
+    fresh/workloads: {jobs-backs-off-beside-the-ready-0015: [0], jobs-shrinks-and-tells-0003: [2]}
+- kubernetes: Rejects the status of a Job that finishes without a start time, or has an index that both failed and succeeded.
+  model: Writes it.
+  warns: Kubernetes rejects that status
+  recordings:
+    fresh/workloads: {jobs-suspended-and-done-0014: [0], jobs-index-won-and-lost-0016: [0]}
 - kubernetes: Leaves the finalizer on a pod created for a finished Job until the next change.
   model: Removes it.
+  harmless: Deleting the pod is such a change, so the finalizer holds nothing up.
   recordings:
     fresh/workloads: {jobs-tracked-after-the-end-0013: [1]}
 - kubernetes: Picks either of a Job's two equal pods on each retry.
   model: Picks the same pod.
+  harmless: The pods are interchangeable, and the Job has the same size once a deletion succeeds.
   recordings:
     fresh/workloads: {jobs-shrinking-refused-0004: [2]}
 - kubernetes: Probably by a race, releases the pods of a Job in foreground deletion before it counts them as failed.
   model: Counts them.
+  harmless: Only the status of a Job that is being deleted differs, and the model's is worse.
   recordings:
     fresh/cluster_2701: {indexes-2701-0037: [2]}
-- kubernetes: Never finds a Job that a CronJob created but did not record (fixed in later releases).
-  model: Finds it.
-  recordings:
-    infrastructure_1.34: {crons-forgotten-0085: [1], crons-ended-forgotten-0046: [2], crons-status-refused-0156: [0]}
 - kubernetes: Reads a CronJob's changed schedule when that next fires.
   model: Reads it at once.
+  warns: took effect at once
   recordings:
     infrastructure_1.34: {crons-new-schedule-0059: [1]}
 - kubernetes: Starts a Job at another time on the day before a skipped midnight.
   model: Follows the wall clock.
+  warns: skips midnight
   recordings:
     infrastructure_1.34: {crons-santiago-0083: [0]}
-- kubernetes: Omits from an EndpointSlice a pod whose node does not exist.
-  model: Includes it.
-  recordings:
-    infrastructure_1.34: {endpoints-node-missing-0162: [0]}
 - kubernetes: Does not replace an EndpointSlice that a finalizer holds.
   model: Replaces it.
+  warns: a finalizer held a deleted EndpointSlice
   recordings:
     infrastructure_1.34: {endpoints-slice-leaving-0094: [1]}
-- kubernetes: Does not recount a PodDisruptionBudget when a pod loses its labels.
-  model: Recounts at once.
-  recordings:
-    infrastructure_1.34: {budgets-relabelled-0056: [1]}
 - kubernetes: Does not delete a new dependent during foreground deletion.
   model: Deletes it.
+  warns: during the foreground deletion of its owner
   recordings:
     infrastructure_1.34: {owners-latecomer-0064: [1]}
 - kubernetes: Reports `ContentDeletionFailed` when a pod in a terminating namespace exceeds its grace period.
   model: Keeps waiting.
+  warns: an overdue pod
   recordings:
     infrastructure_1.34: {namespaces-pod-overdue-0011: [0]}
 - kubernetes: May taint one node for eviction as all become unreachable.
   model: Taints none.
+  warns: all nodes were unreachable
   recordings:
     infrastructure_1.34: {nodes-all-silent-0005: [2]}
 - kubernetes: Marks a claim `Lost` when its volume is deleted.
   model: Leaves it `Bound`.
+  warns: marks the claim Lost
   recordings:
     scenes_1.34: {"binder: a volume goes": [2]}
 
@@ -296,49 +310,60 @@
 
 - kubernetes: Gives freed capacity to another of two pending pods with equal priority.
   model: Breaks the tie the other way.
+  warns: a pod of equal priority
   recordings:
     fresh/cluster_2750: {priorities-2750-0031: [5], priorities-2750-0047: [11]}
 - kubernetes: Does not requeue a pod for some events that satisfy its inter-pod affinity or anti-affinity.
   model: Requeues it.
+  warns: blocked by inter-pod affinity
   recordings:
     scenes_1.34: {"scheduler: who will not have it leaves": [2], "scheduler: one of two foes leaves": [3]}
     fresh/cluster_2701: {places-2701-0030: [12]}
 - kubernetes: Restores `DisruptionTarget` on a terminating victim after a status write has removed it.
   model: Does not.
+  harmless: The victim terminates either way, and only a client that overwrites its conditions removes this one.
   recordings:
     fresh/cluster_2701: {priorities-2701-0015: [8]}
 - kubernetes: Runs a useless scheduling cycle after a node's taints change.
   model: Runs none.
+  harmless: The cycle binds no pod, and changes at most a message.
   recordings:
     scenes_1.34: {"scheduler: another taint": [2], "scheduler: a taint where there is no room": [2]}
 - kubernetes: Reserves a deleted pod's capacity until its binding fails.
   model: Frees it on observing the deletion.
+  harmless: The next pod waits only for the response to one request.
   recordings:
     scenes_1.34: {"scheduler: the room of a deleted pod": [2]}
 - kubernetes: Backs off as after an error if there are no nodes.
   model: Retries when a node appears.
+  warns: a cluster without nodes
   recordings:
     scenes_1.34: {"scheduler: no nodes": [2]}
 - kubernetes: Ignores a nominated pod's anti-affinity.
   model: Respects it.
+  warns: its anti-affinity kept another pod off its node
   recordings:
     scenes_1.34: {"scheduler: a nominated pod will not have it": [2]}
 - kubernetes: In 1.34, retries a preemptor while its last victim is being deleted (bug F22).
   model: Holds it back, as 1.35 does (pull request 134730).
+  warns: the deletion of a preempted pod was delayed
   recordings:
     scenes_1.34:
       "scheduler: a victim is slow to be deleted": [3]
       "scheduler: the last of two victims goes by itself": [3]
 - kubernetes: In 1.34, retries a preemptor when a victim disappears just before it is marked.
   model: Waits for the other victims. In 1.36's `PreemptPod`, a missing victim is no error.
+  harmless: The retry binds no pod, and the same victims are deleted.
   recordings:
     scenes_1.34: {"scheduler: a victim is gone before it is marked": [3]}
 - kubernetes: In 1.34, adds DisruptionTarget to a victim that is already terminating.
   model: Sends no request for it, like 1.36's `prepareCandidateAsync`.
+  harmless: Only the condition differs; the victim leaves, and the preemptor is bound, at the same time.
   recordings:
     scenes_1.34: {"scheduler: a victim that leaves anyway": [2]}
 - kubernetes: Waits for a volume's phase to be `Available`.
   model: Uses the volume, because manifests have no status.
+  harmless: The volume controller sets the phase at once, and without that controller no claim is bound in either.
   recordings:
     scenes_1.34: {"scheduler: a volume that is not available yet": [2]}
     fresh/scenes: {"scheduler: a volume that is not available yet": [2]}
