@@ -16,8 +16,9 @@ TESTS := tests/fidelity
 NEWEST_PYTHON := 3.15
 SHARDS := test-long-1 test-long-2 test-long-3 test-long-4
 # `make test-all` gives each of these folders a process, the longest first, and one to the rest.
-FOLDERS := stateful checks programs examples compat docs real_control_plane search model report \
-  engine core selftest plugin invariants real_nodes real_cluster conventions
+# The real_* folders mostly wait, so they run early and apart, while other folders use the cores.
+FOLDERS := stateful checks real_cluster real_control_plane examples programs search docs \
+  real_nodes compat report plugin model invariants engine core selftest conventions
 PARTS := test-all-rest $(FOLDERS:%=test-all-%)
 # Each target logs the duration of every test, for `make durations`. CI prints the longest tests.
 LOGS := build/durations
