@@ -29,6 +29,7 @@ def extra():
     return LIMITS["size"] + int(os.environ.get("EXTRA_SIZE", 0))
 
 class Base(RaftMachine):
+    hunt_steps = 0
     size = 0
 
     @initialize(data=st.data())

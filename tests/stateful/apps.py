@@ -121,6 +121,12 @@ def no_climb(monkeypatch):
 
 
 @pytest.fixture
+def no_shipped_traces(monkeypatch):
+    """For a test of a Raft or etcd machine that asserts nothing about what its search finds."""
+    monkeypatch.setattr("wavetank.stateful.phases.shipped_traces.shipped_runs", lambda _: ())
+
+
+@pytest.fixture
 def no_questions(monkeypatch):
     """A fix is not tried against the default questions, which takes most of its search."""
     trials = "wavetank.engine.fixes.question_trials.QuestionTrials"

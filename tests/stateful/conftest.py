@@ -6,6 +6,7 @@ from tests.stateful.apps import (  # noqa: F401
     in_tmp_path,
     no_climb,
     no_questions,
+    no_shipped_traces,
     only_singles,
     simulate_documents,
     whole_search,

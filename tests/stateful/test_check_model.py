@@ -9,7 +9,7 @@ from hypothesis import Phase, settings
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
-from tests.stateful.apps import counterexample, deployment, run_test
+from tests.stateful.apps import brief_counterexample, counterexample, deployment, run_test
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
@@ -136,7 +136,7 @@ def test_no_deferred_invariant_is_a_claim_about_manifests(name):
 @pytest.mark.slow
 def test_application_that_cannot_recover_fails_and_its_trace_replays(shop):
     machine = shop(WEBHOOK, faults={"crash_node": 1})
-    trace = counterexample(machine)
+    trace = brief_counterexample(machine)
     assert trace.invariant == "replicaset_converges_to_desired_replicas"
     assert machine.replay_trace(trace).outcome == "same"
 

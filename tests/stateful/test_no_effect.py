@@ -81,6 +81,7 @@ def test_expected(tank_simulation):
 
 class Group(RaftMachine):
     faults = {}
+    hunt_steps = 0
 
     @rule()
     def partition(self):
@@ -91,6 +92,7 @@ TestGroup = Group.TestCase
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_shipped_traces")
 def test_a_refusal_is_in_the_report_of_a_failure_or_in_a_warning(tmp_path):
     output = run_module(tmp_path, REFUSALS)
     assert "3 failed, 2 passed" in output
@@ -134,6 +136,7 @@ TestForeign, TestFull = Foreign.TestCase, Full.TestCase
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_shipped_traces")
 def test_a_limit_or_fault_of_a_configuration_that_allows_nothing_gives_a_warning(tmp_path):
     output = run_module(tmp_path, CONFIGS)
     unused = "has no effect, because the {} model has no action that it allows"

@@ -14,6 +14,7 @@ from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_shipped_traces")
 def test_a_machine_warns_once_for_each_cause_at_its_class():
     class Group(RaftMachine):
         @rule()

@@ -58,6 +58,7 @@ def test_a_plain_test_keeps_an_own_method(tank_simulation, app):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_shipped_traces")
 def test_a_machine_without_these_options_ignores_the_names():
     class Own(RaftMachine):
         behaviours = {"leader": 1}

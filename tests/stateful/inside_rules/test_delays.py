@@ -79,6 +79,7 @@ def test_a_rule_takes_no_time(base):
     assert "time between calls" not in run_test(Shop)
 
 
+@pytest.mark.usefixtures("no_shipped_traces")
 def test_a_procedure_of_etcd_takes_time_too():
     class Restart(EtcdMachine):
         start_converged = True
