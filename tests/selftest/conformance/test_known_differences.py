@@ -1,5 +1,8 @@
 """The bundled recordings differ from the model exactly where ``known_differences.yaml`` says."""
 
+import ast
+from importlib.resources import files
+
 import pytest
 
 from tests.selftest.conformance import known_differences
@@ -27,6 +30,25 @@ def test_every_cause_describes_both_sides_and_names_existing_recordings():
     for cause in CAUSES:
         assert cause.keys() - {"harmless", "warns"} == {"kubernetes", "model", "recordings"}
         assert cause["recordings"] and cause["recordings"].keys() <= set(NAMES)
+
+
+def test_every_cause_is_either_harmless_or_warns():
+    for cause in CAUSES:
+        assert ("harmless" in cause) != ("warns" in cause), cause["kubernetes"]
+        assert cause.get("harmless") or cause.get("warns"), cause["kubernetes"]
+
+
+@pytest.mark.slow
+def test_every_quoted_warning_exists():
+    modules = (
+        *("stateful/api_differences", "stateful/model_differences"),
+        *("stateful/early_recoveries", "stateful/early_scheduling"),
+        *("manifests/inventory/differences", "manifests/unsimulated"),
+    )
+    sources = ((files("wavetank") / f"{each}.py").read_text(encoding="utf-8") for each in modules)
+    nodes = (node for source in sources for node in ast.walk(ast.parse(source)))
+    texts = "\n".join(str(each.value) for each in nodes if isinstance(each, ast.Constant))
+    assert [each["warns"] for each in CAUSES if each.get("warns", "") not in texts] == []
 
 
 @pytest.mark.slow

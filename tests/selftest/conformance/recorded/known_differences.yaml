@@ -2,6 +2,8 @@
 # `recordings` gives, for each file and case, the differing steps of a request sequence, or the first
 # differing round of a scenario or line of a scene. tests/selftest/conformance/test_known_differences.py fails for
 # a difference that is not listed, and for a listed one that is gone.
+# `harmless` says why a difference cannot make a false claim pass, unless a test asserts that very detail
+# or depends on less than 5 s. Otherwise, `warns` quotes the warning of a test that encounters it.
 # The kubelet's differences are the `differs` entries of wavetank/selftest/conformance/kubelet/stories.yaml.
 
 # -- Validation
