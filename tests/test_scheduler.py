@@ -3,6 +3,7 @@
 from hypothesis.stateful import Bundle, consumes, precondition, rule
 
 from wavetank import pod_fits, strategies
+from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.stateful import KubeMachine
 
 
@@ -31,9 +32,22 @@ class Scheduler(KubeMachine):
         while (waiting := self.pending()) and self.run_until(lambda: self.pending() != waiting, 11):
             for name in waiting - self.pending():
                 pod = self.state.get("Pod", name)
-                assert pod_fits(self.state, pod), f"z3: {name} does not fit on {pod.spec.node_name}"
+                verdict = f"z3: {name} does not fit on {pod.spec.node_name}"
+                assert pod_fits(self.state, pod), self.with_nodes(verdict)
         fitting = [name for name in waiting if pod_fits(self.state, self.state.get("Pod", name))]
-        assert not fitting, f"z3: {min(fitting)} fits, but stays Pending"
+        assert not fitting, self.with_nodes(f"z3: {min(fitting)} fits, but stays Pending")
+
+    def with_nodes(self, verdict):
+        return "\n".join([verdict, *map(describe, self.state.objects("Node"))])
+
+
+def describe(node):
+    facts = ["cordoned"] if node.spec.unschedulable else []
+    facts += [f"taint {each.key}={each.value}:{each.effect}" for each in node.spec.taints]
+    for name, amount in node.status.allocatable.items():
+        facts.append(f"{name} {format_resource_quantity(name, amount)}")
+    facts += [f"{key}={value}" for key, value in node.metadata.labels.items()]
+    return f"node {node.metadata.name}: {', '.join(facts)}"
 
 
 class ScoresAndPreemption(KubeMachine):
