@@ -83,6 +83,8 @@ nav:
   - For contributors:
       - CONTRIBUTING.md
       - docs/architecture.md
+      - model/README.md
+      - invariants/README.md
       - docs/search.md
       - docs/conformance.md
       - docs/measurements.md

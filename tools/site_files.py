@@ -17,10 +17,11 @@ PUBLISHED = (
     *("docs/**/*.*", "examples/**/*.py", "examples/**/*.y*ml"),
     *("examples/*/README.md", "benchmarks/real_defects/README.md", "wavetank/compat/README.md"),
     *("tools/*/README.md", "wavetank/selftest/conformance/README.md"),
-    "traces/README.md",
+    *("model/README.md", "invariants/README.md", "traces/README.md"),
     # Only the traces in the index: the folder may also hold private ones.
     *(f"traces/{name}" for name in _TRACE_LINK.findall(_TRACE_INDEX.read_text("utf-8"))),
     *(
+        "tests/test_scheduler.py",
         "tests/test_whole_stack.py",
         "tests/selftest/conformance/recorded/known_differences.yaml",
         "tests/real_control_plane/known_differences.yaml",

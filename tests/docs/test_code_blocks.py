@@ -7,6 +7,7 @@ The blocks of a page run in order, in one temporary project folder.
 - In a ``console`` block, each ``$`` command runs and must print the output shown.
   ``...`` matches any lines, or within a line any text. Rates, and durations with a decimal point,
   may differ. Progress lines are ignored.
+- A block that follows ``<!-- in a clone -->`` runs in a copy of the source instead.
 - ``sh`` blocks are not run, but their wavetank commands must parse, like those in sentences.
 - A ``py`` block is a fragment, and must compile.
 - A ``text`` block follows ``<!-- output of FILE::TEST -->``, and that test passes its output to
@@ -37,6 +38,8 @@ from wavetank.core.support.errors import BadInput
 
 PROJECT = "/home/you/project"
 """Stands for the project folder in the output shown."""
+
+IN_A_CLONE = "in a clone"
 
 VERDICTS = (0, 1, 3)
 """Any other exit code is an error, which ``...`` must not hide."""
@@ -133,6 +136,15 @@ def copy_named_files(text: str, project: Path) -> None:
                 (shutil.copytree if source.is_dir() else shutil.copy)(source, target)
 
 
+def copy_source(clone: Path) -> None:
+    """Copy the packages and the settings of the test suite, so that a page can change them."""
+    for name in ("wavetank", "model", "invariants"):
+        shutil.copytree(ROOT / name, clone / name, symlinks=True)
+    shutil.copytree(ROOT / "tests/support", clone / "tests/support")
+    for path in (ROOT / "pyproject.toml", ROOT / "tests/conftest.py"):
+        shutil.copy(path, clone / path.relative_to(ROOT))
+
+
 def problems_of(block: Block, project: Path, runner: Runner = run) -> Iterator[str]:
     """Write or run one block, and yield what differs from the page."""
     if block.file_name is not None:
@@ -165,18 +177,24 @@ def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
     project.mkdir()
     # The README's commands run as a user's do: in new interpreters, with the default workers.
     runner = run if page.stem == "README" else checking_once(run_preloaded)
-    problems = [each for block in blocks(page) for each in problems_of(block, project, runner)]
+    steps = (block for block in blocks(page) if block.comment != IN_A_CLONE)
+    problems = [each for block in steps for each in problems_of(block, project, runner)]
     if problems:
         pytest.fail("\n".join(problems), pytrace=False)
 
 
 @pytest.mark.slow
+def test_the_blocks_for_a_clone_run_in_a_copy_of_the_source(tmp_path: Path) -> None:
+    copy_source(tmp_path)
+    steps = [block for page in PAGES for block in blocks(page) if block.comment == IN_A_CLONE]
+    assert steps
+    problems = [each for block in steps for each in problems_of(block, tmp_path)]
+    assert not problems, "\n".join(problems)
+
+
+@pytest.mark.slow
 def test_the_first_change_works_in_a_copy_of_the_source(tmp_path: Path) -> None:
-    for name in ("wavetank", "model", "invariants"):
-        shutil.copytree(ROOT / name, tmp_path / name, symlinks=True)
-    shutil.copytree(ROOT / "tests/support", tmp_path / "tests/support")
-    for path in (ROOT / "pyproject.toml", ROOT / "tests/conftest.py"):
-        shutil.copy(path, tmp_path / path.relative_to(ROOT))
+    copy_source(tmp_path)
     steps = blocks(ROOT / "CONTRIBUTING.md")
     assert not [each for block in steps for each in problems_of(block, tmp_path)]
 

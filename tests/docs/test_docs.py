@@ -77,3 +77,11 @@ def test_named_files_exist(name):
     paths += [f"benchmarks/{each}" for each in scripts]
     assert paths
     assert not [each for each in paths if not (ROOT / each).exists()]
+
+
+@pytest.mark.parametrize("folder", ["model", "invariants"])
+def test_files_in_the_readme_of_a_folder_exist(folder):
+    names = set(re.findall(r"`([\w/]+(?:/|\.py|\.txt))`", prose(ROOT / folder / "README.md")))
+    assert names
+    for name in names - {"tests/"}:
+        assert (ROOT / ("tests" if name.startswith("test_") else folder) / name).exists()
