@@ -17,7 +17,11 @@ from typing import Any, NamedTuple
 
 import attrs
 
-CACHED_HASH_SLOT = "_attrs_cached_hash"
+_HashedAttrsPrototype: Any = attrs.make_class(
+    "Prototype", [], slots=True, weakref_slot=False, unsafe_hash=True, cache_hash=True
+)
+
+CACHED_HASH_SLOT: str = _HashedAttrsPrototype.__slots__[0]
 """The slot in which attrs keeps the hash of a class with ``cache_hash``."""
 
 
@@ -49,11 +53,8 @@ _SHARED_MEMBERS = {
 
 _AttrsFieldType: type = type(attrs.field())
 
-_CONVERTER_SLOT = "_converter" if hasattr(_AttrsFieldType, "_converter") else "converter"
-"""Since attrs 26.2, ``converter`` is a decorator."""
-
 _get_unsupported_options = attrgetter(
-    "_validator", "alias", _CONVERTER_SLOT, "eq_key", "on_setattr", "order_key", "type"
+    "validator", "converter", "eq_key", "on_setattr", "order_key", "type"
 )
 
 _TYPES_NEEDING_ATTRS: tuple[type, ...] = (
@@ -91,10 +92,11 @@ def plain_fields(cls: type) -> list[PlainField] | None:
             isinstance(member, _TYPES_NEEDING_ATTRS) or _has_closure(member)
         ):
             return None
+    values = _with_attributes({name: members.get(name, attrs.NOTHING) for name in declared})
     for name, annotation in declared.items():
         if name[0] == "_" or name in inherited or "ClassVar" in str(annotation):
             return None
-        field = _declared_field(name, annotation, members.get(name, attrs.NOTHING))
+        field = _declared_field(name, annotation, values[name])
         if field is None or isinstance(field.default, _TYPES_NEEDING_ATTRS):
             return None
         if field.default is attrs.NOTHING and fields and fields[-1].default is not attrs.NOTHING:
@@ -103,18 +105,27 @@ def plain_fields(cls: type) -> list[PlainField] | None:
     return fields + trailing
 
 
+def _with_attributes(values: dict[str, Any]) -> dict[str, Any]:
+    """Replace each ``attrs.field()``, whose options are private, with its ``attrs.Attribute``."""
+    fields: dict[str, Any] = {
+        name: value for name, value in values.items() if isinstance(value, _AttrsFieldType)
+    }
+    if not fields:
+        return values
+    without_methods = attrs.make_class("Fields", fields, init=False, repr=False, eq=False)
+    return values | attrs.fields_dict(without_methods)
+
+
 def _declared_field(name: str, annotation: Any, value: Any) -> PlainField | None:
-    """Return the field for a default value or an ``attrs.field()``, if it is only stored."""
-    if not isinstance(value, _AttrsFieldType):
+    """Return the field for a default value or an ``attrs.Attribute``, if it is only stored."""
+    if not isinstance(value, attrs.Attribute):
         return PlainField(name, annotation, value)
     attr: Any = value
     if not attr.init or attr.hash is not None or any(_get_unsupported_options(attr)):
         return None
-    if attr.kw_only and not _is_trailing(attr):
+    if attr.alias != name or (attr.kw_only and not _is_trailing(attr)):
         return None
-    return PlainField(
-        name, annotation, attr._default, attr.eq, attr.order, attr.repr, attr.metadata
-    )
+    return PlainField(name, annotation, attr.default, attr.eq, attr.order, attr.repr, attr.metadata)
 
 
 def _inherited_fields(cls: type) -> list[PlainField] | None:
