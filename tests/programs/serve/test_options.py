@@ -2,6 +2,7 @@
 
 import json
 import sys
+from contextlib import closing
 from http.client import HTTPConnection
 
 import pytest
@@ -120,3 +121,26 @@ def test_as_is_assumes_accounts_although_the_default_one_is_configured(tmp_path)
         cluster.settle()
         assert status_code_of(cluster, "GET", f"{PODS}/web-0") == 200
         assert status_code_of(cluster, "POST", PODS, pod) == 201
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("controllers", ["*", "none"])
+@pytest.mark.parametrize("as_is", [False, True])
+def test_declared_default_accounts_are_served(tmp_path, as_is, controllers):
+    accounts = {
+        "blank": {},
+        "labelled": {"metadata": {"labels": {"team": "shop"}}},
+        "configured": {"imagePullSecrets": [{"name": "registry"}]},
+    }
+    for namespace, account in accounts.items():
+        account.update(apiVersion="v1", kind="ServiceAccount")
+        account.setdefault("metadata", {}).update(name="default", namespace=namespace)
+    path = tmp_path / "app.yaml"
+    path.write_text(small.as_text(accounts.values()))
+    with serving(str(path), time="manual", as_is=as_is, controllers=controllers) as cluster:
+        for namespace, account in accounts.items():
+            with closing(HTTPConnection(cluster.url.removeprefix("http://"))) as connection:
+                connection.request("GET", f"/api/v1/namespaces/{namespace}/serviceaccounts/default")
+                served = json.load(connection.getresponse())
+            assert account["metadata"].items() <= served["metadata"].items()
+            assert served.get("imagePullSecrets") == account.get("imagePullSecrets")

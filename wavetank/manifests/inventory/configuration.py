@@ -114,8 +114,7 @@ class ManifestModel:
     """A ``kube`` configuration built from manifests.
 
     ``made_up`` and ``left_out`` are messages about what was generated and what is not simulated.
-    ``sources`` has the document of each object, by kind and key. ``manifests`` are what a machine
-    has read.
+    ``sources`` has the document of each object, by kind and key. ``manifests`` are what was read.
     """
 
     config: KubeConfig
@@ -143,6 +142,7 @@ def load_manifest_model(
     return ManifestModel(
         evolve(config, routes=tuple(_gateway_routes(manifests))),
         sources=source_documents(manifests),
+        manifests=manifests,
         made_up=(describe_generated_nodes(config.nodes),) if has_generated_nodes else (),
         left_out=(
             *((describe_unsimulated_kinds(skipped_workloads),) if skipped_workloads else ()),

@@ -27,8 +27,10 @@ from wavetank.core.support.errors import (
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.loop_thread import running_in_thread
 from wavetank.core.traces.trace_file import dump_trace, read_trace
+from wavetank.model.api.account import ServiceAccount, is_plain_default_account
 from wavetank.model.api.feature_gates import parse_gate_settings
 from wavetank.model.api.times import format_time
+from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT_PLUGIN
 from wavetank.model.apiserver.complete_cluster import OPTIONAL_PLUGINS
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.assembled.served_cluster import complete_cluster_config
@@ -93,22 +95,33 @@ def load_cluster_config(
     ``feature_gates`` is a list such as ``A=true,B=false``. ``read`` replaces the reader of
     manifests. Raises ``BadInput``.
     """
-    settings, config = _parse_feature_gates_flag(feature_gates), KubeConfig(objects=())
-    if paths:
-        from wavetank.manifests import gated_fields
-        from wavetank.manifests.inventory.configuration import load_manifest_model
+    return _as_served(_read_config(paths, feature_gates, read), feature_gates, as_is=as_is)
 
-        with gated_fields.override_feature_gates(feature_gates) if settings else nullcontext():
-            config = load_manifest_model(paths, read).config
+
+def _read_config(
+    paths: Sequence[str], feature_gates: str, read: Callable[[Sequence[str]], Any] | None = None
+) -> KubeConfig:
+    settings = _parse_feature_gates_flag(feature_gates)
+    if not paths:
+        return KubeConfig(objects=())
+    from wavetank.manifests import gated_fields
+    from wavetank.manifests.inventory.configuration import load_manifest_model
+    from wavetank.manifests.inventory.initial_objects import as_initial_object
+
+    with gated_fields.override_feature_gates(feature_gates) if settings else nullcontext():
+        loaded = load_manifest_model(paths, read)
+    # A simulation leaves these accounts to its controller, but clients read their metadata.
+    accounts = map(as_initial_object, filter(is_plain_default_account, loaded.manifests.objects))
+    return evolve(loaded.config, objects=(*loaded.config.objects, *accounts))
+
+
+def _as_served(config: KubeConfig, feature_gates: str, *, as_is: bool) -> KubeConfig:
     if not as_is:
-        return complete_cluster_config(config, settings)
-    # A namespace's default account would turn on the admission of ServiceAccounts there.
-    objects = (
-        each
-        for each in config.objects
-        if (each.kind, each.metadata.name) != ("ServiceAccount", "default")
-    )
-    return with_namespaces(evolve(config, objects=tuple(objects)))
+        return complete_cluster_config(config, _parse_feature_gates_flag(feature_gates))
+    if any(isinstance(e, ServiceAccount) and e.metadata.name == "default" for e in config.objects):
+        # Otherwise, every pod in that namespace would need an existing account.
+        config = _without_admission_plugins(config, SERVICE_ACCOUNT_PLUGIN)
+    return with_namespaces(config)
 
 
 def _parse_feature_gates_flag(text: str) -> dict[str, bool]:
@@ -121,7 +134,8 @@ def _without_admission_plugins(config: KubeConfig, names: str) -> KubeConfig:
     disabled = tuple(filter(None, map(str.strip, names.split(","))))
     for name in disabled:
         require_known("plugin", name, OPTIONAL_PLUGINS, "--disable-admission-plugins")
-    return evolve(config, disabled_admission_plugins=disabled) if disabled else config
+    plugins = tuple(dict.fromkeys((*config.disabled_admission_plugins, *disabled)))
+    return evolve(config, disabled_admission_plugins=plugins) if disabled else config
 
 
 class Cluster:
@@ -317,8 +331,11 @@ def serving(
     from wavetank.programs.serve.server import HOST, SessionServer  # needs h11, which is optional
 
     time_mode = TimeMode.parse(time)
+    declared: tuple[Any, ...] = ()
     if config is None:
-        config = load_cluster_config(paths, feature_gates, as_is=as_is)
+        config = _read_config(paths, feature_gates)
+        declared = config.objects
+        config = _as_served(config, feature_gates, as_is=as_is)
         config = evolve(config, shutdown_seconds=DEFAULT_SHUTDOWN_S if time_mode.rate else 0)
     elif not as_is:
         config = complete_cluster_config(config, _parse_feature_gates_flag(feature_gates))
@@ -327,7 +344,7 @@ def serving(
             raise BadInput(f"--shutdown-seconds {shutdown_seconds}: expected 0 or more")
         config = evolve(config, shutdown_seconds=shutdown_seconds)
     config = _without_admission_plugins(config, disable_admission_plugins)
-    config = with_controllers(config, controllers)
+    config = with_controllers(config, controllers, declared)
     hosts = tuple(map(parse_allowed_host, allow_hosts))
     context, authority = server_certificate(*hosts) if tls else (None, "")
     if authority:

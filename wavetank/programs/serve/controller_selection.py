@@ -6,7 +6,7 @@ name decides. Besides the controllers there are ``scheduler`` and ``kubelet``.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from attrs import evolve
 
@@ -94,17 +94,20 @@ def disabled_components(selection: str) -> tuple[str, ...]:
 
 
 def _without_per_namespace_object(
-    config: KubeConfig, make_object: Callable[[str], KubeObject]
+    config: KubeConfig, make_object: Callable[[str], KubeObject], kept: Collection[KubeObject]
 ) -> KubeConfig:
     """Remove the object that a controller makes in each namespace, given as a function of it."""
-    objects = (each for each in config.objects if each != make_object(each.metadata.namespace))
+    objects = (e for e in config.objects if e != make_object(e.metadata.namespace) or e in kept)
     return evolve(config, objects=tuple(objects))
 
 
-def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
+def with_controllers(
+    config: KubeConfig, selection: str, declared: Collection[KubeObject] = ()
+) -> KubeConfig:
     """Return the configuration with only the selected components.
 
     Without ``kubelet`` the cluster starts without nodes. Nodes that clients create never have one.
+    The objects that the manifests have ``declared`` stay without their controller.
     """
     disabled = disabled_components(selection)
     if ALL_KUBELETS in disabled:
@@ -114,11 +117,11 @@ def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
         config = evolve(config, objects=objects)
     if ROOT_CA_PUBLISHER.name in disabled:
         config = _without_per_namespace_object(
-            config, lambda namespace: root_ca_config_map(namespace, config.root_ca)
+            config, lambda namespace: root_ca_config_map(namespace, config.root_ca), declared
         )
     if SERVICE_ACCOUNT_CONTROLLER.name in disabled:  # as envtest does
         config = _without_per_namespace_object(
-            config, lambda namespace: ServiceAccount(ObjectMeta("default", namespace))
+            config, lambda namespace: ServiceAccount(ObjectMeta("default", namespace)), declared
         )
         plugins = (*config.disabled_admission_plugins, SERVICE_ACCOUNT_PLUGIN)
         config = evolve(config, disabled_admission_plugins=plugins)
