@@ -6,6 +6,7 @@ with the request (``HandlerOptions.row``); without them the object is accepted u
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause, describe_json_value
@@ -63,6 +64,11 @@ def find_custom_kind(kind: str) -> Subroutine:
     definitions: tuple[CustomResourceDefinition, ...] = yield ListFromCache(
         CustomResourceDefinition.kind
     )
+    return custom_kind_in(definitions, kind)
+
+
+def custom_kind_in(definitions: Iterable[CustomResourceDefinition], kind: str) -> Kind | None:
+    """Return the kind that one of the CRDs defines, in its storage version if that is served."""
     match = None
     for definition in definitions:
         for _, kind_info in kinds_from_crd(definition):

@@ -80,11 +80,13 @@ def test_a_failure_says_that_a_secret_has_placeholders(factory, tmp_path):
 def test_a_patch_of_a_custom_status_warns_only_if_it_is_dropped(factory, tmp_path, subresources):
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     version = {"name": "v1", "served": True, "storage": True, "schema": schema}
+    opposite = {} if subresources else {"status": {}}
+    older = version | {"name": "v1beta1", "storage": False, "subresources": opposite}
     spec = {
         "group": "example.com",
         "scope": "Namespaced",
         "names": {"kind": "Backup", "plural": "backups"},
-        "versions": [version | {"subresources": subresources}],
+        "versions": [older, version | {"subresources": subresources}],
     }
     crd = manifest("CustomResourceDefinition", "backups.example.com", "apiextensions.k8s.io/v1")
     backup = manifest("Backup", version="example.com/v1")

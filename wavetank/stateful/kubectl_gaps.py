@@ -8,11 +8,11 @@ from typing import Any
 from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.model.api.causes import UNKNOWN_FIELD
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.kinds import kind_by_name, kinds_from_crd
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.api.schema.openapi import validate_against_openapi
-from wavetank.model.apiserver.custom_resources import struct_name_of_kind
+from wavetank.model.apiserver.custom_resources import custom_kind_in, struct_name_of_kind
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.stateful.execution.execution import Execution
@@ -59,8 +59,7 @@ def note_unmodelled(
 
 def describe_dropped_fields(edit: ObjectPatch, crds: Sequence[Any] = ()) -> Iterator[str]:
     """Yield the fields of a patch that the API server drops, since no strict validation applies."""
-    defined = (each for crd in crds for _, each in kinds_from_crd(crd) if each.name == edit.kind)
-    row = next(defined, None) or kind_by_name(edit.kind)
+    row = custom_kind_in(crds, edit.kind) or kind_by_name(edit.kind)
     bodies = [thaw(edit.body)]
     if edit.type == "json":
         writes = (e for e in bodies[0] if isinstance(e, dict) and e.get("op") in ("add", "replace"))
