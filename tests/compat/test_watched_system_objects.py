@@ -13,8 +13,11 @@ from wavetank import (
     controller,
     ghost,
 )
+from wavetank.cli import main
+from wavetank.core.models import custom_controllers
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import KubeMachine
+from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.options.setup import load_machine_setup
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("registries")]
@@ -99,12 +102,36 @@ def test_controllers_from_one_line_all_count(tank_simulation, manifests):
     assert names(tank_simulation(manifests).state.objects(Secret)) == ["default-web", "shop"]
 
 
-@pytest.mark.parametrize("is_initial", [False, True])
-def test_a_quota_still_counts_them(tank_simulation, tmp_path, is_initial):
-    add_controller(controller("mirror", "ConfigMap", create_secret, owns=(Secret,)))
+def test_a_hunt_checks_each_controller_from_one_line(capsys):
+    for name, kind in ("idle", "Backup.example.com"), ("busy", "Service"):
+        add_controller(controller(name, kind, create_secret, owns=(Secret,)))
+    assert [each.name for each in custom_controllers().values()] == ["idle", "busy"]
+    assert main(["hunt", "--model", "kube", "--budget", "1", "--jobs", "1"]) == 2
+    assert "idle reconciles Backup.example.com objects" in capsys.readouterr().err
+
+
+@pytest.fixture
+def manifests_with_quota(tmp_path):
     quota = manifest("ResourceQuota", spec={"hard": {"count/configmaps": "1"}})
-    cluster = tank_simulation(write(tmp_path, SERVICE, *([quota] if is_initial else [])))
-    assert is_initial or cluster.kubectl.apply(quota)
+    return write(tmp_path, SERVICE, quota)
+
+
+def test_an_initial_quota_still_counts_them(tank_simulation, manifests_with_quota):
+    add_controller(controller("mirror", "ConfigMap", create_secret, owns=(Secret,)))
+    cluster = tank_simulation(manifests_with_quota)
+    assert not any(name.endswith("Quota") for name in names_in_code(type(cluster)) - {"Quota"})
+    assert_quota_is_used_up(cluster)
+
+
+def test_an_applied_quota_still_counts_them(tank_simulation, tmp_path):
+    add_controller(controller("mirror", "ConfigMap", create_secret, owns=(Secret,)))
+    cluster = tank_simulation(write(tmp_path, SERVICE))
+    quota = manifest("ResourceQuota", spec={"hard": {"count/configmaps": "1"}})
+    assert cluster.kubectl.apply(quota)
+    assert_quota_is_used_up(cluster)
+
+
+def assert_quota_is_used_up(cluster):
     cluster.run_for(5)
     with cluster.kubectl.expect_rejection("exceeded quota"):
         cluster.kubectl.apply(manifest("ConfigMap"))

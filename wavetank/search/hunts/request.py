@@ -22,8 +22,9 @@ from wavetank.core.extensions import (
 from wavetank.core.models import (
     DEFAULT_MODEL,
     MANIFESTS_MODEL,
+    all_custom_controllers,
     config_sampler_of,
-    custom_controllers,
+    controller_locations,
     huntable_model_names,
     model_named,
     variants_of,
@@ -354,7 +355,7 @@ class HuntRequest:
         """Return the spec fields that user controllers reconcile, and a callback that removes those
         that a run changed.
         """
-        if self.model.name != MANIFESTS_MODEL or not custom_controllers():
+        if self.model.name != MANIFESTS_MODEL or not all_custom_controllers():
             return set(), lambda run: None
         from wavetank.search.hunts.field_coverage import changed_fields, spec_fields
 
@@ -394,17 +395,17 @@ def _plan_scenarios(model: Model[Any], constraints: ConfigConstraints) -> Scenar
 
 def _user_controller_configs(model: Model[Any], config: Any) -> tuple[Any, ...]:
     """Return small configurations for the user's controllers, if there are any."""
-    if model.name != MANIFESTS_MODEL or not custom_controllers():
+    if model.name != MANIFESTS_MODEL or not all_custom_controllers():
         return ()
     from wavetank.search.hunts.user_controller_configs import (
         build_user_controller_configs,
         explain_no_work,
     )
 
-    for place, controller in custom_controllers().items():
+    for controller in all_custom_controllers():
         why = explain_no_work(controller, config)
         if why:
-            raise BadInput(f"{place}: {why}")
+            raise BadInput(f"{controller_locations()[controller.name]}: {why}")
     return build_user_controller_configs(config)
 
 
