@@ -12,7 +12,6 @@ from wavetank.manifests.inventory.assumed_storage import describe_assumed_storag
 from wavetank.manifests.inventory.placeholders import assumed_to_exist
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.options.accepted_findings import describe_accepted
-from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.placement_questions import (
     describe_questions,
 )
@@ -53,7 +52,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     ]
     if cluster:
         notes += describe_assumed_storage(cluster)
-        notes += describe_omitted_parts(type(machine), cluster)
+        notes += setup.omissions
         notes += describe_ended_checks(run)
         if granted := assumed_to_exist(cluster):
             notes.append(f"assumed to exist: {format_names(granted)}")

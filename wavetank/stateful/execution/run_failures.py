@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
 from wavetank.model.api.field_hints import add_field_hint
@@ -17,7 +16,6 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
 from wavetank.stateful.model_differences import uncollected_orphans
-from wavetank.stateful.options.named_parts import describe_omitted_parts
 from wavetank.stateful.options.own_invariants import (
     SubjectsFailed,
     invariant_that_raised,
@@ -72,8 +70,8 @@ def _missing_parts(execution: Execution[Any]) -> Iterator[str]:
     if execution.setup.assumptions is not None:
         start = control_plane_of(execution.setup.start.state)
         yield from uncollected_orphans(start, control_plane_of(execution.run.state))
-    if is_plain_test(execution.machine) and (cluster := cluster_config(execution.run.config)):
-        yield from describe_omitted_parts(type(execution.machine), cluster)
+    if is_plain_test(execution.machine):
+        yield from execution.setup.omissions
 
 
 def _refusal_behind_failure(execution: Execution[Any]) -> str:

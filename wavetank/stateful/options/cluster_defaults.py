@@ -47,9 +47,11 @@ class ClusterDefaults:
         """Return the cluster with the generated nodes that the loss of a zone calls for."""
         return with_zone_nodes(cluster)
 
-    def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
+    def with_further_parts(
+        self, machine: Any, cluster: KubeConfig, read: Manifests, omitted: set[str]
+    ) -> KubeConfig:
         """Return the cluster with the controllers and system objects of a complete one."""
-        return with_parts(machine, cluster, read, ALL_PARTS)
+        return with_parts(cluster, read, ALL_PARTS, omitted)
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
         """Return ``config`` with this control plane, or with the default if it has failover."""

@@ -51,6 +51,7 @@ class MachineSetup(Setup):
     - ``accepted``: the accepted findings, or None if the machine takes none.
     - ``secrets``: the values of the manifests' Secrets, which are also hidden in what is applied.
     - ``read_objects``: the manifests' objects before the start adapted them, with those values.
+    - ``omissions``: the notes on system objects that the cluster lacks.
     """
 
     start: Run[Any]
@@ -76,6 +77,7 @@ class MachineSetup(Setup):
     keeps_built_ins: bool = False
     secrets: SecretValues | None = None
     read_objects: tuple[Any, ...] = field(default=(), repr=False)
+    omissions: tuple[str, ...] = ()
 
     def with_config(self, config: Any, checker: Checker[Any] | None = None) -> Self:
         changed = super().with_config(config, checker)

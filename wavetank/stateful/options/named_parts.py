@@ -17,10 +17,7 @@ from wavetank.manifests.inventory.further_parts import complete_fields, has_fixe
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.stateful.options.watched_system_objects import (
-    SYSTEM_PARTS,
-    omitted_parts,
-)
+from wavetank.stateful.options.watched_system_objects import SYSTEM_PARTS
 from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE
 from wavetank.stateful.support.side_effects import SharedState
 
@@ -46,22 +43,20 @@ def names_in_code(machine: Any) -> frozenset[str]:
 
 
 def with_parts(
-    machine: Any, cluster: KubeConfig, manifests: Manifests, parts: Collection[str]
+    cluster: KubeConfig, manifests: Manifests, parts: Collection[str], omitted: set[str]
 ) -> KubeConfig:
-    """Return the cluster with these parts, except the system objects that the user watches."""
+    """Return the cluster with these parts, except the ``omitted`` system objects."""
     if REPLICATION_CONTROLLER in parts and not (cluster.running or cluster.controllers):
         objects = (
             as_replication_controller(obj) if kind_and_key_of(obj) in manifests.converted else obj
             for obj in cluster.objects
         )
         cluster = evolve(cluster, objects=tuple(objects))
-    omitted = omitted_parts(machine, cluster, names_in_code(machine))
     return evolve(cluster, **complete_fields(cluster, parts, omitted=omitted))
 
 
-def describe_omitted_parts(machine: Any, cluster: KubeConfig) -> Iterator[str]:
+def describe_omitted_parts(cluster: KubeConfig, omitted: set[str]) -> Iterator[str]:
     """Yield a note of the system objects that the user's controllers and observers do not meet."""
-    omitted = omitted_parts(machine, cluster, names_in_code(machine))
     if omitted and not has_fixed_parts(cluster):
         objects = ", ".join(text for part, text in SYSTEM_PARTS.items() if part in omitted)
         yield (

@@ -82,12 +82,13 @@ from wavetank.stateful.options.filters import check_process_filter
 from wavetank.stateful.options.ineffective import warn_of_ineffective_parts
 from wavetank.stateful.options.machine_setup import MachineSetup, setup_from_run
 from wavetank.stateful.options.mistakes import check_class, check_function
-from wavetank.stateful.options.named_parts import describe_omitted_parts
+from wavetank.stateful.options.named_parts import describe_omitted_parts, names_in_code
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
 from wavetank.stateful.options.other_configs import check_walk_options
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
+from wavetank.stateful.options.watched_system_objects import omitted_parts
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
 from wavetank.stateful.support.uses import Uses
@@ -176,14 +177,16 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         config = with_cluster_config(config, quorums=resolve_quorums(cluster, quorums))
     if cluster is not None:
         config = _with_cascades(machine, config, has_generated_nodes)
+    omissions: tuple[str, ...] = ()
     if cluster and cluster.default_cluster and not is_prepared:
         given = cluster_config(config) or cluster
-        completed = defaults.with_further_parts(machine, given, read)
+        omitted = omitted_parts(machine, given, names_in_code(machine))
+        completed = defaults.with_further_parts(machine, given, read, omitted)
         completed = evolve(completed, **default_cluster_fields(completed))
         config = completed if config is given else evolve(config, kube=completed)
         cluster = cluster_config(config) or cluster
-        notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster))
-        notes += tuple(describe_omitted_parts(machine, cluster))
+        omissions = tuple(describe_omitted_parts(cluster, omitted))
+        notes += (*describe_assumed_storage(cluster), *describe_declarations(cluster), *omissions)
         for warning in (
             *describe_rejected_pods(cluster),
             *describe_unpinned_classes(cluster.objects),
@@ -246,6 +249,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
     return evolve(
         setup_from_run(start),
         notes=(*notes, *doubts, *_check_user_invariants(machine, start)),
+        omissions=omissions,
         sources=loaded.sources,
         read_objects=read.objects,
         secrets=next((each.secrets for each in read.places if each.secrets), None),

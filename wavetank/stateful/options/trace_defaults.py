@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace import TRACE_VERSION, Trace
 from wavetank.core.variants.control_plane import has_failover, with_control_plane
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.manifests import Manifests
@@ -46,12 +46,24 @@ def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     if cluster is None:
         return PRESENT_DEFAULTS
     if not switches_of(given or KubeConfig()) <= switches_of(cluster):
-        return _EarlierDefaults(trace, cluster)
+        return _earlier_defaults(trace, cluster)
     parts = parts_of(cluster)
     lacks_controllers = CONTROLLERS_BY_NAME.keys() - SYSTEM_PARTS.keys() - parts
     if cluster.long_hash_digits and (has_fixed_parts(cluster) or not lacks_controllers):
         return PRESENT_DEFAULTS
     return StoredParts(parts, is_small=not cluster.long_hash_digits)
+
+
+def _earlier_defaults(trace: Trace, cluster: KubeConfig) -> EarlierDefaults:
+    trace_format = _format_of_rules(cluster)
+    return EarlierDefaults(
+        switches=switches_of(cluster),
+        for_old_trace=not (cluster.default_cluster or cluster.precise_kubelet),
+        is_untimed=not cluster.control_plane and has_failover(trace.config),
+        has_old_containers=trace_format <= 8,
+        trace_format=max(trace_format, 9),
+        names_from=trace if trace_format <= 9 else None,
+    )
 
 
 def _format_of_rules(cluster: KubeConfig) -> int:
@@ -86,50 +98,64 @@ class StoredParts(ClusterDefaults):
     def has_real_sizes(self) -> bool:
         return not self.is_small
 
-    def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
+    def with_further_parts(
+        self, machine: Any, cluster: KubeConfig, read: Manifests, omitted: set[str]
+    ) -> KubeConfig:
         names = names_in_code(machine)
         if "system=" in names:
             names |= requested_parts(names)
-        return with_parts(machine, cluster, read, self.recorded | names)
+        return with_parts(cluster, read, self.recorded | names, omitted)
 
 
-class _EarlierDefaults(ClusterDefaults):
-    def __init__(self, trace: Trace, cluster: KubeConfig) -> None:
-        self._trace = trace
-        self._cluster = cluster
-        self._format = _format_of_rules(cluster)
+@frozen(eq=False)
+class EarlierDefaults(ClusterDefaults):
+    """The set-up before format 12. Each field leaves out some of the later defaults.
+
+    - ``for_old_trace``: the durations are those before format 8.
+    - ``is_untimed``: there is no default control plane.
+    - ``has_old_containers``: a zone gets no further nodes, as before format 9.
+    - ``names_from``: the trace whose pods keep their names.
+    """
+
+    switches: frozenset[str] = frozenset()
+    for_old_trace: bool = False
+    is_untimed: bool = False
+    has_old_containers: bool = False
+    trace_format: int = TRACE_VERSION
+    names_from: Trace | None = None
 
     def has_real_sizes(self) -> bool:
         return False
 
     def with_rules(self, config: Any) -> Any:
-        return with_switches(config, switches_of(self._cluster))
+        return with_switches(config, self.switches)
 
     def with_manifest_fields(self, config: Any, given: Any, loaded: ManifestModel) -> Any:
-        if self._format <= 9:
-            config = with_pod_names_of(self._trace, config)
-        else:
+        if self.trace_format > 9:
             config = super().with_manifest_fields(config, given, loaded)
-        return with_nodes_of_format(self._format, config, loaded)
+        if self.names_from is not None:
+            config = with_pod_names_of(self.names_from, config)
+        return with_nodes_of_format(self.trace_format, config, loaded)
 
     def with_zone_nodes(self, cluster: KubeConfig) -> KubeConfig:
-        return cluster if self._format <= 8 else super().with_zone_nodes(cluster)
+        return cluster if self.has_old_containers else super().with_zone_nodes(cluster)
 
-    def with_further_parts(self, machine: Any, cluster: KubeConfig, read: Manifests) -> KubeConfig:
+    def with_further_parts(
+        self, machine: Any, cluster: KubeConfig, read: Manifests, omitted: set[str]
+    ) -> KubeConfig:
         return cluster
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
-        is_untimed = not self._cluster.control_plane and has_failover(self._trace.config)
-        if is_untimed and topology is None:
+        if self.is_untimed and topology is None:
             return config
-        return with_control_plane(config, topology, trace_format=max(self._format, 9))
+        return with_control_plane(config, topology, trace_format=self.trace_format)
 
     def with_late_standbys(self, config: Any) -> Any:
-        return config if self._format <= 10 else super().with_late_standbys(config)
+        return config if self.trace_format <= 10 else super().with_late_standbys(config)
 
     def varies_every_leader(self) -> bool:
-        return self._format <= 9
+        return self.trace_format <= 9
 
     def adjust_timing(self, space: AssumptionSpace) -> None:
-        if not (self._cluster.default_cluster or self._cluster.precise_kubelet):
+        if self.for_old_trace:
             space.use_old_timing()
