@@ -132,12 +132,6 @@ def leaderless_member_obstacle(plane: ControlPlane, server: str) -> Obstacle | N
     return None
 
 
-def why_etcd_cannot_store(plane: ControlPlane, server: str, obj: KubeObject) -> str:
-    """Return :func:`storage_obstacle` in words, or ""."""
-    obstacle = storage_obstacle(plane, server, obj)
-    return obstacle.text if obstacle else ""
-
-
 def _member_obstacle(plane: ControlPlane, member: MemberId, obj: KubeObject) -> Obstacle | None:
     if member in disks_that_fail_writes(plane):
         text = f"etcd member {member} does not sync its disk within the request timeout"

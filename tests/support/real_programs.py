@@ -10,7 +10,6 @@ import os
 import shutil
 import subprocess
 import sys
-from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -70,12 +69,3 @@ def require_node_package(package="@kubernetes/client-node"):
     if shutil.which("node") is None:
         pytest.skip("needs Node.js")
     return NODE_MODULES if (NODE_MODULES / package).is_dir() else _skip(package)
-
-
-def require_python_module(name):
-    """Skip the test unless this top-level module, such as ``dask_kubernetes``, is installed.
-
-    The module is not imported, because importing an operator registers its handlers.
-    """
-    if find_spec(name) is None:
-        _skip(name)

@@ -47,10 +47,6 @@ class MessageTracker:
         """Iterate over the messages in the order in which they were sent."""
         return iter(self._all)
 
-    def forget_within(self, step: int) -> None:
-        """Discard messages both sent and ended in ``step``; they would overcrowd its row."""
-        self._all = [each for each in self._all if not each.sent == each.ended == step]
-
     def follow(self, step: int, state: Any, moved: Arrow | None) -> list[TrackedMessage]:
         """Update from the state after ``step``. ``moved`` is the message that the step acted on.
 
