@@ -10,7 +10,7 @@ import sys
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
-from functools import partial, wraps
+from functools import cache, partial, wraps
 from inspect import (
     isasyncgenfunction,
     isawaitable,
@@ -25,6 +25,7 @@ from inspect import (
     signature,
     unwrap,
 )
+from itertools import pairwise
 from pathlib import PurePath
 from traceback import extract_tb, walk_tb
 from types import CodeType
@@ -247,8 +248,19 @@ def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
 
 
 def _loads_assertion_error(instruction: dis.Instruction) -> bool:
-    name = instruction.argrepr.partition(" + NULL")[0]  # from Python 3.13
-    return instruction.opname == "LOAD_ASSERTION_ERROR" or name.endswith("AssertionError")
+    if instruction.opcode in dis.hasconst:
+        return False
+    if isinstance(instruction.argval, str):  # a name, as in an assert that pytest has rewritten
+        return instruction.argval.endswith("AssertionError")
+    return (instruction.opname, instruction.argval) == _load_of_assert()
+
+
+@cache
+def _load_of_assert() -> tuple[str, Any]:
+    """Return how ``assert`` loads its exception, which differs between versions of Python."""
+    pairs = pairwise(_instructions(compile("assert holds", "<assert>", "exec", optimize=0)))
+    load = next(first for first, second in pairs if second.opname == "RAISE_VARARGS")
+    return load.opname, load.argval
 
 
 def _is_internal(module: str, invariant: Callable[..., Any]) -> bool:

@@ -21,7 +21,7 @@ Backends = frozenset[tuple[str, int]]
 """A set of pod (address, port) pairs."""
 
 
-def slices_of(service: Service, slices: Iterable[EndpointSlice]) -> list[EndpointSlice]:
+def live_slices_of(service: Service, slices: Iterable[EndpointSlice]) -> list[EndpointSlice]:
     """Return the EndpointSlices that are labelled with this Service and are not being deleted."""
     meta = service.metadata
     return [
@@ -118,7 +118,7 @@ def kube_proxy_rules_converge(plane: ControlPlane) -> Iterator[str]:
     """
     frontends = {}
     for service in plane.stored_objects(Service.kind):
-        slices = slices_of(service, plane.stored_objects(EndpointSlice.kind))
+        slices = live_slices_of(service, plane.stored_objects(EndpointSlice.kind))
         for destination, port, is_local in service_frontends(service):
             frontends[destination] = (port, slices, is_local)
     for node, machine in plane.machines.items():

@@ -13,7 +13,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.endpoints import is_topology_mode_auto
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, ZONE_LABEL
 from wavetank.invariants.kube.oracle.state import runs_controllers
-from wavetank.invariants.network.kube_proxy import slices_of
+from wavetank.invariants.network.kube_proxy import live_slices_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
@@ -39,7 +39,7 @@ def zone_of(plane: ControlPlane, node: str) -> str:
 def traffic_distribution_sets_zone_hints(plane: ControlPlane) -> Iterator[str]:
     """Each ready endpoint of a Service with trafficDistribution gets a hint for its own zone."""
     for service in filter(prefers_same_zone, plane.stored_objects(Service.kind)):
-        for endpoint_slice in slices_of(service, plane.stored_objects(EndpointSlice.kind)):
+        for endpoint_slice in live_slices_of(service, plane.stored_objects(EndpointSlice.kind)):
             for endpoint in endpoint_slice.endpoints:
                 zone = zone_of(plane, endpoint.node_name)
                 hints = endpoint.rest.get("hints") or {}

@@ -217,8 +217,11 @@ def encode(value: Any, terse: bool = False) -> dict[str, Any]:
                 out[codec.key] = thaw(rest[codec.key])
         elif (codec.written and not (terse and codec.filled)) or current != codec.absent:
             out[codec.key] = codec.encode(current, terse)
+    if not rest:
+        return out
+    typed_keys = _typed_keys(value.__class__)
     for key, item in rest.items():
-        if key in _typed_keys(value.__class__):
+        if key in typed_keys:
             continue
         if item is ABSENT:
             out.pop(key, None)

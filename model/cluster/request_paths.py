@@ -321,12 +321,16 @@ class Router:
             is_local = _is_local(service, _EXTERNAL)
             destination = node_port_destination(port) or (destination if is_shared else "")
         chains: dict[NodeName, ServiceChain | None] = {}
+        shared: EndpointsByBackend | None = None
         for node in nodes:
             machine = self._plane.machines[node]
             proxy = self._plane.processes.get(ProcessName(KUBE_PROXY_PREFIX + node))
-            if proxy is None or not destination:
-                view = self._proxy_view(node) if proxy else self.shared_view
-                endpoints = _endpoints(view, service, port)
+            if proxy is None:
+                if shared is None:
+                    shared = _endpoints(self.shared_view, service, port)
+                chains[node] = _chain_for(service, shared, machine.node, is_local)
+            elif not destination:
+                endpoints = _endpoints(self._proxy_view(node), service, port)
                 chains[node] = _chain_for(service, endpoints, machine.node, is_local)
             elif chain := machine.forwarding.chains.get(destination):
                 chains[node] = chain

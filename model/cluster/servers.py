@@ -193,7 +193,8 @@ def can_catch_up_with_etcd(plane: ControlPlane, server: str) -> bool:
 @memoize_recent_calls(16)
 def _can_catch_up_with_member(plane: ControlPlane, server: str) -> bool:
     """Cached, because each idle process of an API server asks in the same state."""
-    if plane.etcd is not None and _watch_fill_action(plane.etcd, server) is not None:
+    assert plane.etcd is not None
+    if _watch_fill_action(plane.etcd, server) is not None:
         return plane.servers[server].cache is not None
     return can_receive_etcd_event(plane, server)
 

@@ -161,14 +161,14 @@ class _FormerAttribute:
     """A descriptor for another attribute of its object, or for an adapter (``module:name``)."""
 
     def __init__(self, target: str) -> None:
-        self._module, _, self._name = target.rpartition(":")
+        self._target = target
 
     def __get__(self, instance: Any, owner: type) -> Any:
-        if self._module:
-            return getattr(import_module(self._module), self._name).__get__(instance, owner)
+        if ":" in self._target:
+            return _load(self._target).__get__(instance, owner)
         if instance is None:
-            return getattr(owner, self._name, self)
-        return getattr(instance, self._name)
+            return getattr(owner, self._target, self)
+        return getattr(instance, self._target)
 
     def __set__(self, instance: Any, value: Any) -> None:
-        setattr(instance, self._name, value)
+        setattr(instance, self._target, value)

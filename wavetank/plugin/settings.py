@@ -18,5 +18,5 @@ def get_setting(config: pytest.Config, name: str) -> str | None:
 def is_brief(config: pytest.Config) -> bool:
     """Return whether failures and passes have their brief form. The first call decides."""
     return config.stash.setdefault(
-        _BRIEF_KEY, config.getoption("verbose", 0) <= 0 and not wants_full_reports()
+        _BRIEF_KEY, not wants_full_reports(config.getoption("verbose", 0) > 0)
     )

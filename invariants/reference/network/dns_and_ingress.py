@@ -14,7 +14,7 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.public_facts import is_process_up
-from wavetank.invariants.network.kube_proxy import slices_of
+from wavetank.invariants.network.kube_proxy import live_slices_of
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
@@ -66,7 +66,9 @@ def _expected_addresses(plane: ControlPlane, service: Service, host: list[str]) 
         return set() if host else {spec.cluster_ip or f"{meta.namespace}/{meta.name}"}
     return {
         endpoint.addresses[0]
-        for each in slices_of(service, _informer_objects(plane, DNS_PROCESS, EndpointSlice.kind))
+        for each in live_slices_of(
+            service, _informer_objects(plane, DNS_PROCESS, EndpointSlice.kind)
+        )
         for endpoint in each.endpoints
         if endpoint.conditions.ready or spec.publish_not_ready_addresses
         if not host or endpoint.rest.get("hostname") == host[0]

@@ -18,8 +18,8 @@ from wavetank.invariants.network.kube_proxy import (
     chain_backends,
     expected_backends,
     format_backends,
+    live_slices_of,
     service_frontends,
-    slices_of,
     topology_hints_for,
 )
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
@@ -73,7 +73,7 @@ def kube_proxy_rules_match_cache(
     service = view.get(Service, seen.service)
     written, addresses = dict(seen.chains), set()
     if service is not None:
-        slices = slices_of(service, view.list(EndpointSlice))
+        slices = live_slices_of(service, view.list(EndpointSlice))
         for address, port, is_local in service_frontends(service):
             addresses.add(address)
             backends = expected_backends(port, slices, seen.node if is_local else "")

@@ -11,7 +11,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always
 from wavetank.invariants.kube.oracle.endpoints import backend_pods
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
-from wavetank.invariants.network.kube_proxy import slices_of
+from wavetank.invariants.network.kube_proxy import live_slices_of
 from wavetank.invariants.network.requests import serving_pod_keys
 from wavetank.invariants.network.traffic_distribution import prefers_same_zone, zone_of
 from wavetank.invariants.reference.network.requests import routing_may_be_outdated
@@ -58,7 +58,7 @@ def hints_did_not_apply(
     if not last_cross_zone_request("", before, event, after):
         return previous
     service = after.object(Service.kind, event.service)
-    slices = slices_of(service, after.stored_objects(EndpointSlice.kind))
+    slices = live_slices_of(service, after.stored_objects(EndpointSlice.kind))
     zones = ((e.rest.get("zone"), zone_of(after, e.node_name)) for s in slices for e in s.endpoints)
     client_node = after.machines[event.entry].node
     return (

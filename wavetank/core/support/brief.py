@@ -16,9 +16,9 @@ class ReportLine(str):
     brief: tuple[str, ...]
 
 
-def wants_full_reports() -> bool:
-    """Return whether the environment asks for the full text without ``-v``."""
-    return os.getenv("WAVETANK_FULL_REPORTS", "") not in ("", "0")
+def wants_full_reports(is_verbose: bool = False) -> bool:
+    """Return whether ``-v`` or the environment asks for the full text."""
+    return is_verbose or os.getenv("WAVETANK_FULL_REPORTS", "") not in ("", "0")
 
 
 def with_brief(text: str, *brief: str) -> str:
@@ -40,7 +40,7 @@ def briefly(lines: Iterable[str]) -> list[str]:
 
 def as_requested(lines: Iterable[str], is_verbose: bool) -> list[str]:
     """Return the lines for a command's output."""
-    return list(lines) if is_verbose or wants_full_reports() else briefly(lines)
+    return list(lines) if wants_full_reports(is_verbose) else briefly(lines)
 
 
 def joined(*parts: str, separator: str = "") -> str:
