@@ -31,6 +31,12 @@ def status_code_of(cluster, method, path, body=None, **headers):
     return code
 
 
+def get(cluster, path):
+    with closing(HTTPConnection(cluster.url.removeprefix("http://"))) as connection:
+        connection.request("GET", path)
+        return json.load(connection.getresponse())
+
+
 def test_faults_spare_other_clients_and_start_up(tmp_path):
     given = (parse_fault("unavailable:POST"), parse_fault("throttled:GET"))
     faults = FaultOptions(given=given, client="manager")
@@ -139,8 +145,21 @@ def test_declared_default_accounts_are_served(tmp_path, as_is, controllers):
     path.write_text(small.as_text(accounts.values()))
     with serving(str(path), time="manual", as_is=as_is, controllers=controllers) as cluster:
         for namespace, account in accounts.items():
-            with closing(HTTPConnection(cluster.url.removeprefix("http://"))) as connection:
-                connection.request("GET", f"/api/v1/namespaces/{namespace}/serviceaccounts/default")
-                served = json.load(connection.getresponse())
+            served = get(cluster, f"/api/v1/namespaces/{namespace}/serviceaccounts/default")
             assert account["metadata"].items() <= served["metadata"].items()
             assert served.get("imagePullSecrets") == account.get("imagePullSecrets")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("as_is", [False, True])
+def test_a_declared_replication_controller_keeps_its_kind(tmp_path, as_is):
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": POD["spec"]}
+    path = tmp_path / "app.yaml"
+    web = small.obj("ReplicationController", "web", spec={"template": template})
+    path.write_text(small.as_text([web]))
+    with serving(str(path), time="manual", as_is=as_is) as cluster:
+        cluster.settle()
+        served = get(cluster, "/api/v1/namespaces/default/replicationcontrollers/web")
+        assert served["status"]["readyReplicas"] == 1
+        assert not get(cluster, "/apis/apps/v1/replicasets")["items"]
+        assert not cluster.broken

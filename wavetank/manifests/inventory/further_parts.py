@@ -13,7 +13,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
+from attrs import evolve
+
+from wavetank.manifests import Manifests
+from wavetank.manifests.approximations import as_replication_controller
 from wavetank.manifests.inventory.assumed_storage import ephemeral_claims
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.config import ROOT_CA_CONFIG_MAP
 from wavetank.model.api.meta import KubeObject, ObjectMeta
@@ -81,6 +86,15 @@ def parts_of(config: KubeConfig) -> frozenset[str]:
     for each in config.assumed_objects:
         found.add(each.kind if isinstance(each, Namespace | ServiceAccount) else each.metadata.name)
     return ALL_PARTS & found
+
+
+def with_replication_controllers(config: KubeConfig, manifests: Manifests) -> KubeConfig:
+    """Restore the ReplicationControllers that were read as ReplicaSets."""
+    objects = (
+        as_replication_controller(obj) if kind_and_key_of(obj) in manifests.converted else obj
+        for obj in config.objects
+    )
+    return evolve(config, objects=tuple(objects))
 
 
 def complete_fields(

@@ -106,13 +106,15 @@ def _read_config(
         return KubeConfig(objects=())
     from wavetank.manifests import gated_fields
     from wavetank.manifests.inventory.configuration import load_manifest_model
+    from wavetank.manifests.inventory.further_parts import with_replication_controllers
     from wavetank.manifests.inventory.initial_objects import as_initial_object
 
     with gated_fields.override_feature_gates(feature_gates) if settings else nullcontext():
         loaded = load_manifest_model(paths, read)
+    config = with_replication_controllers(loaded.config, loaded.manifests)
     # A simulation leaves these accounts to its controller, but clients read their metadata.
     accounts = map(as_initial_object, filter(is_plain_default_account, loaded.manifests.objects))
-    return evolve(loaded.config, objects=(*loaded.config.objects, *accounts))
+    return evolve(config, objects=(*config.objects, *accounts))
 
 
 def _as_served(config: KubeConfig, feature_gates: str, *, as_is: bool) -> KubeConfig:

@@ -12,9 +12,12 @@ from attrs import evolve
 from wavetank.core.extensions import user_invariants_for
 from wavetank.core.models import model_named
 from wavetank.manifests import Manifests
-from wavetank.manifests.approximations import REPLICATION_CONTROLLER, as_replication_controller
-from wavetank.manifests.inventory.further_parts import complete_fields, has_fixed_parts
-from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.manifests.approximations import REPLICATION_CONTROLLER
+from wavetank.manifests.inventory.further_parts import (
+    complete_fields,
+    has_fixed_parts,
+    with_replication_controllers,
+)
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.stateful.options.watched_system_objects import SYSTEM_PARTS
@@ -47,11 +50,7 @@ def with_parts(
 ) -> KubeConfig:
     """Return the cluster with these parts, except the ``omitted`` system objects."""
     if REPLICATION_CONTROLLER in parts and not (cluster.running or cluster.controllers):
-        objects = (
-            as_replication_controller(obj) if kind_and_key_of(obj) in manifests.converted else obj
-            for obj in cluster.objects
-        )
-        cluster = evolve(cluster, objects=tuple(objects))
+        cluster = with_replication_controllers(cluster, manifests)
     return evolve(cluster, **complete_fields(cluster, parts, omitted=omitted))
 
 
