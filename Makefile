@@ -33,7 +33,7 @@ SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesi
 
 .PHONY: hunt test test-slow gate test-gate test-long test-long-shards $(SHARDS) test-lowest \
   test-newest test-all $(PARTS) durations pins site check-workflows programs real-programs check \
-  test-real docs drift mutants clean
+  lint test-real docs drift mutants clean
 
 hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
@@ -117,9 +117,11 @@ mutants: $(READY)  ## Run mutation testing on the Kubernetes model (about 15 min
 	  --files model/apiserver model/controllers model/kubelet model/scheduler \
 	  --recordings tests/selftest/conformance/recorded tests/selftest/conformance/requests/recorded_1.20_and_1.34.jsonl.gz $(RECORDINGS)
 
-check: $(READY)  ## Check formatting, lint, statements, types and import directions
+lint: $(READY)
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
+
+check: $(READY) lint  ## Check formatting, lint, statements, types and import directions
 	$(BIN)/python tools/check_statements.py
 	$(BIN)/mypy
 	PYTHONPATH=. $(BIN)/lint-imports
