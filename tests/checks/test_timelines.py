@@ -97,7 +97,8 @@ def test_every_format_says_what_was_played_and_left_out(capsys, name):
 
 
 @pytest.mark.usefixtures("no_requests_or_faults")
-def test_no_timelines_says_that_none_were_played(capsys):
+def test_no_timelines_says_that_none_were_played(capsys, monkeypatch):
+    monkeypatch.delenv("WAVETANK_FULL_REPORTS")
     write_files(PARALLEL)
     _, text = command(capsys, "--no-save", "--no-timelines")
     assert OUTAGE not in text

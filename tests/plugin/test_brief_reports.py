@@ -1,5 +1,6 @@
 """By default, a failure fits one screen and a pass has a few lines. ``-v`` has the rest."""
 
+import json
 import re
 from xml.etree import ElementTree
 
@@ -7,9 +8,11 @@ import pytest
 
 from tests.docs.output import matches_transcript
 from tests.docs.pages import blocks, commands
+from tests.docs.test_code_blocks import run_preloaded
 from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
 from wavetank.cli import main
+from wavetank.core.traces.trace_file import read_trace
 
 pytestmark = pytest.mark.slow
 
@@ -47,6 +50,19 @@ def test_passes(tank_simulation):
     cluster.inject("crash_node", "n1")
     cluster.run_for(5)
     assert cluster.state.serving_pods("web")
+"""
+
+CLAIM_OF_CLASS = """
+from wavetank.stateful import KubeMachine, requests_succeed
+
+class Web(KubeMachine):
+    manifests, start_converged = "k8s/", True
+    recovers = requests_succeed("web", within=10)
+
+def test_fails(tank_simulation):
+    cluster = tank_simulation(machine=Web)
+    cluster.inject("crash_node", "n1")
+    cluster.run_for(60)
 """
 
 MESSAGE = """
@@ -117,6 +133,38 @@ def test_the_first_failure_of_the_readme_fits_one_screen(run, tmp_path):
     )
     assert matches_transcript(shown, output)
     assert "..." not in shown.strip().splitlines()[1:-1]
+    saved = json.loads(next(tmp_path.glob("traces/*.json")).read_text())
+    assert "hosts.wait_until_booted(" in saved["evidence"][0]
+    trigger = "triggered by: a user removes etcd member 3; host cp1 loses power"
+    assert trigger in saved["explanation"][0]["lines"]
+
+
+def test_json_keeps_the_released_words_of_a_margin(run, tmp_path):
+    options = '\n    vary, durations = ["durations"], dict(startup=0, shutdown=0, creation=0)'
+    output = run(PASS.replace(", within=900)", f"){options}"), "-q")
+    command = "wavetank replay traces/*.json --with test_runbook.py"
+    for text in (output, run_preloaded(command, tmp_path)[1]):
+        assert "this run passes if" in text and not GLOSSARY.search(text)
+    result = json.loads(run_preloaded(f"{command} --json", tmp_path)[1])
+    sections = {each["title"]: "\n".join(each["lines"]) for each in result["explanation"]}
+    assert sections["Margin"].startswith("this timeline passes if")
+
+
+@pytest.mark.parametrize("source", [PLAIN, CLAIM_OF_CLASS], ids=["instance", "class"])
+def test_evidence_keeps_the_wait_and_a_replay_shows_the_claim(run, tmp_path, capsys, source):
+    output = run(source, "-q", "-k", "fails")
+    (path,) = tmp_path.glob("traces/*.json")
+    assert read_trace(path).evidence[0].endswith(": cluster.run_for(60)")
+    main(["replay", str(path)])
+    for text in (output, capsys.readouterr().out):
+        assert re.search(r"Failed check:\n +test_runbook.py:\d+: .*requests_succeed\(", text)
+
+
+def test_a_report_lists_the_objects_that_its_cause_does_not_name(run):
+    source = PLAIN.replace('serving_pods("web")', 'serving_pods("web")[1:]')
+    cause, _, read = run(source, "-q", "-k", "passes").partition("the invariant read:")
+    assert "Cause:" in cause and "web-1-1 ran on node n1" in cause
+    assert "Pod web-1-2: on n2" in read and "Pod web-1-1" not in read
 
 
 def test_a_loop_is_folded_and_a_report_without_a_cause_keeps_its_values(run):

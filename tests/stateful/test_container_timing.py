@@ -245,7 +245,7 @@ def test_a_machine_tries_a_slow_creation(tmp_path):
     durations = {"startup": 3, "endpoints": 1}
     text = explanation_of_failure(tmp_path, documents, durations=durations)
     assert "container creation 4 s" in text
-    assert "this run passes if the containers of web are created in under 3 s" in text
+    assert "this timeline passes if the containers of web are created in under 3 s" in text
     run_machine(tmp_path, documents, durations=durations, vary=())
 
 

@@ -176,7 +176,7 @@ def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
             break
         assert lines[0].startswith(f"none was verified within {seconds} CPU-seconds")
         passed.update(each.partition(": passed ")[2] for each in lines[1:])
-    assert lines[1].startswith("tried: the same test passes")
+    assert lines[1].startswith("tried: the same test passes, with its timelines and ")
     assert passed == {
         "the run that failed, but not yet the rest of the test",
         "the screening, but not yet the whole test",

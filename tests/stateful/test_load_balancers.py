@@ -167,7 +167,7 @@ def test_a_machine_names_the_delay_and_outlasts_it(tmp_path, monkeypatch):
     print(text)
     assert "stopped while the load balancer still routed to it" in text
     assert "its health checks take 30 s to drop a node" in text
-    assert "this run passes if the load balancer drops a node in under" in text
+    assert "this timeline passes if the load balancer drops a node in under" in text
     assert "a preStop sleep of 35 s and a grace period of 60 s" in text
 
 

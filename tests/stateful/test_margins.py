@@ -14,7 +14,7 @@ from tests.stateful.apps import (
     violated_claim,
 )
 from tests.stateful.test_assumptions import PROBE, one_pod, released, web
-from wavetank.report.terminal import format_explanation
+from wavetank.report.terminal import brief_trace, format_explanation
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import requests_succeed, within_seconds
 
@@ -45,7 +45,7 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
         return released(base, outage=20, margins=margins, **options)
 
     if fields:
-        assert_documented("\n".join(format_explanation(counterexample(machine(web)))))
+        assert_documented("\n".join(format_explanation(brief_trace(counterexample(machine(web))))))
     with playing_only_singles():  # the whole search confirms it below
         margin = sections(counterexample(machine(margins=True)))["Margin"]
     assert margin == ("holds if web starts in under 17 s; this run assumes 30 s",)
@@ -57,7 +57,7 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
 def test_a_stored_failure_has_its_margin_too(app):
     machine, database = released(app(one_pod()), vary=["durations"]), InMemoryExampleDatabase()
     first = sections(counterexample(machine, database=database))
-    assert first["Margin"][0].startswith("this run passes if web starts in under 1 s;")
+    assert first["Margin"][0].startswith("this timeline passes if web starts in under 1 s;")
     assert sections(counterexample(machine, database=database, phases=["reuse"])) == first
 
 
@@ -66,7 +66,7 @@ def test_a_stored_failure_has_its_margin_too(app):
 def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
     machine = released(app(web()), faults={"crash_node": 1}, margins=True)
     (margin,) = sections(counterexample(machine))["Margin"]
-    assert margin == "this run passes if web starts in under 1 s, but another one still fails"
+    assert margin == "this timeline passes if web starts in under 1 s, but another one still fails"
 
 
 @pytest.mark.slow
@@ -123,7 +123,7 @@ def test_a_margin_does_not_hold_if_another_corner_fails_below_it(app):
             assert sum(bool(each.status.ready) for each in self.state.pods_of("web")) <= 2
 
     (margin,) = sections(counterexample(Both))["Margin"]
-    assert margin.startswith("this run passes if web starts in under")
+    assert margin.startswith("this timeline passes if web starts in under")
 
 
 @pytest.mark.slow
@@ -142,5 +142,5 @@ def test_a_failure_that_only_the_climb_finds_gets_no_confirmed_margin(app, monke
             assert self.state.serving_pods("web")
 
     margins = sections(counterexample(Twice, examples=20, stateful_step_count=20))["Margin"]
-    assert margins[0].startswith("this run passes if web starts in under")
+    assert margins[0].startswith("this timeline passes if web starts in under")
     assert "this run assumes" in margins[0]

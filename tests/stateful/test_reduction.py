@@ -495,7 +495,7 @@ def test_margin_counts_the_timelines_that_leave_the_slice_of_the_failure(app, re
     trace = counterexample(machine(app(*nodes(), workload("web"), *IDLE), serves, **options))
     assert len(trace.config.objects) == 1
     (margin,) = next(each.lines for each in trace.explanation if each.title == "Margin")
-    assert margin == "this run passes if web starts in under 11 s; this run assumes 12 s"
+    assert margin == "this timeline passes if web starts in under 11 s; this run assumes 12 s"
 
 
 @pytest.mark.slow
@@ -575,7 +575,7 @@ def test_failure_that_the_whole_cluster_does_not_repeat_is_a_warning(app, monkey
         assert self.state.serving_pods("web") or len(self._wavetank.run.config.objects) == 4
 
     monkeypatch.setattr(Room, "contention", lambda *_: Contention(("a reason",)))
-    with pytest.warns(WeakPassWarning, match=r"a claim fails on a subset .* \(.*delete"):
+    with pytest.warns(WeakPassWarning, match=r"a claim fails on a slice .* \(.*delete"):
         run_test(machine(app(*nodes(), workload("web"), *IDLE), is_whole, **DELETES))
 
 

@@ -25,6 +25,7 @@ from tests.docs.output import assert_documented
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank import Pod
 from wavetank.core.support import jobs
+from wavetank.core.support.brief import briefly
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.status_line import showing_test_progress
 from wavetank.core.traces.trace_file import dump_trace
@@ -334,7 +335,7 @@ def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
     assert re.match(r"\d+ of \d+ possible runs; .*; 2 workers", shown[-1])
     title, timelines, runs = stop.value.__notes__[0].splitlines()
     assert title.startswith("Base was interrupted, so it is undecided")
-    assert timelines.startswith("  systematic runs: single events ") and runs == "  random runs: 0"
+    assert timelines.startswith("  timelines: singles ") and runs == "  random runs: 0"
     assert_no_child_is_left()
 
 
@@ -354,7 +355,7 @@ def test_progress_and_an_interrupt_count_the_timelines(base, accepted, monkeypat
 
     with showing_test_progress(lambda: nullcontext(show)), pytest.raises(KeyboardInterrupt) as stop:
         run_test(base, examples=10)
-    assert_documented("\n".join([*shown, *stop.value.__notes__]))
+    assert_documented("\n".join([*shown, *briefly(stop.value.__notes__)]))
 
 
 SHOP = """

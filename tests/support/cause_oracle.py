@@ -8,7 +8,6 @@
 """
 
 import os
-import re
 
 import pytest
 from attrs import evolve
@@ -29,17 +28,6 @@ RERUN_MODULES = (
     "tests/stateful/test_job_runs.py",
 )
 
-STATED_BY = {
-    "Scale": r"a user scaled \w+ \S+ from \d+ to {0.replicas}\b",
-    "CrashHost": r"{0.host}( in \S+)? has no power",
-    "CutHost": r"{0.host}( in \S+)? is cut off",
-    "PauseMember": r"member {0.member}[^;\n]* is paused",
-    "SlowDisk": r"member {0.member}[^;\n]* takes {0.seconds} s for each sync",
-    "AddMember": r"was added, but never started",
-    "RemoveMember": r"since the removal of member [^:]*{0.member}",
-}
-"""The words with which a cause states a disturbance, in place of the disturbance's own sentence."""
-
 
 def cause_text(trace):
     lines = (line for e in trace.explanation if e.title == CAUSE_TITLE for line in e.lines)
@@ -57,9 +45,6 @@ def separate_disturbances(trace):
 def is_mentioned(action, text):
     sentence = " ".join(action.sentence().split())
     if isinstance(action, Drain | CrashNode) and action.node in text:
-        return True
-    stated = STATED_BY.get(type(action).__name__)
-    if stated and re.search(stated.format(action), text):
         return True
     return sentence in text or not sentence.isprintable()
 

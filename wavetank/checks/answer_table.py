@@ -47,7 +47,7 @@ MAX_ROWS = 12
 HEADINGS = ("Service", *(each.value for each in Question))
 
 _METHOD = (
-    "each cell is the worst result of one event, with slow containers and worst-case placements; "
+    "each cell is the worst of single disturbances, with slow containers and unlucky placements; "
     "a test (--write-test) also tries pairs and other timings",
     "a bad release never becomes ready; without a readiness probe, it crashes",
 )

@@ -42,7 +42,7 @@ from wavetank.cli.terminal import (
     print_result,
     wrap_line,
 )
-from wavetank.core.support.brief import as_requested
+from wavetank.core.support.brief import as_requested, labelled
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_limits
 from wavetank.invariants.invariant import Kind
@@ -150,7 +150,7 @@ def print_details(
                 lines = _format_counterexample(finding, trace, index, saved)
                 _print_block(_format_heading(finding), lines, is_wrapped=True)
     width = report_width()
-    coverage = format_coverage(checked, is_verbose())
+    coverage = as_requested(format_coverage(checked, is_verbose()), is_verbose())
     if list(format_unread(checked)) == unread:
         coverage = coverage[len(unread) :]
     coverage = [*_format_withdrawn(printed, checked), *coverage]
@@ -381,7 +381,7 @@ def _format_scope(checked: CheckResult, with_assumptions: bool) -> Iterator[str]
             lines = [f"{len(lines):,} files are not manifests; --verbose lists them"]
         yield from lines
     if not checked.result.traces:
-        yield from as_requested(format_hunt_coverage(checked.result), is_verbose())
+        yield from format_hunt_coverage(checked.result)
     yield from map(": ".join, checked.change.lines() if checked.change else ())
     if with_assumptions:
         yield from map(": ".join, describe_unmodelled_input(checked))
@@ -389,7 +389,9 @@ def _format_scope(checked: CheckResult, with_assumptions: bool) -> Iterator[str]
         yield from map(": ".join, describe_model_differences(checked))
     yield from map(": ".join, describe_acceptances(checked))
     if checked.timelines and (with_assumptions or checked.timelines.omitted):
-        yield f"sequences of operations: {checked.timelines.describe()}"
+        yield labelled(
+            "operation timelines", [checked.timelines.describe()], "sequences of operations"
+        )
     yield from filter(None, (checked.upgrade, *checked.gaps))
     if (checked.problems or checked.warnings) and len(checked.environments) < 2:
         yield from _suggest_namespace(checked)

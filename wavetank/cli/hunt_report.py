@@ -29,7 +29,7 @@ from wavetank.core.proofs.refinement import (
     is_refinement,
     summarize_refinement_coverage,
 )
-from wavetank.core.support.brief import as_requested
+from wavetank.core.support.brief import as_requested, joined, with_brief
 from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
@@ -86,7 +86,8 @@ def report_hunt(
             print_counterexample(cause.trace, path, notes)
             if harm is not None:
                 print_impact_search(harm)
-        print_lines([*format_no_findings(result), *format_incomplete_shrinks(result)])
+        print_lines(as_requested(format_no_findings(result), is_verbose()))
+        print_lines(format_incomplete_shrinks(result))
         print_lines(table)
         if coverage is not None:
             _print_coverage(coverage)
@@ -142,7 +143,6 @@ def format_no_findings(result: HuntResult) -> list[str]:
         if inv.kind is not Kind.SOMETIMES and not is_refinement(inv)
     ]
     number = format_count(len(invariants), "invariant")
-    held = f"{number if is_verbose() else 'the applicable invariants'} held in every run"
     if result.interrupted:
         first = f"Interrupted: none of {number} was violated until then."
     elif not result.episodes:
@@ -155,14 +155,18 @@ def format_no_findings(result: HuntResult) -> list[str]:
             "try a larger --timeout or another --seed."
         )
     elif result.left_out:
-        first = f"Some manifests were not simulated. For the rest, {held}."
+        first = joined(
+            "Some manifests were not simulated. For the rest, ",
+            with_brief(number, "the applicable invariants"),
+            " held in every run.",
+        )
     elif result.refinement and not invariants:
         first = "No refinement failure in the covered steps."
     else:
-        first = f"{held.capitalize()}."
+        first = joined(with_brief(number, "The applicable invariants"), " held in every run.")
     return [
         first,
-        *as_requested(format_hunt_coverage(result), is_verbose()),
+        *format_hunt_coverage(result),
         *format_refinement_coverage(result.refinement),
         *format_unreached_targets(result, names=is_verbose()),
         *format_unchanged_fields(result),

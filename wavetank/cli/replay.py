@@ -26,7 +26,7 @@ from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.scene import diff_cards
-from wavetank.core.support.brief import wants_full_reports
+from wavetank.core.support.brief import as_requested, wants_full_reports
 from wavetank.core.support.bundled_files import is_bundled, resolve_renamed
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
@@ -195,7 +195,8 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
             f"{trace.machine.name}, it took {outcome.step:,}"
         )
     is_repeated = outcome.outcome == "same" and (is_alone or options.step)
-    why = "" if is_repeated and outcome.variant is None else f": {outcome.why}"
+    (reason,) = as_requested([outcome.why], is_verbose())
+    why = "" if is_repeated and outcome.variant is None else f": {reason}"
     label = _OUTCOME_LABELS[outcome.outcome]
     if outcome.outcome == "not_enabled" and trace.machine is not None:
         label, why = "cannot be replayed", f"{why}. {STALE_TRACE_ADVICE}"

@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from time import monotonic
 
-from wavetank.core.support.brief import briefly, with_brief
+from wavetank.core.support.brief import briefly, joined, with_brief
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.support.status_line import status_line_of_test
 from wavetank.invariants.plurals import format_count
@@ -66,9 +66,9 @@ def reporting_progress(name: str, count_runs: Callable[[], int] = int) -> Iterat
             yield
         except KeyboardInterrupt as interrupt:
             covered = progress.covered | {"random runs": f"{count_runs():,}"}
-            lines = (f"{part}: {text}" for part, text in covered.items())
+            lines = (joined(part, ": ", text) for part, text in covered.items())
             title = f"{name} was interrupted, so it is undecided. These had passed:"
-            interrupt.add_note("\n  ".join((title, *lines)))
+            interrupt.add_note(joined(title, *lines, separator="\n  "))
             raise
 
 

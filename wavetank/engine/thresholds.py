@@ -91,7 +91,7 @@ def _describe_thresholds(client: Client[Any], timeline: Timeline, confirms: bool
     lines = list(_duration_thresholds(client, client.setups.space, timeline, confirms))
     unpacked = evolve(timeline.assumptions, placement="")
     if timeline.assumptions.placement and _failure_under(client, timeline, unpacked) is None:
-        lines.append("this run passes with the scheduler's default placement")
+        lines.append("this timeline passes with the scheduler's default placement")
     return lines
 
 
@@ -116,7 +116,7 @@ def _duration_thresholds(
         if not max(assumed.values()) or not _passes(client, timeline, name, 0):
             continue
         if name == PROBE_PHASE:
-            yield "this run passes with an early probe phase, but a probe can have any phase"
+            yield "this timeline passes with an early probe phase, but a probe can have any phase"
             continue
         is_shared = name in CLUSTER_DURATIONS
         suspects = [key for key, n in assumed.items() if n and not is_shared][:MAX_SUSPECTS]
@@ -127,14 +127,14 @@ def _duration_thresholds(
         if not confirms:
             limit = passes_up_to(partial(_passes, client, timeline, duration), 0, most) + 1
             condition = _CONDITIONS[name].format(subject, limit)
-            yield f"this run passes if {condition}; this run assumes {most} s"
+            yield f"this timeline passes if {condition}; this run assumes {most} s"
             continue
         limit, holds = _threshold(client, space, timeline, duration, most)
         condition = _CONDITIONS[name].format(subject, limit)
         if holds:
             yield f"holds if {condition}; this run assumes {most} s"
         else:
-            yield f"this run passes if {condition}, but another one still fails"
+            yield f"this timeline passes if {condition}, but another one still fails"
 
 
 def _threshold(

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from math import inf
 from typing import Any
 
+from wavetank.core.support.brief import with_brief
 from wavetank.engine.client import Client, F, Play, TimelineOutcome
 from wavetank.engine.progress import counting_timelines, record_covered
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
@@ -111,7 +112,8 @@ def play_search(
             outcome = first_failure(client, search, is_counted, advance)
     finally:
         if is_counted and outcome.failing_timeline is None:
-            record_covered(lambda: search.coverage().describe_progress(), title_of(search))
+            title = with_brief(title_of(search), title_of(search, "systematic runs"))
+            record_covered(lambda: search.coverage().describe_progress(), title)
     return outcome
 
 
@@ -147,7 +149,7 @@ def outcome_of(
     return TimelineOutcome(search.timeline.to_json(failure.run.model), failure)
 
 
-def title_of(search: TimelineSearch, noun: str = "systematic runs") -> str:
-    """Return a phrase such as ``systematic runs (startup=longest)``."""
+def title_of(search: TimelineSearch, noun: str = "timelines") -> str:
+    """Return a phrase such as ``timelines (startup=longest)``."""
     words = search.timeline.assumptions.words()
     return f"{noun} ({', '.join(words)})" if words else noun

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from wavetank.core.support.brief import briefly
 from wavetank.core.support.failure_listener import STOP_REASON, announce_interrupt, listening
 from wavetank.core.support.interrupts import (
     RaiseOnce,
@@ -89,6 +90,8 @@ def skipping_if_worker_is_interrupted(item: pytest.Item) -> Iterator[None]:
     try:
         yield
     except KeyboardInterrupt as interrupt:
+        if is_brief(item.config) and hasattr(interrupt, "__notes__"):  # pytest prints them
+            interrupt.__notes__ = briefly(interrupt.__notes__)
         if not hasattr(item.config, "workerinput") or not is_simulation_test(item):
             raise
         announce_interrupt()

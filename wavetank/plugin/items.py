@@ -19,7 +19,7 @@ from attrs import evolve
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.models import model_named
-from wavetank.core.support.brief import detail, joined, with_brief
+from wavetank.core.support.brief import as_requested, detail, joined, with_brief
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
@@ -227,8 +227,9 @@ def _assert_counterexample_fixed(
         advice = (
             f"Delete the trace if it no longer applies, or run: wavetank replay {path} --rebase"
         )
+        (why,) = as_requested([outcome.why], not is_brief(config))
         raise UnexpectedResult(
-            f"{path.name} cannot be replayed: step {outcome.step}: {outcome.why}\n"
+            f"{path.name} cannot be replayed: step {outcome.step}: {why}\n"
             f"{STALE_TRACE_ADVICE if trace.machine else advice}"
         )
     if outcome.variant is not None:

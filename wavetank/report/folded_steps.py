@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Callable, Iterator, Sequence
 from itertools import groupby
 
 from wavetank.core.scene import Fate
 from wavetank.core.support.brief import briefly
 from wavetank.core.traces.disturbances import is_disturbance
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace import CAUSE_TITLE, Trace
 from wavetank.invariants.plurals import first_items, format_count
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Send
 from wavetank.model.cluster.real_components import IssueRequest
@@ -27,6 +28,8 @@ MAX_DETAIL_LINES = 6
 
 BRIEF_ROWS_AT_EACH_END = 6
 """A long brief list keeps this many first rows, last rows and faults."""
+
+_NAME = re.compile(r"\w+(?:[.-]+\w+)*")
 
 
 def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
@@ -117,13 +120,28 @@ def format_brief_steps(trace: Trace, *, with_effects: bool, has_calls: bool) -> 
         yield from (line for line, _ in _format_states_read(focus, focus.states_read(0)))
 
 
+def format_unnamed_objects(trace: Trace) -> Iterator[str]:
+    """Yield the state of the objects that a check has read, and that its cause does not name."""
+    cause = (line for e in trace.explanation if e.title == CAUSE_TITLE for line in e.lines)
+    words = set(_NAME.findall("\n".join(cause)))
+
+    def is_named(name: str) -> bool:
+        return re.split("[ /]", name)[-1] in words
+
+    if not all(map(is_named, trace.objects_read)):
+        focus = EventRanker.of(trace)
+        yield from (line for line, _ in _format_states_read(focus, focus.states_read(0), is_named))
+
+
 def _format_states_read(
-    focus: EventRanker, initial: Sequence[tuple[str, str]] = ()
+    focus: EventRanker,
+    initial: Sequence[tuple[str, str]] = (),
+    is_omitted: Callable[[str], bool] = lambda name: False,
 ) -> Iterator[tuple[str, bool]]:
     """Those that are still in their ``initial`` state come last."""
     timeline = focus.timeline
     read = sorted(focus.states_read(len(timeline.steps) - 1), key=initial.__contains__)
-    states = [f"{name}: {text}" for name, text in read]
+    states = [f"{name}: {text}" for name, text in read if not is_omitted(name)]
     if states and not timeline.ends_in_teardown:  # which sees a later state
         yield "  the invariant read:", False
         yield from _truncated_lines(states, "    ")

@@ -11,6 +11,8 @@ from functools import partial
 from itertools import groupby
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
@@ -35,6 +37,7 @@ from wavetank.report.row_table import RowTable
 from wavetank.report.settings import describe_config, summarize_config
 from wavetank.report.step_text import describe_recovery_phase
 from wavetank.report.terminal import VERDICT_TEXT as VERDICT_TEXT
+from wavetank.report.terminal import evidence_with_claim
 from wavetank.report.timeline import DELIVERY_STATUS_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
 
@@ -62,7 +65,10 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
     if trace.invariant in refinement_names(timeline.model):
         known[trace.invariant] = refinement_invariant(trace.invariant)
     invariant = None if trace.verdict == "held" else known.get(trace.invariant)
+    evidence = evidence_with_claim(evolve(trace, evidence=tuple(current_evidence(trace, timeline))))
     own_check = trace.machine.description if trace.machine and trace.machine.is_own_check else ""
+    if own_check in evidence:  # the line of a claim
+        own_check = ""
     return {
         "layer": trace.model,
         "invariant": trace.invariant,
@@ -73,7 +79,7 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
         "verdict": VERDICT_TEXT[trace.verdict],
         "held": trace.verdict == "held",
         "length": describe_length(timeline),
-        "evidence": list(current_evidence(trace, timeline)),
+        "evidence": list(evidence),
         "explanation": [[each.title, *each.lines] for each in trace.explanation],
         **_outage_bar(trace),
         "defect": None

@@ -33,6 +33,7 @@ from wavetank.core.traces.trace import (
     DIFF_HEADING,
     FIX_TITLE,
     NO_FIX_TRIED,
+    Section,
     Trace,
 )
 from wavetank.core.traces.trace_file import needed_extensions
@@ -42,7 +43,11 @@ from wavetank.invariants.renamed import invariant_json_keys
 from wavetank.model.interface import Action
 from wavetank.report.configuration import format_configuration
 from wavetank.report.focus import EventRanker
-from wavetank.report.folded_steps import format_brief_steps, format_folded_steps
+from wavetank.report.folded_steps import (
+    format_brief_steps,
+    format_folded_steps,
+    format_unnamed_objects,
+)
 from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import (
     describe_recovery_phase,
@@ -65,6 +70,18 @@ STALE_TRACE_ADVICE = (
 MAX_LEADING_LINES = 5
 
 _SOURCE_LINE = re.compile(r".+\.py:\d+: ")
+
+_PLAIN_PHRASES = {
+    "Margin": {"this timeline passes ": "this run passes "},
+    "Assumed": {"this run is on a slice ": "this run is on a subset "},
+    "All failures": {
+        "; without timelines, ": "; without planned runs, ",
+        " timeline ended early, ": " run ended early, ",
+        " timelines ended early, ": " runs ended early, ",
+    },
+    FIX_TITLE: {"test passes, with its timelines ": "test passes, with its planned runs "},
+}
+"""The brief wording of the sections that a replay takes from the file, which has only text."""
 
 MAX_UNFOLDED_LINES = 24
 """A user's own trace whose steps take more lines than this has its routine steps folded."""
@@ -115,23 +132,50 @@ def format_brief_counterexample(trace: Trace) -> list[str]:
     lines += format_explanation(trace, "  ", quotes_diff=True)
     if not (has_cause(trace) and has_calls):
         lines += format_brief_steps(trace, with_effects=not has_cause(trace), has_calls=has_calls)
+    if has_cause(trace) and not _claim_line(trace):  # what such a claim reads is internal
+        lines += format_unnamed_objects(trace)
     return lines
 
 
 def brief_trace(trace: Trace) -> Trace:
     """Return a trace for printing, whose evidence begins with its claim and repeats no cause."""
-    sections = (evolve(each, lines=tuple(briefly(each.lines))) for each in trace.explanation)
+    sections = map(_brief_section, trace.explanation)
     trace = evolve(trace, explanation=tuple(each for each in sections if each.lines))
     if trace.machine is None or not trace.is_own_check or not trace.evidence:
         return trace
-    first, *rest = trace.evidence
-    check = getattr(find_machine(trace.machine), trace.invariant, None)
-    if not _SOURCE_LINE.match(first) and (source := getattr(check, ONE_LINE_CLAIM_ATTRIBUTE, "")):
-        rest.insert(0, first)
-        first = str(source)
+    first, *rest = evidence_with_claim(trace)
     for cause in (each.lines[0] for each in trace.explanation if each.title == CAUSE_TITLE):
         rest = _without_repeats(rest, cause)
     return evolve(trace, evidence=(first, *rest))
+
+
+def _brief_section(section: Section) -> Section:
+    lines = briefly(section.lines)
+    for saved, plain in _PLAIN_PHRASES.get(section.title, {}).items():
+        lines = [each.replace(saved, plain) for each in lines]
+    return evolve(section, lines=tuple(lines))
+
+
+def _claim_line(trace: Trace) -> str:
+    """Return the source line of the one-line claim that has failed, or ""."""
+    if trace.machine is None or not trace.is_own_check:
+        return ""
+    if _SOURCE_LINE.match(trace.machine.description):
+        return trace.machine.description
+    check = getattr(find_machine(trace.machine), trace.invariant, None)
+    return str(getattr(check, ONE_LINE_CLAIM_ATTRIBUTE, ""))
+
+
+def evidence_with_claim(trace: Trace) -> tuple[str, ...]:
+    """Return the evidence. If a one-line claim has failed, it begins with that claim's line."""
+    if not trace.evidence or not (claim := _claim_line(trace)):
+        return trace.evidence
+    first, *rest = trace.evidence
+    if not _SOURCE_LINE.match(first):
+        return (claim, first, *rest)
+    if any(each.title == CALLS_TITLE for each in trace.explanation):  # which show the wait
+        return (claim, *rest)
+    return (claim, *rest, f"during {first}")
 
 
 def _without_repeats(evidence: Iterable[str], cause: str) -> list[str]:

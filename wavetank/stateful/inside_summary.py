@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from attrs import evolve
 
-from wavetank.core.support.brief import briefly, detail, labelled, with_brief
+from wavetank.core.support.brief import briefly, detail, joined, labelled, with_brief
 from wavetank.core.traces.places import MAX_DELAY_SECONDS, Interruption
 from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.invariants.plurals import format_count, join_first
@@ -32,9 +32,8 @@ def describe_inside_rules(
     if covered.first.left and all(covered.counts.lines.values()) and not unrepeatable:
         yield detail(f"lines and roles: {_describe_order(covered)}")
     gaps = [gap for name in rules for gap in _gaps(covered, name, rules[name], has_faults)]
-    gaps += (
-        f"some injection points of {name}, which does not repeat itself" for name in unrepeatable
-    )
+    some = with_brief("some places", "some injection points")
+    gaps += (joined(some, f" of {name}, which does not repeat itself") for name in unrepeatable)
     gaps += filter(None, (missed_lines(covered, e) for e in rules if e not in unrepeatable))
     if len(procedures := [name for name in rules if rules[name].is_procedure]) > 1:
         gaps.append(f"concurrent procedures ({' and '.join(procedures)} never overlapped)")
@@ -97,7 +96,8 @@ def _gaps(covered: InsideCoverage, name: str, rule: RuleOptions, has_faults: boo
     if rule.is_atomic:
         yield f"faults in {name}, which is atomic"
     elif has_faults and (name, FAULT) not in covered.kinds:
-        yield f"faults in {name}, because no run found an injection point"
+        place = with_brief("a place for one", "an injection point")
+        yield joined(f"faults in {name}, because no run found ", place)
     elif rule.is_procedure and not has_faults:
         yield detail(f"faults in {name}, because the machine allows none")
     if rule.is_procedure and rule.restart_after is None:

@@ -246,7 +246,7 @@ def test_slow_disks(start):
     def writes_at_once(_):
         assert cluster.api_client().create("probe").seconds == 0
 
-    _, cause, remedy = lines(cluster, writes_at_once)
+    _, cause, _, remedy = lines(cluster, writes_at_once)
     assert cause == (
         "etcd waits for a slow disk, with an election timeout of 1 s: "
         "member 2 takes 2 s for each sync; member 3 takes 2 s for each sync"
@@ -269,6 +269,7 @@ def test_a_member_that_never_started_fails_etcdctl_and_kubectl(full):
 
     cause = (
         "etcd has no quorum, which needs 2 of 2 members: member 2 was added, but never started",
+        "triggered by: a user adds an etcd member",
         "usual remedy: add a member as a learner, and promote it once it has caught up",
     )
     assert lines(cluster, removes) == (

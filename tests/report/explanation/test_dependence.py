@@ -4,6 +4,7 @@ import pytest
 
 from tests.report.explanation.scenarios import explain, resource, start, workload
 from wavetank import ControlPlaneConfig, writes_succeed
+from wavetank.core.support.brief import briefly
 from wavetank.plugin.simulations import traces_of_failure
 from wavetank.stateful import FullMachine
 
@@ -21,9 +22,9 @@ def hosts(tank_simulation):
     return tank_simulation(machine=FullMachine, control_plane=plane, check_model=False)
 
 
-def sections_of(request, caught):
+def sections_of(request, caught, form=list):
     (trace,) = traces_of_failure(request.node, caught.value)
-    return {each.title: "\n".join(each.lines) for each in trace.explanation}
+    return {each.title: "\n".join(form(each.lines)) for each in trace.explanation}
 
 
 def assert_only_circumstance(found, text):
@@ -94,7 +95,9 @@ def test_a_cause_has_each_fault_once_and_no_server_that_never_ran(hosts, request
         hosts.inject("crash_host", "cp1")
         hosts.run_for(10)
     cause = sections_of(request, caught)["Cause"]
-    assert cause.count("cp1") == cause.count("member 3") == 1
+    assert "triggered by: a user removes etcd member 3; host cp1 loses power" in cause
+    brief = sections_of(request, caught, briefly)["Cause"]
+    assert brief.count("cp1") == brief.count("member 3") == 1
     assert "api-4" not in cause + str(caught.value)
 
 

@@ -334,7 +334,9 @@ def test_a_server_that_is_not_back_in_the_rotation_is_named(start):
     cluster.inject("crash_host", "cp2")
     cause, parts = explain(cluster, "writes_succeed", lambda: cluster.run_for(10))
     assert "api-1 on cp1 in zone-a is not yet back in the balancer's rotation" in cause
-    assert "host cp2 has no power" in cause and "triggered by: host cp1 loses power\n" in cause
+    assert (
+        "host cp2 has no power" in cause and "host cp1 loses power; host cp2 loses power" in cause
+    )
     assert "retry" not in cause and not parts
 
 

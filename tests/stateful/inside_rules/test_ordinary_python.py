@@ -49,7 +49,7 @@ def test_a_random_name_is_reported_and_never_counted_as_all(machine_with):
     with pytest.warns(WeakPassWarning, match=r"not repeat itself.*call 2 was kubectl.add_node\("):
         summary = run_test(machine_with(steps, lost_replies=True))
     assert "inside rules: all" not in summary
-    assert "some injection points of script, which does not repeat itself" in summary
+    assert "some places of script, which does not repeat itself" in summary
 
 
 def test_a_list_that_runs_share_is_reported(machine_with):

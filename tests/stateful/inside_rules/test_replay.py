@@ -6,6 +6,7 @@ import pytest
 from hypothesis.stateful import invariant
 
 from tests.stateful.apps import counterexample
+from wavetank.core.support.brief import briefly
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.report.terminal import format_counterexample
@@ -64,7 +65,8 @@ def test_the_claim_holds_only_if_the_place_is_still_there(shop):
     shop.wait = lambda self: self.run_until(lambda: False, within=60)
     result = shop.replay_trace(trace)
     assert result.outcome == "not_enabled"
-    assert "shrink no longer has the injection point in run_for(60) at which node" in result.why
+    assert "shrink no longer has the place in run_for(60) at which node" in result.why
+    assert "shrink no longer has the injection point in " in briefly([result.why])[0]
 
 
 @pytest.mark.parametrize(

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.brief import with_brief
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.users import Drain
@@ -88,13 +89,15 @@ class Explanation:
         counts = Counter(action for group in disturbances for action in set(group))
         printed = {cause.text for cause, _ in rows}
         stated = (each.trigger for each in causes if each.states_trigger and each.text in printed)
-        named.update(each for each in stated if each and counts[each] < 2)
-        sentences = [_with_count(e.sentence(), counts[e]) for e in triggers if e not in named]
-        if sentences := [*dict.fromkeys(sentences)]:
-            lines.append(f"triggered by: {join_first(sentences, MAX_TRIGGERS, '; ')}")
+        repeated = {each for each in stated if each and counts[each] < 2}
+        lines = list(map(_on_one_line, lines))
+        if triggers := [each for each in triggers if each not in named]:
+            others = [each for each in triggers if each not in repeated]
+            brief = [_describe_triggers(others, counts)] if others else []
+            lines.append(with_brief(_describe_triggers(triggers, counts), *brief))
         if self.has_remedy and (remedy := self._remedy()):
-            lines.append(f"usual remedy: {remedy}")
-        return tuple(re.sub(r"(?<=\S)\s+", " ", each).rstrip() for each in lines)
+            lines.append(_on_one_line(f"usual remedy: {remedy}"))
+        return tuple(lines)
 
     def _main_causes(self) -> list[Cause]:
         details = {detail for each in self.causes for detail in each.details}
@@ -124,6 +127,15 @@ class Explanation:
         """Return the usual remedy for a cause in the control plane, or ""."""
         remedies = [each.advice for each in (*self.past, *self._main_causes()) if each.advice]
         return remedies[-1] if remedies and is_in_control_plane(self.causes) else ""
+
+
+def _on_one_line(text: str) -> str:
+    return re.sub(r"(?<=\S)\s+", " ", text).rstrip()
+
+
+def _describe_triggers(triggers: Sequence[Action], counts: Counter[Action]) -> str:
+    sentences = dict.fromkeys(_with_count(each.sentence(), counts[each]) for each in triggers)
+    return _on_one_line(f"triggered by: {join_first([*sentences], MAX_TRIGGERS, '; ')}")
 
 
 def _with_count(sentence: str, count: int) -> str:

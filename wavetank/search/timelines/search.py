@@ -21,7 +21,7 @@ from typing import Self, TypeAlias
 from attrs import define, evolve, field
 
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.brief import joined, with_brief
+from wavetank.core.support.brief import briefly, joined, with_brief
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.corners import Peer
@@ -67,7 +67,7 @@ The stages inside rules have a budget of their own (:meth:`TimelineSearch.set_li
 SINGLES_NOUN = with_brief("single disturbances", "single faults or operations")
 
 _STAGE_TITLES = {
-    SearchStage.SINGLES: "single events",
+    SearchStage.SINGLES: with_brief("singles", "single events"),
     SearchStage.RETRIES: "Job retries",
     SearchStage.INSIDE: "inside rules",
     SearchStage.REPAIRS: "early repairs",
@@ -206,12 +206,13 @@ class TimelineCoverage:
         return joined(f"all {count:,} ", SINGLES_NOUN)
 
     def describe_progress(self) -> str:
-        """Return a phrase such as ``single events 12 of 12, pairs 4 of 9``, in timelines."""
+        """Return a phrase such as ``singles 12 of 12, pairs 4 of 9``, in timelines."""
         titles = _STAGE_TITLES.items()
         begun = (
             (stage, title) for stage, title in titles if self.played[stage] or self.left[stage]
         )
-        return ", ".join(f"{title} {self.format_progress(stage)}" for stage, title in begun)
+        phrases = (joined(title, f" {self.format_progress(stage)}") for stage, title in begun)
+        return joined(*phrases, separator=", ")
 
     def format_progress(self, stage: SearchStage, played: int | None = None) -> str:
         """Return a phrase such as ``40 of about 900``."""
@@ -352,7 +353,7 @@ class TimelineSearch:
 
     def describe_stage(self) -> str:
         """Return a phrase such as ``pairs`` for the timeline that was played last."""
-        return _STAGE_TITLES[self._played_stage]
+        return briefly([_STAGE_TITLES[self._played_stage]])[0]
 
     def count_timelines(self) -> Counter[str]:
         """Return the numbers of timelines ``played`` and ``left``; none before it has begun."""

@@ -37,7 +37,7 @@ class DeterminismCheck:
         """Compare the call of a procedure that has just ended with those of earlier runs."""
         if name not in self.differences and (found := self._first_difference(execution, log)):
             self.differences[name] = hide_in_message(
-                f"the procedure {name} does not repeat itself, so the search misses parts of it: "
+                f"the procedure {name} does not repeat itself, so the search misses places in it: "
                 f"{found}; use no random names or real time, and create lists and dicts in __init__"
             )
         if name in self.differences:

@@ -58,7 +58,7 @@ def add_failing_subjects(test: MachineTest, failure: CaseFailure, wanted: settin
     if (subject := failed_subject(shrunk.error)) is None:
         return
     if not has_timelines(machine) or not test.may_generate(wanted):
-        line = f"{shrunk.name} fails for {subject}; without planned runs, no other is looked for"
+        line = f"{shrunk.name} fails for {subject}; without timelines, no other is looked for"
         add_section(shrunk.error, FAILING_SUBJECTS_TITLE, [line])
         return
     survey = _Survey(test, MachineClient(machine, wanted), (shrunk.name, subject))
@@ -144,7 +144,7 @@ class _Survey:
                 yield from (f"  {key}: {first}", *(f"    {each}" for each in causes))
             yield from selection.describe_unchecked(is_verbose=True)
         for reason, times in self._cut_short.items():
-            yield f"{format_count(times, 'run')} ended early, at {reason}"
+            yield f"{format_count(times, 'timeline')} ended early, at {reason}"
         if self._played:
             yield from self._describe_search()
         elif not self._is_complete():

@@ -158,7 +158,7 @@ class _MachineTrials:
             if (error := self._find(test, self._wanted)) is None:
                 totals = totals_of(test.machine, test.setup())
                 totals.raise_if_nothing_tested()
-                timelines = "its planned runs and " if totals.timelines is not None else ""
+                timelines = "its timelines and " if totals.timelines is not None else ""
                 self._passed = f"{timelines}{format_count(totals.runs, 'random run')}"
                 return None
         if not (failures := test.failures_in(error)):

@@ -110,10 +110,12 @@ def replay_at_each_place(cls: Any, script: MachineScript) -> tuple[MachineFailur
 
 
 def _describe_lost_place(rule: str, injection: Injection, tried: int) -> str:
-    return (
-        f"{rule} no longer has the injection point in {injection.place.call} at which "
-        f"{injection.describe_event()}; it passes at {format_count(tried, 'other point')}"
+    full, brief = (
+        f"{rule} no longer has the {noun} in {injection.place.call} at which "
+        f"{injection.describe_event()}; it passes at {format_count(tried, f'other {noun}')}"
+        for noun in ("place", "injection point")
     )
+    return with_brief(full, brief)
 
 
 def _with_moved_injections(machine: Any, script: MachineScript) -> Iterator[MachineScript]:

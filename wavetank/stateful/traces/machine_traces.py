@@ -194,6 +194,8 @@ def _build_trace(
             dict.fromkeys((*loaded_extensions(), *([Extension.of(file)] if file else [])))
         )
     check = getattr(failure.machine, failure.name, None)
+    description = " ".join((check.__doc__ or "").split()) if check else ""
+    claim_line = _escape_and_truncate(failed_claim(original_error(failure.error)))
     record = MachineRecord(
         name=failure.machine.__qualname__,
         file=file,
@@ -206,9 +208,7 @@ def _build_trace(
         ),
         ends=failure.ends,
         is_own_check=not failure.is_built_in,
-        description=""
-        if failure.is_built_in or not check
-        else " ".join((check.__doc__ or "").split()),
+        description="" if failure.is_built_in else description or claim_line,
         fair_time=failure.fair_time,
         assumptions=failure.start.words() if isinstance(failure.start, Assumptions) else (),
         test=test,
@@ -317,12 +317,7 @@ def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     lines = [_format_frame(each) for each in frames if each.filename == file][-1:]
     message = str(error) if isinstance(error, AssertionError) else _format_exception(error)
     message = _BARE_ASSERT.sub(_explain_bare_assert, message)
-    values = _first_lines(message, MAX_EVIDENCE_LINES - len(lines))
-    if lines and (claim := failed_claim(error)):  # the user's frame only let time pass
-        if not failure.procedures:  # whose calls show that line
-            values.append(f"during {lines[0]}")
-        lines = [claim]
-    lines += values
+    lines += _first_lines(message, MAX_EVIDENCE_LINES - len(lines))
     lines = lines or [type(error).__name__]
     if failure.refusal:
         lines.append(failure.refusal)
