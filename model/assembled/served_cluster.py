@@ -26,6 +26,7 @@ from wavetank.model.apiserver.complete_cluster import disabled_feature_gates
 from wavetank.model.apiserver.range_allocator import offset_to_ip
 from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.sizes import LONG_HASH_DIGITS, WATCH_CACHE_CAPACITY
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
@@ -71,7 +72,7 @@ def complete_cluster_config(
     """
     if config.complete:
         return config
-    config = with_namespaces(config)
+    config = with_namespaces(with_present_rules(config))
     disabled_gates = disabled_feature_gates(feature_gates, config.release)
     objects = [without_gated_fields(each, disabled_gates) for each in config.objects]
     objects = [mark_ephemeral_claims(each) if isinstance(each, Pod) else each for each in objects]

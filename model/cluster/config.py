@@ -42,7 +42,12 @@ from wavetank.model.cluster.edits import (
     WrittenManifest,
     one_of_validator,
 )
-from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LegacySwitches, flags_from_stored
+from wavetank.model.cluster.legacy_switches import (
+    LEGACY_FIELDS,
+    LegacySwitches,
+    Unstated,
+    flags_from_stored,
+)
 from wavetank.model.cluster.node_pool_config import NodePool
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import limits_by_budget_name
@@ -347,7 +352,9 @@ class KubeConfig(LegacySwitches):
             object.__setattr__(self, "copies_topology_labels", is_current)
         flags = {name: n for name, n in self.flags.items() if not (n and name in LEGACY_FLAGS)}
         if not is_current:
-            flags[TERMINATING_REPLICAS_FLAG] = self.flags.get(TERMINATING_REPLICAS_FLAG, 0)
+            flags[TERMINATING_REPLICAS_FLAG] = self.flags.get(
+                TERMINATING_REPLICAS_FLAG, Unstated.OFF
+            )
         object.__setattr__(self, "flags", FrozenMap(flags))
 
     @property

@@ -7,6 +7,8 @@ file omits is off.
 
 from __future__ import annotations
 
+from enum import IntEnum
+
 from attrs import field
 
 from wavetank.model.client.flags import LEGACY_FLAGS as LEGACY_FLAGS
@@ -65,6 +67,12 @@ class LegacySwitches:
 LEGACY_FIELDS = tuple(each.name for each in setting_fields(LegacySwitches))
 
 
+class Unstated(IntEnum):
+    """A legacy flag that is off because a file or a release lacks it, and not by a user's wish."""
+
+    OFF = 0
+
+
 def flags_from_stored(stored: FrozenMap[str, int]) -> FrozenMap[str, int]:
     """Return the flags of a file as ``KubeConfig.flags``. This reverses ``stored_flags``."""
-    return FrozenMap({**dict.fromkeys(LEGACY_FLAGS, 0), **stored})
+    return FrozenMap({**dict.fromkeys(LEGACY_FLAGS, Unstated.OFF), **stored})

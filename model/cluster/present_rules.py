@@ -10,7 +10,7 @@ from attrs import evolve
 from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.client.flags import TERMINATING_REPLICAS_FLAG
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LEGACY_FLAGS
+from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LEGACY_FLAGS, Unstated
 
 Config = TypeVar("Config")
 
@@ -21,14 +21,15 @@ _SINCE_1_35 = frozenset(("copies_topology_labels", TERMINATING_REPLICAS_FLAG))
 
 
 def with_present_rules(config: Config) -> Config:
-    """Return a stored file's configuration with the rules of a new run.
+    """Return a configuration, such as an old trace's, with the rules of a new run.
 
     A legacy switch that a program has set, also to False, keeps its value.
     """
     cluster = getattr(config, "kube", config)
     if not isinstance(cluster, KubeConfig):
         return config
-    added = missing_rules(cluster).difference(cluster.stated_defaults)
+    stated_flags = (name for name, value in cluster.flags.items() if value is not Unstated.OFF)
+    added = missing_rules(cluster).difference(cluster.stated_defaults, stated_flags)
     return with_switches(config, switches_of(cluster) | added)
 
 
@@ -57,7 +58,9 @@ def with_switches(config: Config, switches: Set[str]) -> Config:
         return config
     changed = switches_of(cluster) ^ switches
     changes: dict[str, Any] = {name: name in switches for name in LEGACY_FIELDS if name in changed}
-    changes["flags"] = cluster.flags.update({name: int(name in switches) for name in LEGACY_FLAGS})
+    changes["flags"] = cluster.flags.update(
+        {name: 1 if name in switches else Unstated.OFF for name in LEGACY_FLAGS if name in changed}
+    )
     if cluster is not config:
         changes = {"kube": evolve(cluster, **changes)}
     return evolve(config, **changes)  # type: ignore[misc]

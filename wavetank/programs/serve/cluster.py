@@ -37,6 +37,7 @@ from wavetank.model.assembled.served_cluster import complete_cluster_config
 from wavetank.model.assembled.served_cluster import with_namespaces as with_namespaces
 from wavetank.model.cluster.clients import Call, open_client_watches
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.controllers.root_ca import root_ca_config_map
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.keyword_aliases import keyword_aliases
@@ -341,6 +342,7 @@ def serving(
         config = evolve(config, shutdown_seconds=DEFAULT_SHUTDOWN_S if time_mode.rate else 0)
     elif not as_is:
         config = complete_cluster_config(config, _parse_feature_gates_flag(feature_gates))
+    config = with_present_rules(config)
     if shutdown_seconds is not None:
         if shutdown_seconds < 0:
             raise BadInput(f"--shutdown-seconds {shutdown_seconds}: expected 0 or more")

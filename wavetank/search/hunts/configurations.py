@@ -17,6 +17,7 @@ from wavetank.core.variants.restrictions import (
     fault_limits,
     fault_named,
 )
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 from wavetank.search.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUND_NAMES, apply_settings
@@ -77,7 +78,11 @@ class ConfigConstraints:
             )
 
     def apply(self, config: Any) -> Any:
-        """Return the configuration with these constraints. Raises ``BadInput``."""
+        """Return the configuration with the present rules and these constraints.
+
+        A setting can turn a legacy switch off again. Raises ``BadInput``.
+        """
+        config = with_present_rules(config)
         if self.settings:
             config = apply_settings(self.model, self.settings, config)
         config = with_control_plane_for(self.model, config, self.restrictions)

@@ -44,6 +44,7 @@ from wavetank.core.traces.shrinking import mark_cut_short
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Model
 from wavetank.model.keyword_aliases import keyword_aliases
@@ -268,6 +269,7 @@ def hunt(
     again for seconds each time. Raises ``BadInput`` if ``invariants`` is empty.
     """
     options = ground or HuntOptions()
+    config = with_present_rules(config)
     if ground is None:  # a command reports them itself
         for warning in describe_untested_pods(config):
             report_warning(warning, always=True)

@@ -13,6 +13,7 @@ from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.further_parts import ALL_PARTS
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.search.assumptions.assumptions import AssumptionSpace
 from wavetank.stateful.options.named_parts import with_parts
 
@@ -24,8 +25,8 @@ class ClusterDefaults:
     """
 
     def with_rules(self, config: Any) -> Any:
-        """Return ``config`` with the legacy switches of the run. A new run keeps its own."""
-        return config
+        """Return ``config`` with the legacy switches of the run."""
+        return with_present_rules(config)
 
     def has_real_sizes(self) -> bool:
         """Return whether the watch window, the hashes and generated nodes have realistic sizes."""

@@ -25,6 +25,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.interface import Action
 from wavetank.search.generation.choices import Recipe
 from wavetank.search.generation.clusters import GeneratedCluster, build_cluster
@@ -200,7 +201,7 @@ class RunStartGenerator:
             raise BadInput(
                 f"clusters: expected a strategy for KubeConfig, which drew {config!r:.60}"
             )
-        return GeneratedCluster(config, {})
+        return GeneratedCluster(with_present_rules(config), {})
 
     def _adapt(self, cluster: KubeConfig) -> Any:
         """Return the model's configuration for a cluster under the machine's options, or None."""

@@ -32,7 +32,7 @@ from wavetank.manifests.inventory.initial_objects import without_finished_and_ho
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.zone_nodes import with_second_nodes
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.present_rules import switches_of, with_switches
+from wavetank.model.cluster.present_rules import switches_of, with_present_rules, with_switches
 from wavetank.search.assumptions.assumptions import AssumptionSpace
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.named_parts import names_in_code, with_parts
@@ -45,7 +45,7 @@ def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     cluster = cluster_config(trace.config)
     if cluster is None:
         return PRESENT_DEFAULTS
-    if not switches_of(given or KubeConfig()) <= switches_of(cluster):
+    if not switches_of(with_present_rules(given or KubeConfig())) <= switches_of(cluster):
         return _earlier_defaults(trace, cluster)
     parts = parts_of(cluster)
     lacks_controllers = CONTROLLERS_BY_NAME.keys() - SYSTEM_PARTS.keys() - parts
