@@ -20,7 +20,7 @@ from wavetank.stateful.options.rule_options import (
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_OPTION_NAMES = "restart_after, lost_replies and within"
+_OPTION_NAMES = "restart_after, lost_replies, within and counts_delays"
 
 
 @overload
@@ -33,6 +33,7 @@ def procedure(
     restart_after: int | None = None,
     lost_replies: bool = False,
     within: int | None = None,
+    counts_delays: bool = False,
     **arguments: SearchStrategy[Any],
 ) -> Callable[[F], F]: ...
 
@@ -44,6 +45,7 @@ def procedure(
     restart_after: int | None = None,
     lost_replies: bool = False,
     within: int | None = None,
+    counts_delays: bool = False,
     **arguments: SearchStrategy[Any],
 ) -> Any:
     """Declare a runbook: a rule that runs once, and whose own assertions count after a fault::
@@ -63,14 +65,17 @@ def procedure(
     - ``lost_replies``: one call may also return a timeout, with or without having taken effect.
     - ``within``: it fails if it takes more simulated seconds. With None, it fails if it only
       repeats its calls: one of them over 1,000 times, or over 50 times for more than an hour.
+    - ``counts_delays``: the time between calls counts towards ``within``. Otherwise, a pass warns
+      if that time would exceed the limit.
     - Other keywords are strategies for its arguments, as in ``@rule``.
     """
     if method is not None and not isfunction(method):
         raise InvalidDefinition(f"@procedure({method!r:.40}): name the option: {_OPTION_NAMES}")
     _check_seconds("restart_after", restart_after)
     _check_seconds("within", within)
-    if type(lost_replies) is not bool:
-        raise InvalidDefinition(f"@procedure(lost_replies={lost_replies!r:.40}): expected a bool")
+    for name, switch in ("lost_replies", lost_replies), ("counts_delays", counts_delays):
+        if type(switch) is not bool:
+            raise InvalidDefinition(f"@procedure({name}={switch!r:.40}): expected a bool")
     for name, value in arguments.items():
         if not isinstance(value, SearchStrategy):
             raise InvalidDefinition(
@@ -78,7 +83,11 @@ def procedure(
                 "keyword needs a strategy"
             )
     options = RuleOptions(
-        is_procedure=True, restart_after=restart_after, lost_replies=lost_replies, within=within
+        is_procedure=True,
+        restart_after=restart_after,
+        lost_replies=lost_replies,
+        within=within,
+        counts_delays=counts_delays,
     )
     declare = partial(_declare_procedure, options, arguments)
     return declare if method is None else declare(method)

@@ -49,7 +49,7 @@ from wavetank.stateful.support.call_sites import (
     describe_error,
     describe_injection,
 )
-from wavetank.stateful.support.pass_warnings import is_plain_test, note_gap
+from wavetank.stateful.support.pass_warnings import is_plain_test, note_gap, warn_if_test_passes
 from wavetank.stateful.support.real_time import watching_real_time
 from wavetank.stateful.support.snapshots import restore_point
 
@@ -108,6 +108,7 @@ class RuleRun:
         self._loops = LoopDetector(options)
         self._slept = 0.0
         self._seconds_between_calls = 0
+        self._uncounted_seconds = 0
         self._unwind: Unwind | None = None
         self._runner: FrameType
         self._forced_exit = ExitStack()
@@ -304,6 +305,8 @@ class RuleRun:
         execution = self._execution
         self._call = None
         execution.take_fair_steps(execution.timing.run_for(seconds))
+        if self._options.within is not None and not self._options.counts_delays:
+            self._uncounted_seconds += seconds
         self._call = call._replace(clock=execution.clock, steps=len(execution.run.actions))
         self.log.records[-1].second += seconds
         self.log.records[-1].steps = self._call.steps
@@ -474,8 +477,15 @@ class RuleRun:
         __tracebackhide__ = True
         seconds = self._execution.clock - self._began
         limit = self._options.within
-        if limit is not None and seconds > limit:
+        if limit is None or seconds <= limit:
+            return
+        if seconds - self._uncounted_seconds > limit:
             self._stop(AssertionError(f"it takes {seconds:,} s or more, and within={limit}"))
+        warn_if_test_passes(
+            self._execution.machine,
+            f"{self._name} exceeds within={limit} if the time between its calls counts; raise "
+            "within, or set counts_delays=True to make that a failure",
+        )
 
     def _check_progress(self, name: str, site: CallSite) -> None:
         """End a procedure that loops forever, or a plain rule that an injection makes do so."""
@@ -483,7 +493,8 @@ class RuleRun:
         if not (self._options.is_procedure or self.log.injected):
             return
         self._check_deadline()
-        if problem := self._loops.note_call(name, site, self._execution.clock):
+        clock = self._execution.clock - self._uncounted_seconds
+        if problem := self._loops.note_call(name, site, clock):
             self._stop(AssertionError(f"it never finishes: {problem}"))
 
     def _is_violation(self, error: BaseException) -> bool:
