@@ -28,7 +28,7 @@ def records_stated(*names: str, **sources: str) -> Callable[[C], C]:
     then the other fields in order, so the keywords after that one are only copied.
 
     ``sources`` names, for a switch, the field that decides whether it is on by default. If
-    ``evolve`` changes that field, the switch does not stay on merely because it was copied.
+    ``evolve`` changes that field, the switch gets that default unless it was turned off.
     """
 
     def wrap_constructor(cls: Any) -> None:
@@ -40,8 +40,8 @@ def records_stated(*names: str, **sources: str) -> Callable[[C], C]:
         def construct(self: Any, *arguments: Any, **keywords: Any) -> None:
             named = set(takewhile(lambda name: name != STATED_DEFAULTS, keywords))
             for name, source in sources.items():
-                if source in named and name not in named and keywords.get(name):
-                    del keywords[name]
+                if source in named and name not in (*named, *keywords.get(STATED_DEFAULTS, ())):
+                    keywords.pop(name, None)
             initialize(self, *arguments, **keywords)
             given = {*positional[: len(arguments)], *named, *self.stated_defaults}
             stated = (n for n in names if n in given and getattr(self, n) == defaults[n])

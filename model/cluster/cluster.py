@@ -610,7 +610,7 @@ class ControlPlane(ClusterQueries):
             kinds,
             tuple(caches),
             now,
-            config.flags,
+            config.effective_flags,
             NO_CPU_CAPACITIES,
             config.template_hashes,
             config.feature_gates,

@@ -45,7 +45,6 @@ from wavetank.model.cluster.edits import (
 from wavetank.model.cluster.legacy_switches import (
     LEGACY_FIELDS,
     LegacySwitches,
-    Unstated,
     flags_from_stored,
 )
 from wavetank.model.cluster.node_pool_config import NodePool
@@ -350,17 +349,21 @@ class KubeConfig(LegacySwitches):
         is_current = self.release == CURRENT_RELEASE.name
         if self.copies_topology_labels is None:
             object.__setattr__(self, "copies_topology_labels", is_current)
-        flags = {name: n for name, n in self.flags.items() if not (n and name in LEGACY_FLAGS)}
-        if not is_current:
-            flags[TERMINATING_REPLICAS_FLAG] = self.flags.get(
-                TERMINATING_REPLICAS_FLAG, Unstated.OFF
-            )
+        defaults = dict.fromkeys(LEGACY_FLAGS, True) | {TERMINATING_REPLICAS_FLAG: is_current}
+        flags = {name: n for name, n in self.flags.items() if bool(n) != defaults.get(name)}
         object.__setattr__(self, "flags", FrozenMap(flags))
+
+    @property
+    def effective_flags(self) -> FrozenMap[str, int]:
+        """``flags``, and those whose default differs in an earlier ``release``."""
+        if self.release == CURRENT_RELEASE.name or TERMINATING_REPLICAS_FLAG in self.flags:
+            return self.flags
+        return self.flags.set(TERMINATING_REPLICAS_FLAG, 0)
 
     @property
     def stored_flags(self) -> FrozenMap[str, int]:
         """``flags`` as files and digests have them: with exactly the legacy flags that are on."""
-        flags = {**dict.fromkeys(LEGACY_FLAGS, 1), **self.flags}
+        flags = {**dict.fromkeys(LEGACY_FLAGS, 1), **self.effective_flags}
         return FrozenMap({name: value for name, value in flags.items() if value})
 
     def boot_seconds_of(self, host: str) -> int:

@@ -68,7 +68,7 @@ LEGACY_FIELDS = tuple(each.name for each in setting_fields(LegacySwitches))
 
 
 class Unstated(IntEnum):
-    """A legacy flag that is off because a file or a release lacks it, and not by a user's wish."""
+    """A legacy flag that is off because a file lacks it. A new run turns it on."""
 
     OFF = 0
 

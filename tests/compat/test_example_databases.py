@@ -1,12 +1,13 @@
 """Failures that earlier releases stored in Hypothesis's example database fail again."""
 
 import sys
+from base64 import b64encode
 from contextlib import suppress
 from importlib.util import module_from_spec, spec_from_file_location
 from unittest import SkipTest
 
 import pytest
-from hypothesis import HealthCheck, Phase, settings
+from hypothesis import HealthCheck, Phase, __version__, reproduce_failure, settings
 from hypothesis.database import (
     DirectoryBasedExampleDatabase,
     InMemoryExampleDatabase,
@@ -108,6 +109,17 @@ def test_each_kind_of_machine_fails_because_of_its_stored_case(stored, name, che
     with pytest.raises((AssertionError, SkipTest)) as failure:
         run_machine_test(machine, only_reuse(ReadOnlyDatabase(database)))
     assert failure.value.wavetank_trace.invariant == check
+
+
+def test_a_blob_of_0_8_reproduces_its_failure(stored, monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.phases.shrinking.MAX_SHRINK_STEPS", 0)
+    machine, database = stored(NINTH_SUPPLEMENT, "Drain")
+    key = function_digest(get_state_machine_test(machine).hypothesis.inner_test)
+    choices = min(database.fetch(key))
+    reproduce_failure(__version__, b64encode(b"\0" + choices))(machine)
+    with pytest.raises(AssertionError) as failure:
+        run_machine_test(machine, only_reuse(None))
+    assert failure.value.wavetank_trace.invariant == "both"
 
 
 def test_a_stored_failure_keeps_its_parts_when_it_is_stored_again(stored, monkeypatch):

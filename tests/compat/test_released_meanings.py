@@ -1,0 +1,96 @@
+"""Configurations, time limits and metadata mean what they meant in 0.8.0."""
+
+import pytest
+
+from tests.stateful.apps import run_test
+from wavetank import (
+    KUBE,
+    Budget,
+    ConfigMap,
+    FrozenMap,
+    KubeConfig,
+    ObjectMeta,
+    always,
+    encode_object,
+    evolve,
+    hunt,
+    invariants_for,
+)
+from wavetank.core.traces.codec import from_json_data
+from wavetank.model.cluster.present_rules import missing_rules
+from wavetank.stateful import KubeMachine, WeakPassWarning, procedure
+
+OF_OLD_TRACE = from_json_data(KubeConfig, {}, "trace", "config")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("off", [(), ("budget-conditions",)])
+def test_a_test_turns_on_what_an_old_config_omits(tank_simulation, off):
+    config = evolve(OF_OLD_TRACE, flags=OF_OLD_TRACE.flags.update(dict.fromkeys(off, 0)))
+    assert missing_rules(tank_simulation(config=config).state.config) == set(off)
+
+
+@pytest.mark.slow
+def test_a_hunt_turns_on_what_an_old_config_omits():
+    seen = set()
+
+    @always("kube")
+    def notes_rules(state):
+        seen.add(missing_rules(state.config))
+        assert state.nodes
+
+    own = [each for each in invariants_for(KUBE) if each.name == "notes_rules"]
+    hunt(KUBE, OF_OLD_TRACE, own, budget=Budget(steps=1), seed=0)
+    assert seen == {frozenset()}
+
+
+@pytest.mark.parametrize("fields", [{}, {"copies_topology_labels": False}])
+def test_a_copy_for_a_later_release_has_its_rules(fields):
+    earlier = KubeConfig(release="1.34", **fields)
+    assert not earlier.flags
+    assert evolve(earlier, release="1.36") == KubeConfig(**fields)
+
+
+@pytest.mark.parametrize("stored", ["", "9"])
+def test_a_version_that_is_written_to_rest_is_encoded(stored):
+    metadata = ObjectMeta("a", resource_version=stored, rest=FrozenMap({"resourceVersion": "4"}))
+    assert encode_object(ConfigMap(metadata))["metadata"]["resourceVersion"] == "4"
+
+
+class Quiet(KubeMachine):
+    config = KubeConfig()
+    start_converged = True
+    check_model = False
+    faults = {}
+    user_operations = []
+    vary = ()
+    max_disturbances = 1
+
+
+@pytest.mark.slow
+def test_a_limit_that_only_the_delays_exceed_warns():
+    class Pause(Quiet):
+        @procedure(within=1)
+        def pause(self):
+            assert self.kubectl.cordon("n1")
+            assert self.kubectl.uncordon("n1")
+
+    with pytest.warns(WeakPassWarning, match="pause exceeds within=1"):
+        run_test(Pause)
+
+
+@pytest.mark.slow
+def test_a_loop_in_which_only_delays_pass_ends(monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 5)
+
+    class Spin(Quiet):
+        @procedure(within=1)
+        def spin(self):
+            began = self.state.clock
+            for node in "n1", "n2", "n1":
+                self.kubectl.cordon(node)
+            while self.state.clock > began + 2:
+                self.kubectl.cordon("n1")
+
+    with pytest.raises(AssertionError, match="never finishes"):
+        run_test(Spin)
