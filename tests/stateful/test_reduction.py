@@ -575,7 +575,7 @@ def test_failure_that_the_whole_cluster_does_not_repeat_is_a_warning(app, monkey
         assert self.state.serving_pods("web") or len(self._wavetank.run.config.objects) == 4
 
     monkeypatch.setattr(Room, "contention", lambda *_: Contention(("a reason",)))
-    with pytest.warns(WeakPassWarning, match=r"a claim fails on a slice .* \(.*delete"):
+    with pytest.warns(WeakPassWarning, match=r"a claim fails on a subset .* \(.*delete"):
         run_test(machine(app(*nodes(), workload("web"), *IDLE), is_whole, **DELETES))
 
 

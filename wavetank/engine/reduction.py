@@ -299,9 +299,10 @@ def _describe_failure_on_slice(
     if timeline is None or outcome.failure is None:
         return ""
     return (
-        f"a claim fails on {describe_slice(plan)} ({timeline.describe() or 'no disturbance'}), "
+        f"a claim fails on {briefly([describe_slice(plan)])[0]} "
+        f"({timeline.describe() or 'no disturbance'}), "
         "but that did not happen with the other workloads, which may only have changed the "
-        "placement; test the slice's manifests alone to see the failure"
+        "placement; test that subset's manifests alone to see the failure"
     )
 
 
