@@ -10,7 +10,7 @@ from tests.stateful.test_node_rules import app, start  # noqa: F401
 from wavetank import Behaviour, FrozenMap, KubeConfig
 from wavetank.cli import main
 from wavetank.model.api.object_codec import decode_object
-from wavetank.stateful import KubeMachine, model_differences
+from wavetank.stateful import KubeMachine, size_differences
 from wavetank.stateful.model_differences import differences_met
 from wavetank.stateful.weak_passes import note_gaps
 
@@ -90,20 +90,20 @@ def test_a_static_pod_that_ends(start, is_met):
 
 
 def test_a_burst_of_pods(start, is_met, monkeypatch):
-    monkeypatch.setattr(model_differences, "MAX_PODS_AT_ONCE", 2)
+    monkeypatch.setattr(size_differences, "MAX_PODS_AT_ONCE", 2)
     patch = {"spec": {"replicas": 4 if is_met else 3}}
     assert ("20 a second" in warnings_after(start(workload()), "deploy/db", patch)) is is_met
 
 
 def test_a_burst_of_deletions(start, is_met, monkeypatch):
-    monkeypatch.setattr(model_differences, "MAX_PODS_AT_ONCE", 1)
+    monkeypatch.setattr(size_differences, "MAX_PODS_AT_ONCE", 1)
     patch = {"spec": {"replicas": 0 if is_met else 1}}
     found = warnings_after(start(workload(replicas=2)), "deploy/db", patch)
     assert ("20 a second" in found) is is_met
 
 
 def test_a_compacted_write(start, is_met, monkeypatch):
-    monkeypatch.setattr(model_differences, "MAX_PODS_AT_ONCE", 1 if is_met else 2)
+    monkeypatch.setattr(size_differences, "MAX_PODS_AT_ONCE", 1 if is_met else 2)
     cluster = start(workload())
     before = cluster.state
     cluster.kubectl.scale("db", 3)
@@ -114,8 +114,29 @@ def test_a_compacted_write(start, is_met, monkeypatch):
         assert any(differences_met(before, compacted)) is is_met
 
 
+def test_a_new_service_beyond_a_small_range(start, is_met, monkeypatch):
+    monkeypatch.setattr(size_differences, "MAX_CLUSTER_IPS", 1)
+    cluster = start(*app("db"))
+    before = cluster.state
+    cluster.kubectl.apply(app("web" if is_met else "db")[1])
+    assert ("Service CIDR" in " ".join(differences_met(before, cluster.state))) is is_met
+
+
+def test_replica_sets_that_compete_for_a_quota(start, is_met):
+    quota = small.obj("ResourceQuota", "pods", spec={"hard": {"pods": "4"}}) | {"apiVersion": "v1"}
+    cluster = start(app("db")[0], app("web")[0], quota)
+    before = cluster.state
+    cluster.kubectl.scale("deploy/db", 3)
+    if not is_met:
+        cluster.run_for(5)
+    cluster.kubectl.scale("deploy/web", 3)
+    cluster.run_for(5)
+    assert len(cluster.state.objects("Pod")) == 4
+    assert ("competed" in " ".join(differences_met(before, cluster.state))) is is_met
+
+
 def test_a_size_above_a_real_limit(start, is_met, monkeypatch):
-    monkeypatch.setattr(model_differences, "MAX_ADDRESSES", 0 if is_met else 2)
+    monkeypatch.setattr(size_differences, "MAX_ADDRESSES", 0 if is_met else 2)
     cluster = start(*app("db"))
     subsets = [{"addresses": [{"ip": "10.1.0.1"}]}]
     metadata = {"name": "outside"}
@@ -154,7 +175,7 @@ def test_commands_name_the_differences_of_their_input(tmp_path, monkeypatch, cap
 
 
 def test_a_burst_of_retries(start, is_met, monkeypatch):
-    monkeypatch.setattr(model_differences, "MAX_REJECTED_AT_ONCE", 0 if is_met else 1)
+    monkeypatch.setattr(size_differences, "MAX_REJECTED_AT_ONCE", 0 if is_met else 1)
     cluster = start(workload(), small.obj("ResourceQuota", "pods", spec={"hard": {"pods": "1"}}))
     assert ("ten a second" in warnings_after(cluster, "deploy/db", ROLL_OUT)) is is_met
 

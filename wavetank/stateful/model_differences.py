@@ -6,7 +6,6 @@ etcd's history when the run is over, so they add nothing to a step.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
@@ -25,7 +24,6 @@ from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolume
-from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.api.volume_binding import claim_ref_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.admission.tolerations import DEFAULT_TOLERATION_SECONDS
@@ -37,19 +35,10 @@ from wavetank.model.controllers.job.conditions import is_job_finished
 from wavetank.model.controllers.job.indexes import parse_indexes
 from wavetank.model.controllers.new_replica_set import ROLLBACK_TO_ANNOTATION
 from wavetank.model.controllers.node_lifecycle import ready_condition_status
-from wavetank.model.controllers.replica_set import REPLICA_FAILURE
 from wavetank.model.kubelet.static_pods import find_static_pod
 from wavetank.model.scheduler.preemption import PREEMPTED_CONDITION
 from wavetank.model.services.proxy import slice_service_key
-
-MAX_PODS_AT_ONCE = 130
-"""The pods that a real controller creates or deletes in 5 s: a burst of 30, then 20 a second."""
-
-MAX_REJECTED_AT_ONCE = 15
-"""The keys that a real work queue retries ten times in 5 s: a burst of 100, then ten a second."""
-
-MAX_ADDRESSES = 1000
-"""``maxCapacity`` in pkg/controller/endpoint/endpoints_controller.go."""
+from wavetank.stateful.size_differences import sizes_met
 
 
 def differences_met(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
@@ -58,11 +47,10 @@ def differences_met(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
     for old, new in writes:
         if old is not None and (check := _CHECKS_BY_KIND.get(new.kind)):
             yield from check(end, old, new)
-    yield from _check_rates(writes)
+    yield from sizes_met(start, end, writes)
     yield from _check_late_dependents(writes)
     yield from _check_full_disruption(end, writes)
     yield from _check_slow_preemptions(writes)
-    yield from _check_sizes(end)
     yield from uncollected_orphans(start, end)
     yield from _check_surplus_daemons(start, end)
 
@@ -80,32 +68,6 @@ def _writes(start: ControlPlane, end: ControlPlane) -> Iterator[tuple[Any, Any]]
                     yield old, new
     for event in end.store.events_after(revision):
         yield event.previous and event.previous.value, event.current.value
-
-
-def _check_rates(writes: Iterable[tuple[Any, Any]]) -> Iterator[str]:
-    bursts: defaultdict[tuple[object, ...], set[str]] = defaultdict(set)
-    rejections: defaultdict[int | None, set[str]] = defaultdict(set)
-    for old, new in writes:
-        meta = new.metadata
-        if new.kind == Pod.kind and (owner := controller_of(new)):
-            if old is None:
-                bursts["created", owner.kind, meta.creation_timestamp].add(meta.uid)
-            elif is_deleting(new) and not is_deleting(old):
-                bursts["deleted", owner.kind, meta.deletion_timestamp].add(meta.uid)
-        elif new.kind == ReplicaSet.kind and old is not None:
-            before, after = (condition(e.status.conditions, REPLICA_FAILURE) for e in (old, new))
-            if before is None and after is not None:
-                rejections[after.last_transition_time].add(meta.uid)
-    if any(len(each) > MAX_REJECTED_AT_ONCE for each in rejections.values()):
-        yield (
-            f"the pods of over {MAX_REJECTED_AT_ONCE} ReplicaSets were rejected at once; a real "
-            "controller retries only ten a second, so allow for that in deadlines"
-        )
-    if any(len(each) > MAX_PODS_AT_ONCE for each in bursts.values()):
-        yield (
-            f"over {MAX_PODS_AT_ONCE} pods were created or deleted at once; a real controller "
-            "handles 20 a second, so allow for that in deadlines"
-        )
 
 
 def _check_late_dependents(writes: Iterable[tuple[Any, Any]]) -> Iterator[str]:
@@ -162,17 +124,6 @@ def _check_full_disruption(end: ControlPlane, writes: Sequence[tuple[Any, Any]])
                 )
             ready[key_of(new)] = before
             until = since
-
-
-def _check_sizes(plane: ControlPlane) -> Iterator[str]:
-    for each in plane.stored_objects("Endpoints"):
-        subsets = (subset for _, subset in enumerate_list_field(each.rest, "subsets"))
-        lists = (e.get(name) or () for e in subsets for name in ("addresses", "notReadyAddresses"))
-        if sum(map(len, lists)) > MAX_ADDRESSES:
-            yield (
-                f"Endpoints {key_of(each)} has over {MAX_ADDRESSES} addresses; Kubernetes may "
-                "leave out the rest, so use EndpointSlices"
-            )
 
 
 def uncollected_orphans(start: ControlPlane, end: ControlPlane) -> Iterator[str]:
