@@ -54,6 +54,21 @@ def test_an_expression_of_a_policy(start, expression):
     assert ("may not compile" in found) is (expression != "object.a == 1")
 
 
+def test_a_valid_expression_that_is_not_evaluated(start, is_met):
+    pytest.importorskip("cel")
+    expressions = [
+        'authorizer.group("a").resource("b").check("get").allowed()',
+        'object.?spec.labels[?"a"].hasValue()',
+        'cel.bind(a, url(object.a), a.getHost() == "a")',
+    ]
+    typo = ' && "a".startWith("a")' if is_met else ""
+    webhook = webhook_in("other")
+    webhook["webhooks"][0]["matchConditions"] = [
+        {"name": f"a{number}", "expression": each + typo} for number, each in enumerate(expressions)
+    ]
+    assert warnings_of(start(webhook)).count("may not compile") == 3 * is_met
+
+
 def test_the_expressions_of_other_kinds(start, is_met):
     expression = "TRUE" if is_met else "true"
     cluster = start(
@@ -97,7 +112,7 @@ def test_an_image_that_changes_the_pull_policy(start, is_met):
 
 def test_a_changed_storage_schema(start, is_met):
     cluster = start(definition(default=1))
-    changed = definition(default=2 if is_met else 1)
+    changed = definition(default=2 if is_met else 1, maximum=9)
     changed["spec"]["names"]["shortNames"] = ["sh"]
     assert cluster.kubectl.apply(changed)
     assert ("may lose their defaults" in warnings_of(cluster)) is is_met
@@ -120,6 +135,14 @@ def test_a_first_finalizer_if_requests_can_overlap(start, is_met):
     actions = [SuspendHandler("kubectl", "")] if is_met else []
     found = " ".join(api_differences_met(before, cluster.state, actions))
     assert ("got its first finalizer" in found) is is_met
+
+
+def test_a_first_finalizer_with_a_replicated_etcd(start, is_met):
+    cluster = start(workload(), small.obj("ConfigMap", "a"), model="full")
+    assert cluster.kubectl.patch("configmap/a", {"metadata": {"finalizers": ["a.io/b"]}})
+    cluster.run_for(1 if is_met else 25)
+    assert cluster.kubectl.delete("configmap/a")
+    assert ("got its first finalizer" in warnings_of(cluster)) is is_met
 
 
 def test_a_shortened_grace_period(start, is_met):

@@ -94,6 +94,21 @@ def test_two_pods_that_wait_for_the_same_room(start, cpu, priority, warns):
     assert ("equal priority" in warnings_after_deleting(cluster, "pod/a")) is warns
 
 
+@pytest.mark.parametrize(
+    "spec",
+    [
+        {"schedulingGates": [{"name": "a.io/b"}]},
+        {"schedulerName": "x"},
+        {"affinity": required("d")},
+    ],
+)
+def test_a_pod_that_waits_for_something_else_loses_no_tie(start, spec):
+    cluster = start(NODE, pod("a", "2"), pod("d"))
+    apply(cluster, pod("b", "2", **spec), pod("c", "2"))
+    assert "equal priority" not in warnings_after_deleting(cluster, "pod/a")
+    assert cluster.state.get("Pod", "c").spec.node_name
+
+
 def test_the_anti_affinity_of_a_nominated_pod(start, is_met):
     cluster = start(NODE, URGENT, pod("a", "1"))
     cluster.inject("cut_node", "n1")
@@ -135,6 +150,8 @@ def test_an_overdue_pod_in_a_terminating_namespace(start, is_met):
     tenant = pod("a")
     tenant["metadata"]["namespace"] = "team"
     cluster = start(NODE, manifest("Namespace", "team"), tenant)
+    future = {"renewTime": "2099-01-01T00:00:00.000000Z"}
+    apply(cluster, manifest("Lease", "a", "coordination.k8s.io/v1", spec=future))
     if is_met:
         cluster.inject("cut_node", "n1")
     assert cluster.kubectl.delete("namespace/team")
@@ -258,6 +275,7 @@ def test_all_nodes_are_unreachable(start, spared, seconds, warns):
         cluster.inject("cut_node", node.metadata.name)
     cluster.run_for(seconds)
     assert ("all nodes were" in warnings_of(cluster)) is warns
+    assert cluster.kubectl.add_node()
     cluster.heal()
     cluster.run_for(300)
     assert ("all nodes were" in warnings_of(cluster)) is warns

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
+from math import inf
 from typing import Any
 
 from wavetank.manifests.inventory.differences import TOLERATED_SECONDS
@@ -16,11 +17,12 @@ from wavetank.model.api.devices import ADMIN_ACCESS_LABEL, CLAIM_KINDS, validate
 from wavetank.model.api.json_mapping import implied_defaults_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.structural.cel_rules import load_cel_evaluator
+from wavetank.model.api.structural.cel_rules import load_cel_evaluator, without_unsupported_features
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.suspension import SuspendHandler
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.status import EVICTED_REASON
+from wavetank.stateful.write_history import WriteHistory
 
 _DEFINITION = "CustomResourceDefinition"
 _REQUEST_VARIABLES = "object oldObject request authorizer params namespaceObject variables"
@@ -42,23 +44,33 @@ def api_differences_met(
         yield from _check_object(obj)
         if obj.kind in CLAIM_KINDS:
             yield from _check_admin_access(start, obj)
-    can_race = end.etcd is not None or any(isinstance(each, SuspendHandler) for each in actions)
-    got_first_finalizer: dict[str, bool] = {}
+    if any(isinstance(each, SuspendHandler) for each in actions):
+        yield from _check_first_finalizers(WriteHistory(start, end), inf)
+    elif end.etcd is not None:
+        yield from _check_first_finalizers(WriteHistory(start, end), TOLERATED_SECONDS)
     for event in end.store.events_after(start.store.revision):
         new = event.current.value
         yield from _check_object(new)
-        if event.previous is None:
+        if event.previous is not None:
+            yield from _check_update(event.previous.value, new)
+
+
+def _check_first_finalizers(history: WriteHistory, overlap_seconds: float) -> Iterator[str]:
+    """A finalizer was added no later than the next renewal of a Lease."""
+    added_by: dict[str, float] = {}
+    for old, new, _ in history:
+        if new.kind == "Lease":
+            added_by = {uid: min(time, history.now) for uid, time in added_by.items()}
+        if old is None or is_deleting(old):
             continue
-        old = event.previous.value
-        yield from _check_update(old, new)
-        if can_race and not is_deleting(old):
-            if is_deleting(new) and got_first_finalizer.get(new.metadata.uid):
-                yield (
-                    f"a {new.kind} got its first finalizer and was then deleted; if the two "
-                    "requests overlap, Kubernetes removes the object despite the finalizer"
-                )
-            is_first = bool(new.metadata.finalizers) and not old.metadata.finalizers
-            got_first_finalizer[new.metadata.uid] = is_first
+        seconds = history.now - added_by.pop(new.metadata.uid, -inf)
+        if is_deleting(new) and seconds < overlap_seconds:
+            yield (
+                f"a {new.kind} got its first finalizer and was then deleted; if the two "
+                "requests overlap, Kubernetes removes the object despite the finalizer"
+            )
+        if new.metadata.finalizers and not old.metadata.finalizers:
+            added_by[new.metadata.uid] = inf
 
 
 def _check_object(obj: Any) -> Iterator[str]:
@@ -84,7 +96,7 @@ def _doubtful_expressions(obj: Any) -> list[str]:
         f"{each!r:.80}"
         for each in _expressions_in(encode(obj))
         if cel_compilation.compile_error(each, {}, _CEL_VARIABLES_BY_KIND[obj.kind].split())
-        or (rules and not rules.understands(each))
+        or (rules and not rules.understands(without_unsupported_features(each)))
     ]
 
 
@@ -114,10 +126,10 @@ def _check_update(old: Any, new: Any) -> Iterator[str]:
         yield from _check_pod(old, new)
     elif new.kind == _DEFINITION and len(old.spec.versions) > 1:
         before, after = (
-            [version.rest.get("schema") for version in each.spec.versions if version.storage]
+            next((e.rest.get("schema") for e in each.spec.versions if e.storage), None)
             for each in (old, new)
         )
-        if before != after:
+        if _loses_default(before, after):
             yield (
                 f"the storage schema of {key_of(new)} changed; in Kubernetes, objects that were "
                 "written in another version may lose their defaults"
@@ -129,6 +141,16 @@ def _check_update(old: Any, new: Any) -> Iterator[str]:
                 f"ControllerRevision {key_of(new)} was changed; Kubernetes rejects a patch unless "
                 "the data was sent as compact JSON"
             )
+
+
+def _loses_default(old: Any, new: Any) -> bool:
+    """Return whether a schema has a default that its next version changes or removes."""
+    if not isinstance(old, Mapping):
+        return False
+    new = new if isinstance(new, Mapping) else {}
+    if "default" in old and old["default"] != new.get("default"):
+        return True
+    return any(_loses_default(value, new.get(key)) for key, value in old.items())
 
 
 def _check_pod(old: Pod, new: Pod) -> Iterator[str]:

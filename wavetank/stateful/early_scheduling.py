@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from wavetank.manifests.inventory.differences import TOLERATED_SECONDS
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node, matches_required_node_affinity
-from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod import Pod, has_scheduling_gates, is_terminal
 from wavetank.model.api.selectors import matches
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.affinity_terms import (
@@ -122,7 +122,10 @@ class EarlyScheduling:
         for uid, pod in self._pending.items():
             if pod.spec.priority != winner.spec.priority or (owner and owner == controller_of(pod)):
                 continue
-            if _fits(pod, before) and not _fits(pod, after):
+            if has_scheduling_gates(pod) or pod.spec.scheduler_name != winner.spec.scheduler_name:
+                continue
+            has_lost_room = _fits(pod, before) and not _fits(pod, after)
+            if has_lost_room and not any(self._repels(pod, each) for each in placed):
                 self._lost_tie_at.setdefault(uid, self._history.now)
 
 

@@ -110,7 +110,11 @@ def _check_full_disruption(end: ControlPlane, writes: Sequence[tuple[Any, Any]])
     ready = {key_of(each): ready_condition_status(each) for each in end.stored_objects(Node.kind)}
     until = end.clock
     for old, new in reversed(writes):
-        if new.kind != Node.kind or old is None:
+        if new.kind != Node.kind:
+            continue
+        if old is None:
+            ready.pop(key_of(new), None)
+            until = new.metadata.creation_timestamp
             continue
         before = ready_condition_status(old)
         after = condition(new.status.conditions, READY)

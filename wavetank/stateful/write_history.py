@@ -38,7 +38,8 @@ class WriteHistory:
 
     def __iter__(self) -> Iterator[Write]:
         for write in self._writes:
-            self.now = max(self.now, _stated_time(write.new))
+            if (time := _stated_time(write.new)) <= self.end.clock:  # a user can state any time
+                self.now = max(self.now, time)
             yield write
             self._store(write.new, exists=not write.is_removal)
 

@@ -40,6 +40,20 @@ _BUILT_IN_FUNCTIONS = frozenset(
     hasValue orValue value
     """.split()  # noqa: SIM905
 )
+_LIBRARY_FUNCTIONS = """
+    add allowed asApproximateFloat asInteger bind check cidr containsCIDR containsIP error errored
+    family fieldSelector getEscapedPath getHost getHostname getPort getQuery getScheme group ip
+    isCanonical isGlobalUnicast isInteger isLinkLocalMulticast isLinkLocalUnicast isLoopback
+    isSemver isURL isUnspecified labelSelector major masked max min minor name named namespace patch
+    path prefixLength reason resource semver serviceAccount sign sub subresource sum url validate
+"""
+"""``cel.bind``, and further functions of k8s.io/apiserver/pkg/cel/library."""
+
+
+def without_unsupported_features(rule: str) -> str:
+    """Replace optional selections and library calls, so that the rest can be checked."""
+    names = "|".join(_LIBRARY_FUNCTIONS.split())
+    return re.sub(rf"\b({names})(?=\s*\()", "dyn", re.sub(r"(?<=[.\[])\?", "", rule))
 
 
 def _is_sorted(items: list[Any]) -> bool:
