@@ -17,8 +17,8 @@ from typing import Any, NamedTuple
 
 import attrs
 
-_HashedAttrsPrototype: Any = attrs.make_class(
-    "Prototype", [], slots=True, weakref_slot=False, unsafe_hash=True, cache_hash=True
+_HashedAttrsPrototype: Any = attrs.frozen(
+    type("Prototype", (), {}), weakref_slot=False, cache_hash=True
 )
 
 CACHED_HASH_SLOT: str = _HashedAttrsPrototype.__slots__[0]
