@@ -360,6 +360,7 @@ def test_089_validatingadmissionpolicy_variables(cluster):
     bound = {"policyName": "odd", "validationActions": ["Deny"]}
     cluster.apply(manifest("ValidatingAdmissionPolicy", "odd", version, spec=spec))
     cluster.apply(manifest("ValidatingAdmissionPolicyBinding", "odd", version, spec=bound))
+    cluster.run_for(2)  # a real API server needs a moment to load the policy
     cluster.assert_rejected(workload("Deployment", replicas=1), "variables.count > 1")
     cluster.assert_rejected(workload("Deployment", replicas=2), "variables.odd")
     cluster.apply(workload("Deployment", replicas=3), workload("ReplicaSet", app="db", replicas=1))
