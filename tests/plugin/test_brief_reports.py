@@ -13,6 +13,7 @@ from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
 from wavetank.cli import main
 from wavetank.core.traces.trace_file import read_trace
+from wavetank.report.terminal import evidence_with_claim
 
 pytestmark = pytest.mark.slow
 
@@ -137,6 +138,8 @@ def test_the_first_failure_of_the_readme_fits_one_screen(run, tmp_path):
     assert "hosts.wait_until_booted(" in saved["evidence"][0]
     trigger = "triggered by: a user removes etcd member 3; host cp1 loses power"
     assert trigger in saved["explanation"][0]["lines"]
+    without_code = read_trace(next(tmp_path.glob("traces/*.json")), to_view=True)
+    assert "writes_resume = writes_succeed(" in evidence_with_claim(without_code)[0]
 
 
 def test_json_keeps_the_released_words_of_a_margin(run, tmp_path):

@@ -67,8 +67,6 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
     invariant = None if trace.verdict == "held" else known.get(trace.invariant)
     evidence = evidence_with_claim(evolve(trace, evidence=tuple(current_evidence(trace, timeline))))
     own_check = trace.machine.description if trace.machine and trace.machine.is_own_check else ""
-    if own_check in evidence:  # the line of a claim
-        own_check = ""
     return {
         "layer": trace.model,
         "invariant": trace.invariant,

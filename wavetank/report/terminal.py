@@ -160,8 +160,8 @@ def _claim_line(trace: Trace) -> str:
     """Return the source line of the one-line claim that has failed, or ""."""
     if trace.machine is None or not trace.is_own_check:
         return ""
-    if _SOURCE_LINE.match(trace.machine.description):
-        return trace.machine.description
+    if line := trace.made_by.get("claim"):
+        return line
     check = getattr(find_machine(trace.machine), trace.invariant, None)
     return str(getattr(check, ONE_LINE_CLAIM_ATTRIBUTE, ""))
 

@@ -71,7 +71,7 @@ class MachineRecord:
     - ``calls``: the calls of the user's own rules, in order.
     - ``ends``: whether the failure needs the recovery phase or ``teardown``.
     - ``is_own_check``: whether the trace's invariant is a method of the class.
-    - ``description``: that method's docstring, or else the source line of a failed one-line claim.
+    - ``description``: that method's docstring.
     - ``fair_time``: whether healthy components finish their work before each step that passes time.
     - ``assumptions``: the durations that were not at their lower end, a placement, and a slice.
     - ``test``: the pytest ID of the plain test that drove the machine, if one did. Only that test

@@ -175,8 +175,14 @@ def build_plain_test_trace(
     return evolve(
         trace,
         driver="plain test",
-        made_by=trace.made_by if needs_code else describe_provenance(),
+        made_by=trace.made_by if needs_code else describe_provenance() | _claim_entry(failure),
     )
+
+
+def _claim_entry(failure: MachineFailure) -> dict[str, str]:
+    """Record the line of a failed one-line claim, so that a report needs no code to show it."""
+    line = failed_claim(original_error(failure.error))
+    return {"claim": _escape_and_truncate(line)} if line else {}
 
 
 def _build_trace(
@@ -195,7 +201,6 @@ def _build_trace(
         )
     check = getattr(failure.machine, failure.name, None)
     description = " ".join((check.__doc__ or "").split()) if check else ""
-    claim_line = _escape_and_truncate(failed_claim(original_error(failure.error)))
     record = MachineRecord(
         name=failure.machine.__qualname__,
         file=file,
@@ -208,7 +213,7 @@ def _build_trace(
         ),
         ends=failure.ends,
         is_own_check=not failure.is_built_in,
-        description="" if failure.is_built_in else description or claim_line,
+        description="" if failure.is_built_in else description,
         fair_time=failure.fair_time,
         assumptions=failure.start.words() if isinstance(failure.start, Assumptions) else (),
         test=test,
@@ -231,7 +236,7 @@ def _build_trace(
         else run.recovery.verdict,
         digests=() if is_long else sampled_digests(run.model, run.config, actions),
         driver="Hypothesis machine",
-        made_by=describe_provenance(needed),
+        made_by=describe_provenance(needed) | _claim_entry(failure),
         machine=record,
         objects_read=observed[1].names() if observed else (),
     )
