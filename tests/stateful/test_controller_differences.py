@@ -253,6 +253,12 @@ def test_a_slice_that_a_finalizer_holds(start, is_met):
     assert ("go stale" in warnings_after_deleting(cluster, endpoints)) is is_met
 
 
+def test_the_foreground_deletion_of_a_stateful_set_does_not_warn(start):
+    cluster = start(workload("StatefulSet"))
+    assert not warnings_after_deleting(cluster, "sts/db", cascade="foreground")
+    assert not cluster.state.objects("StatefulSet")
+
+
 def test_a_new_dependent_during_foreground_deletion(start, is_met):
     cluster = start(workload(), manifest("ConfigMap", "a"))
     uid = cluster.state.get("ConfigMap", "a").metadata.uid

@@ -71,11 +71,15 @@ def _writes(start: ControlPlane, end: ControlPlane) -> Iterator[tuple[Any, Any]]
 
 
 def _check_late_dependents(writes: Iterable[tuple[Any, Any]]) -> Iterator[str]:
-    """A real garbage collector looks for dependents when their terminating owner changes."""
+    """A real garbage collector looks for dependents when their terminating owner changes.
+
+    A terminating StatefulSet recreates its revision, which does not stall a real deletion.
+    """
     waiting = set()
     for old, new in writes:
         meta = new.metadata
-        if old is None and any(each.uid in waiting for each in meta.owner_references):
+        is_created = old is None and new.kind != ControllerRevision.kind
+        if is_created and any(each.uid in waiting for each in meta.owner_references):
             yield (
                 f"a {new.kind} was created during the foreground deletion of its owner; "
                 "Kubernetes may keep both until the owner or another dependent changes"
