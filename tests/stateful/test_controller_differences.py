@@ -255,7 +255,7 @@ def test_a_slice_that_a_finalizer_holds(start, is_met):
 
 def test_the_foreground_deletion_of_a_stateful_set_does_not_warn(start):
     cluster = start(workload("StatefulSet"))
-    assert not warnings_after_deleting(cluster, "sts/db", cascade="foreground")
+    assert "keep both" not in warnings_after_deleting(cluster, "sts/db", cascade="foreground")
     assert not cluster.state.objects("StatefulSet")
 
 

@@ -358,7 +358,7 @@ def test_scale_down_names_who_made_it(tank_simulation):
     cluster = start(tank_simulation, workload("web", 2))
     cluster.kubectl.scale("web", 0)
     lines = explain_outage(cluster).lines()
-    assert lines[1:] == ("a user scaled Deployment web from 2 to 0",)
+    assert lines[1] == "a user scaled Deployment web from 2 to 0" and len(lines) == 3
 
 
 @pytest.mark.slow

@@ -236,7 +236,7 @@ def test_rejection_by_a_webhook_says_why_the_webhook_is_down(tank_simulation):
     cluster.run_for(40)
     cluster.kubectl.scale("web", 2)
     cluster.run_for(5)
-    _, rejected, scaled = explain(cluster, serving).lines()
+    _, rejected, scaled, _ = explain(cluster, serving).lines()
     assert "has failurePolicy Fail" in rejected and "its own pods" not in rejected
     assert "scaled Deployment gate from 1 to 0" in scaled
 
