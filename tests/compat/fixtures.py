@@ -17,7 +17,8 @@ SIXTH = Release("383a31e5")
 SEVENTH = Release("4861262d")
 EIGHTH = Release("1f541766")
 NINTH = Release("a61295ca")
-RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH)
+TENTH = Release("a1107de3")
+RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH)
 
 NINTH_SUPPLEMENT = Release("e31bbfa68")
 """A further example database and corpus of 0.8.0. It has no other fixtures."""
