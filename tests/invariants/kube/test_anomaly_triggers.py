@@ -1,11 +1,10 @@
 """An anomaly's trigger excuses the anomaly, but not a fault with the same symptom."""
 
-from pathlib import Path
-
 import pytest
 from attrs import evolve
 
 from tests.invariants.kube.controllers.planted_faults import with_spec
+from tests.support.shipped_traces import shipped_traces
 from wavetank.core.defects.bank import defect_named
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.extensions import invariants_for, lookup_invariant
@@ -16,8 +15,6 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.assembled.network import NETWORK
 from wavetank.search.generation.clusters import GeneratedCluster
 from wavetank.search.scenarios.player import ScenarioPlayer
-
-TRACES = Path(__file__).parents[3] / "traces"
 
 OWN_HUNT_ONLY = ["B17", "B22", "D21", "L20", "L21"]
 """B17 needs a clock with milliseconds. Elsewhere, only real controllers are checked for D21. The
@@ -146,7 +143,7 @@ def test_every_anomaly_has_a_trigger(model):
 
 def anomaly_traces():
     names = {each.name for each in invariants_for(NETWORK, None) if each.anomaly}
-    paths = (*TRACES.glob("kube-*.json"), *TRACES.glob("network-*.json"))
+    paths = (*shipped_traces("kube-"), *shipped_traces("network-"))
     return sorted(
         path
         for path in paths
