@@ -18,7 +18,7 @@ class Write(NamedTuple):
 
 
 class WriteHistory:
-    """One pass over the uncompacted writes between two states.
+    """The uncompacted writes between two states, which can be iterated once.
 
     A write has no timestamp. ``now`` is the latest time that a written object has stated so far,
     so it can be too early.
