@@ -28,6 +28,7 @@ from wavetank.model.etcd.lease_requests import (
     LeaseRevoke,
 )
 from wavetank.model.etcd.observed import Executed, Invoked, Returned, SecondPassed
+from wavetank.model.etcd.own_clients import OWN_CALL_PREFIX
 from wavetank.model.etcd.requests import DeleteRangeReply, Refused, Reply, Txn, TxnReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -168,6 +169,8 @@ def etcd_leases_expire_without_keepalive(state: EtcdState) -> Iterator[str]:
 def _acquires_lock(call: InFlightCall, result: Reply) -> bool | None:
     """Return whether a successful transaction on the lock acquires it; None for other requests."""
     request = call.request
+    if call.id.startswith(OWN_CALL_PREFIX):
+        return None
     if not isinstance(result, TxnReply) or not isinstance(request, Txn) or not result.succeeded:
         return None
     # An acquisition compares the lock's key with zero (absent). A fenced write has a nonzero value.

@@ -15,7 +15,7 @@ from attrs import frozen
 from wavetank.invariants.differences import describe_differences
 from wavetank.invariants.etcd.consistency import initial_key_space, was_rejected_early
 from wavetank.invariants.etcd.servers import etcd_liveness_rounds, servers_and_disks
-from wavetank.invariants.etcd.specification import KeySpace, apply_with_changes
+from wavetank.invariants.etcd.specification import KeySpace, apply_with_changes, is_in_range
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, sometimes
 from wavetank.model.etcd.cluster import EtcdState
@@ -44,18 +44,23 @@ class WatchProgress:
     - ``upto``: the revision up to which it has delivered everything.
     - ``last_batch``: the revision of the most recently delivered events.
     - ``filters``: the event types that it filters out.
+    - ``range_end``: if not None, it watches the range from ``prefix`` to here.
     """
 
     prefix: str
     upto: int
     last_batch: int = 0
     filters: tuple[str, ...] = ()
+    range_end: str | None = None
 
     def wanted(self, events: tuple[Event, ...]) -> tuple[Event, ...]:
-        """Return the events that match the watch's prefix and filters."""
-        return tuple(
-            [e for e in events if e.key.startswith(self.prefix) and e.kind not in self.filters]
-        )
+        """Return the events that match the watch's keys and filters."""
+        return tuple([e for e in events if self._has_key(e.key) and e.kind not in self.filters])
+
+    def _has_key(self, key: str) -> bool:
+        if self.range_end is None:
+            return key.startswith(self.prefix)
+        return is_in_range(key, self.prefix, self.range_end)
 
 
 @frozen
@@ -88,7 +93,7 @@ class WatchHistory:
             return self.with_request(seen.index, seen.request.request) if is_new else self
         if isinstance(seen, WatchOpened):
             return self._with_progress(
-                seen, WatchProgress(seen.prefix, seen.after, filters=seen.filters)
+                seen, WatchProgress(seen.prefix, seen.after, 0, seen.filters, seen.range_end)
             )
         if isinstance(seen, WatchCancelled):
             return evolve(self, watches=self.watches.discard((seen.client, seen.watch)))
@@ -96,8 +101,7 @@ class WatchHistory:
             watch = self.watches[seen.client, seen.watch]
             revision = seen.events[0].revision
             return self._with_progress(
-                seen,
-                WatchProgress(watch.prefix, max(watch.upto, revision), revision, watch.filters),
+                seen, evolve(watch, upto=max(watch.upto, revision), last_batch=revision)
             )
         if isinstance(seen, ProgressSeen):
             watch = self.watches[seen.client, seen.watch]

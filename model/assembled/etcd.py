@@ -12,11 +12,14 @@ from collections.abc import Hashable, Iterator
 from wavetank.model.assembled.raft import raft_recovery_round
 from wavetank.model.etcd.actions import ETCD_RULES, background_actions
 from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.client import WatchSubscription
 from wavetank.model.etcd.client_actions import GiveUp, oldest_pending_call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, apply_raft_transition, start_etcd
 from wavetank.model.etcd.compound_actions import COMPOUND_ACTIONS
+from wavetank.model.etcd.own_clients import OWN_CLIENT_RULES, OpenOwnWatch
 from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
+from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Component, Model, Row, lift_row
 from wavetank.model.raft.group.canonical_form import group_canonical_form
 from wavetank.model.raft.group.group import RaftGroup
@@ -53,15 +56,15 @@ def lifted_raft_rules() -> tuple[Row[EtcdState], ...]:
 def etcd_recovery_round(state: EtcdState) -> tuple[Action, ...]:
     """Return one fair round: a Raft round, backend commits, then delivery of all watch events.
 
-    A client whose watch died with its server reopens it on the first server. A client whose request
-    can no longer get a response gives up.
+    A client whose watch died with its server reopens it on another. A client whose request can
+    no longer get a response gives up.
     """
     actions: list[Action] = list(raft_recovery_round(state.group))
     actions.extend(background_actions(state))
     for name, client in state.clients.items():
         for watch_id, watch in client.watches.items():
             if watch.server and not state.is_open(name, watch_id):
-                actions.append(OpenWatch(name, state.group.ids[0], watch.prefix, watch_id))
+                actions.append(_resume_watch(state, name, watch_id, watch))
             actions.append(FillStream(name, watch_id))
             max_receives = state.config.stream_capacity + 1
             actions.extend(ReceiveWatch(name, watch_id) for _ in range(max_receives))
@@ -69,6 +72,15 @@ def etcd_recovery_round(state: EtcdState) -> tuple[Action, ...]:
         if oldest is not None and not _may_get_response(state, oldest):
             actions.append(GiveUp(name))
     return tuple(actions)
+
+
+def _resume_watch(state: EtcdState, name: str, watch_id: str, watch: WatchSubscription) -> Action:
+    first = state.group.ids[0]
+    if watch.request is None:
+        return OpenWatch(name, first, watch.prefix, watch_id)
+    server = state.leader() or next((each for each, _ in state.servers()), first)
+    request = evolve(watch.request, start_revision=watch.seen + 1)
+    return OpenOwnWatch(name, server, watch_id, request)
 
 
 def _may_get_response(state: EtcdState, call: InFlightCall) -> bool:
@@ -124,7 +136,7 @@ ETCD: Model[EtcdState] = Model(
     name="etcd",
     config=EtcdConfig,
     start=start_etcd,
-    rules=(*ETCD_RULES, *lifted_raft_rules(), *COMPOUND_ACTIONS),
+    rules=(*ETCD_RULES, *lifted_raft_rules(), *COMPOUND_ACTIONS, *OWN_CLIENT_RULES),
     components=(
         Component("raft", _get_raft_group),
         Component("etcd", lambda state: state),

@@ -14,6 +14,7 @@ from typing import Protocol, Self
 from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.requests import Reply, Request
 from wavetank.model.etcd.watch import WatchMessage
+from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
@@ -29,11 +30,14 @@ class WatchSubscription:
     - ``server``: the member that serves the watch, or 0 once it is cancelled.
     - ``seen``: the revision up to which the client has seen all changes under the prefix. A
       reopened watch resumes from there.
+    - ``request``, ``received``: for a test's own watch, what it asked for and all its responses.
     """
 
     prefix: str
     server: MemberId
     seen: Revision
+    request: WatchCreate | None = None
+    received: tuple[WatchResponse, ...] = ()
 
 
 @frozen

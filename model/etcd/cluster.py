@@ -51,6 +51,7 @@ from wavetank.model.etcd.watch import (
     WatchMessage,
     watch_start_revision,
 )
+from wavetank.model.etcd.watch_stream import to_watch_response
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation, Transition
@@ -83,6 +84,7 @@ class EtcdConfig:
     - ``operator``: the requests that an operator may send.
     - ``lease_ttl``: the TTL in seconds that clients request for their leases.
     - ``filters``: event types, of which a watch may filter out one.
+    - ``own_clients``: the test sends requests of its own. ``etcd_client`` sets this.
     """
 
     clients: int = 2
@@ -97,6 +99,7 @@ class EtcdConfig:
     operator: OperatorConfig = OperatorConfig()
     lease_ttl: int = 2
     filters: tuple[str, ...] = ()
+    own_clients: bool = False
 
 
 @frozen
@@ -167,17 +170,20 @@ class EtcdState(HasEtcdClients, SupportsVars):
         after: Revision,
         server: MemberId,
         *filters: str,
+        range_end: str | None = None,
     ) -> EtcdTransition:
         """Open a watch on ``prefix`` at a server, for changes after the revision ``after``.
 
-        The server must be up. ``filters`` are the event types to omit.
+        The server must be up. ``filters`` are the event types to omit. With ``range_end``,
+        ``prefix`` is the first key of a range.
         """
         state = self.close_watch(name, watch_id)
         running = state.running_server(server)
-        watch = Watch(prefix, watch_start_revision(after, running.store.revision), filters=filters)
+        start = watch_start_revision(after, running.store.revision)
+        watch = Watch(prefix, start, range_end=range_end, filters=filters)
         state = state.with_watch(running, name, watch_id, watch)
         state = state.with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
-        opened = WatchOpened(name, server, prefix, after, watch_id, filters)
+        opened = WatchOpened(name, server, prefix, after, watch_id, filters, range_end)
         return Transition(evolve(state, watched=state.watched + 1), (opened,))
 
     def close_watch(self, name: str, watch_id: str) -> EtcdState:
@@ -202,6 +208,10 @@ class EtcdState(HasEtcdClients, SupportsVars):
         response, rest = watch.stream[0], watch.stream[1:]
         state = self.with_watch(server, name, watch_id, evolve(watch, stream=rest))
         subscription = self.client(name).watches[watch_id]
+        if subscription.request is not None:
+            compacted = server.store.compact_revision
+            received = to_watch_response(0, response, subscription.request.prev_kv, compacted)
+            subscription = evolve(subscription, received=(*subscription.received, received))
         observation: ProgressSeen | Watched | WatchCancelled
         match response:
             case ProgressNotification():

@@ -8,10 +8,12 @@ from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.requests import (
     KeyValue,
+    OfKeyRange,
     RangeReply,
     Refused,
     Reply,
     TxnReply,
+    describe_key_range,
     range_replies_in,
 )
 from wavetank.model.interface import Observation
@@ -107,6 +109,7 @@ class WatchOpened(AboutClient):
     - ``prefix``: the watched key prefix; "" for all keys.
     - ``after``: the watch starts with the first change after this revision.
     - ``filters``: the event types to omit.
+    - ``range_end``: if not None, the watch covers the range from ``prefix`` to here.
     """
 
     server: MemberId
@@ -114,9 +117,12 @@ class WatchOpened(AboutClient):
     after: Revision
     watch: str = "w1"
     filters: tuple[str, ...] = ()
+    range_end: str | None = None
 
     def sentence(self) -> str:
         keys = f"prefix {self.prefix}" if self.prefix else "all keys"
+        if self.range_end is not None:
+            keys = describe_key_range(OfKeyRange(self.prefix, self.range_end))
         return f"{self.client} watches {keys} on server {self.server} after revision {self.after}"
 
 

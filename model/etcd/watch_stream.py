@@ -15,7 +15,13 @@ from wavetank.model.etcd.errors import (
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.permissions import permission_error
 from wavetank.model.etcd.records import encode_key_value
-from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, KeyValue, OfKeyRange, Range
+from wavetank.model.etcd.requests import (
+    FROM_KEY_RANGE_END,
+    KeyValue,
+    OfKeyRange,
+    Range,
+    describe_key_range,
+)
 from wavetank.model.etcd.watch import (
     CancelNotification,
     ProgressNotification,
@@ -59,7 +65,7 @@ class WatchCreate(OfKeyRange):
     def sentence(self) -> str:
         """Describe the request, for example ``watch a from revision 3``."""
         since = f" from revision {self.start_revision}" if self.start_revision else ""
-        return f"watch {self.key}{' to ' + self.range_end if self.range_end else ''}{since}"
+        return f"watch {describe_key_range(self)}{since}"
 
 
 @frozen
@@ -180,7 +186,7 @@ class WatchStream:
         denied = permission_error(store, self.user, watched_range(key, end))
         if denied:
             return self, refused(denied_cancel_reason(denied), denied_watch_id(request.watch_id))
-        error = EMPTY_WATCH_RANGE if end and end != FROM_KEY_RANGE_END and key >= end else ""
+        error = EMPTY_WATCH_RANGE if is_empty_watch_range(key, end) else ""
         watch_id, next_id = request.watch_id, self.next_id
         if not watch_id:
             while next_id in self.watches:
@@ -205,7 +211,7 @@ class WatchStream:
             # There is at most one batch per revision, so this limit lets all of them through.
             filled = fill_stream(watcher.watch, store, store.revision)
             for response in filled.stream:
-                unsplit = _to_watch_response(
+                unsplit = to_watch_response(
                     watch_id, response, watcher.asked.prev_kv, store.compact_revision
                 )
                 responses += split_into_fragments(unsplit) if watcher.asked.fragment else [unsplit]
@@ -245,6 +251,11 @@ def split_into_fragments(whole: WatchResponse) -> list[WatchResponse]:
     return [evolve(whole, events=tuple(part), fragment=part is not parts[-1]) for part in parts]
 
 
+def is_empty_watch_range(key: str, range_end: str) -> bool:
+    """Return whether a watch is rejected because its range can contain no key."""
+    return range_end not in ("", FROM_KEY_RANGE_END) and key >= range_end
+
+
 def watched_range(key: str, range_end: str) -> Range:
     """Return the range that a user needs read permission for to open this watch."""
     return Range(key, range_end)
@@ -276,9 +287,10 @@ def is_start_revision_rejected(start_revision: int) -> bool:
     return start_revision < 0
 
 
-def _to_watch_response(
+def to_watch_response(
     watch_id: int, response: WatchMessage, prev_kv: bool, compacted: Revision
 ) -> WatchResponse:
+    """Return a message of a watch as the client gets it, from a store that is ``compacted``."""
     match response:
         case CancelNotification(compact_revision):
             return WatchResponse(watch_id, canceled=True, compact_revision=compact_revision)

@@ -17,6 +17,7 @@ lists the phases of a test. Each line imports only from those below it:
 - ``machines.py``, ``base.py``, ``kubectl.py``: what users subclass, with its options and helpers.
 - ``procedures.py``: ``@procedure`` and ``@atomic``.
 - ``etcdctl.py``, ``api_client.py``: operations on etcd, and requests to one API server.
+- ``etcd_client.py``: the client of ``EtcdMachine``, which ``wavetank.etcd`` exports.
 - ``hosts.py``, ``worker_nodes.py``: operations on the hosts of the control plane, and on workers.
 - ``kubectl_*.py``, ``node_operations.py``: how ``kubectl`` resolves names, acts, waits and warns.
 - ``unittest_case.py``: ``Machine.TestCase``, which starts the runner.

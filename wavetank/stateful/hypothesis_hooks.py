@@ -50,6 +50,7 @@ from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.context import CaseSource, MachineTest, case_conditions
 from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 from wavetank.stateful.phases.injections import inject_inside_rules
+from wavetank.stateful.phases.own_clients import look_for_own_clients
 from wavetank.stateful.phases.shipped_traces import failure_in_shipped_traces
 from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
 from wavetank.stateful.phases.stored_timelines import (
@@ -90,6 +91,7 @@ T = TypeVar("T")
 def begin_execution(machine: ModelMachine[Any]) -> Execution[Any]:
     """Return the execution of a new instance: a new run, or one at the start of a script."""
     check_cpu_limit()
+    look_for_own_clients(machine)
     if (script := SCRIPT_BEING_REPLAYED.get()) is not None:
         setup, start = _resume_start(machine, script.start)
         setup = with_builtin_invariants(setup) if script.checks_model else setup

@@ -24,6 +24,7 @@ from wavetank.stateful.options.claims import Claim
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.options.request_claims import RequestClaim
 from wavetank.stateful.options.shadowed import read_option
+from wavetank.stateful.phases.own_clients import switch_to_own_clients
 from wavetank.stateful.phases.real_components import replay_real_trace
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.user_source import is_library_class, is_set_by_user
@@ -39,6 +40,7 @@ if TYPE_CHECKING:
     from wavetank.model.etcd.cluster import EtcdState  # noqa: F401
     from wavetank.model.machines.behaviour import Behaviour
     from wavetank.model.raft.group.group import RaftGroup  # noqa: F401
+    from wavetank.stateful.etcd_client import EtcdClient
     from wavetank.stateful.etcdctl import Etcdctl
     from wavetank.stateful.hosts import Hosts
 
@@ -85,6 +87,31 @@ class EtcdMachine(ConsensusMachine["EtcdState"]):
 
     model = "etcd"
     default_examples = 50
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        _cede_to_later_mixin(cls, EtcdMachine, "etcd_client")  # the name was free up to 0.9.0
+        super().__init_subclass__(**kwargs)
+
+    def etcd_client(
+        self, number: int = 1, *, endpoint: int | None = None, timeout: int = 5
+    ) -> EtcdClient:
+        """Return the client with this number, for your own rules or a plain test.
+
+        It sends its requests to the member ``endpoint``, or else to the present leader. A call
+        times out after ``timeout`` simulated seconds. In a test that calls this method, the
+        built-in clients send nothing, and leases expire.
+        """
+        from wavetank.stateful.etcd_client import EtcdClient  # Raft is slow to import
+
+        switch_to_own_clients(self._wavetank)
+        return EtcdClient(self._wavetank, number, endpoint, timeout)
+
+
+def _cede_to_later_mixin(cls: type[Any], owner: type[Any], name: str) -> None:
+    """Let a base class that follows ``owner`` keep an attribute whose name ``owner`` has taken."""
+    first, *hidden = (vars(each)[name] for each in cls.__mro__ if name in vars(each))
+    if first is vars(owner)[name] and hidden:
+        setattr(cls, name, hidden[0])
 
 
 class ClusterMachine(ModelMachine[W]):
@@ -231,11 +258,7 @@ class ClusterMachine(ModelMachine[W]):
     _wavetank_kind = MachineKind.CLUSTER
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
-        built_in = vars(ClusterMachine)["workers"]
-        first, *hidden = (vars(each)["workers"] for each in cls.__mro__ if "workers" in vars(each))
-        if first is built_in and hidden:  # a later mixin has the name, which was free up to 0.7.0
-            subclass: Any = cls
-            subclass.workers = hidden[0]
+        _cede_to_later_mixin(cls, ClusterMachine, "workers")  # the name was free up to 0.7.0
         super().__init_subclass__(**kwargs)
 
     @classmethod

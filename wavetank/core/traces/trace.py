@@ -17,11 +17,12 @@ from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 from wavetank.version import __version__
 
-TRACE_VERSION = 13
+TRACE_VERSION = 14
 """The format of new traces.
 
-Format 12 lacks ``KubeConfig.long_hash_digits``, the action ``kubectl_read``, the delays between a
-procedure's calls, and the flag ``pvclaimbinder-sync-period``.
+Format 13 lacks ``EtcdConfig.own_clients``, and the requests and watches of those clients.
+Format 12 also lacks ``KubeConfig.long_hash_digits``, the action ``kubectl_read``, the delays
+between a procedure's calls, and the flag ``pvclaimbinder-sync-period``.
 Format 11 also lacks the pytest test that ran a machine (``saved_by``, ``needs_test``),
 ``KubeConfig.extra_informers``, and the system objects among its ``assumed_objects``.
 It also lacks lost requests, early repairs, reboots of workers, and durations of one pod or host.

@@ -300,7 +300,7 @@ class Execution(Generic[W]):
 
     def run_until(self, condition: Callable[[], object], deadline: int) -> bool:
         """Take fair steps until the condition is true or the time has come. Return which it was."""
-        steps = self.schedule.run_for(max(deadline - self._model_time(), 0))
+        steps = self.timing.run_for(max(deadline - self.clock, 0))
         while not condition():
             if (action := next(steps, None)) is None:
                 return False
@@ -512,6 +512,19 @@ class Execution(Generic[W]):
     def _mark_stale(self) -> None:
         if self._checks is CheckStatus.CHECKED:
             self._checks = CheckStatus.STALE
+
+    @contextmanager
+    def as_one_step(self) -> Iterator[None]:
+        """Check the user's invariants as if the actions of the block were a single one."""
+        self.check_last_action()
+        status = self._checks
+        self._checks = CheckStatus.PAUSED
+        try:
+            yield
+        finally:
+            self._checks = status if status is CheckStatus.PAUSED else CheckStatus.DUE
+        if not self.is_in_user_call:
+            self.check_last_action()
 
     @contextmanager
     def paused_checks(self) -> Iterator[None]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
+from attrs import evolve
 from hypothesis import settings
 
 from wavetank.core.extensions import is_user_invariant
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
 
 WALK_STEPS_PER_RULE = {"raft": 6, "etcd": 3}
 """The default small steps of the walks, for each rule that the settings allow in the whole test."""
+
+_HARMLESS_TASKS = ("defragmentation", "members", "leader", "status")
+"""The categories of operator tasks that leave the keys, their history and access to them alone."""
 
 
 def check_walk_options(machine: Any) -> None:
@@ -65,6 +69,21 @@ def with_faults_of(machine: Any, start: Run[Any], config: Any) -> Any:
     allowed = fault_limits(start.config)
     limits = {name: min(n, allowed.get(name, 0)) for name, n in fault_limits(config).items()}
     return Restrictions(faults=limits).apply(start.model, config)
+
+
+def for_own_clients(config: Any, *, is_stated: bool) -> Any:
+    """Return etcd's configuration for a test that calls ``etcd_client``.
+
+    Unless the user has stated it, it also loses what could reject requests or compact the history.
+    """
+    from wavetank.model.etcd.own_clients import with_own_clients  # Raft alone needs no etcd
+
+    if not is_stated:
+        subjects = tuple(each for each in config.operator.subjects if each in _HARMLESS_TASKS)
+        operator = evolve(config.operator, subjects=subjects)
+        servers = evolve(config.servers, quota=0, max_request_bytes=0)
+        config = evolve(config, operator=operator, servers=servers)
+    return with_own_clients(config)
 
 
 def describe_features_off(machine: ModelMachine[Any]) -> Iterator[str]:

@@ -84,14 +84,14 @@ from wavetank.stateful.options.machine_setup import MachineSetup, setup_from_run
 from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.named_parts import describe_omitted_parts, names_in_code
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
-from wavetank.stateful.options.other_configs import check_walk_options
+from wavetank.stateful.options.other_configs import check_walk_options, for_own_clients
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.options.watched_system_objects import omitted_parts
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
-from wavetank.stateful.support.uses import Uses
+from wavetank.stateful.support.uses import Use, Uses
 
 
 def load_machine_setup(
@@ -146,6 +146,9 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
     if not isinstance(most := getattr(machine, "max_disturbances", 0), int) or most < 0:
         raise BadInput(f"max_disturbances={most!r}: expected a whole number, 0 or more")
     notes: tuple[str, ...] = ()
+    if Use.ETCD_CLIENT in uses.allowed:
+        config = for_own_clients(config, is_stated=machine.config is not None)
+        notes += (detail("the machine calls etcd_client, so no built-in client shares its runs"),)
     loaded, accepted = ManifestModel(KubeConfig()), None
     if (manifests := getattr(machine, "manifests", None)) is not None:
         if not has_cluster:

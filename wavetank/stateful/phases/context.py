@@ -29,6 +29,7 @@ from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, Cluster
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.machine_setup import MachineSetup
+from wavetank.stateful.options.other_configs import for_own_clients
 from wavetank.stateful.options.placement_questions import watching_placements
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.options.setup import load_machine_setup, start_run
@@ -88,6 +89,7 @@ class MachineTest:
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
     - ``last_failure``: the latest failure on the whole cluster, to report after an interrupt.
     - ``shipped_failure``: the failure of a shipped trace, once it ``has_played_shipped_traces``.
+    - ``has_looked_for_own_clients``: whether ``own_clients.py`` has tried the rules.
     - ``walk_failure``: without the runner, the failure of a random walk, once it ``has_walked``.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
@@ -130,6 +132,7 @@ class MachineTest:
         self.determinism = DeterminismCheck()
         self.claim_state: ClaimState | None = None
         self.has_played_shipped_traces = False
+        self.has_looked_for_own_clients = False
         self.shipped_failure: MachineFailure | None = None
         self.random_share = 1.0
         self.random_slice = ""
@@ -148,6 +151,7 @@ class MachineTest:
         """Give later instances a new set-up, with these defaults."""
         self.defaults = defaults
         self._setup = None
+        self._other_setups = {}
         self.setups = Setups(self._given_setup)
         self.case_steps = StepCache()
         self.determinism = DeterminismCheck()
@@ -179,8 +183,11 @@ class MachineTest:
         if config is None or not read_option(self.machine, "vary_config"):
             return setup
         if config not in self._other_setups:
-            start = start_run(self.machine, setup.start.checker, config)
-            self._other_setups[config] = evolve(setup.with_config(config), start=start)
+            used = config
+            if Use.ETCD_CLIENT in self.uses.allowed:
+                used = for_own_clients(config, is_stated=False)
+            start = start_run(self.machine, setup.start.checker, used)
+            self._other_setups[config] = evolve(setup.with_config(used), start=start)
         return self._other_setups[config]
 
     def slice_of(self, failure: MachineFailure) -> Reduction | None:

@@ -82,8 +82,8 @@ def rule_calls(
     """Apply :func:`rule_call` to the public methods of a class that has an ``_execution``.
 
     Methods with another decorator, such as context managers, are left as they are.
-    ``lost_requests`` has the types of result that can report an error. A method that returns
-    another type never fails.
+    ``lost_requests`` has the types of result that can report an error, also as the last type of a
+    union. A method that returns another type never fails.
     """
     by_annotation = {result.__name__: each for result, each in lost_requests.items()}
 
@@ -91,7 +91,8 @@ def rule_calls(
         for name, member in list(vars(cls).items()):
             is_public = isfunction(member) and not name.startswith("_")
             if is_public and not hasattr(member, "__wrapped__"):
-                lost_request = by_annotation.get(member.__annotations__.get("return", ""))
+                result = member.__annotations__.get("return", "").rpartition(" | ")[2]
+                lost_request = by_annotation.get(result)
                 setattr(cls, name, rule_call(member, f"{prefix}.", lost_reply, lost_request, view))
         return cls
 

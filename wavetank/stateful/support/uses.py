@@ -17,12 +17,15 @@ from wavetank.search.reduction.reads import WatchedState
 
 
 class Use(Flag):
-    """Code singles out a host, depends on the holder of the Leases or on pods, or boots a host."""
+    """Code singles out a host, depends on the holder of the Leases or on pods, boots a host,
+    or asks for a client of etcd.
+    """
 
     HOSTS = auto()
     LEASES = auto()
     PODS = auto()
     BOOTS = auto()
+    ETCD_CLIENT = auto()
 
 
 NO_USE = Use(0)
@@ -67,6 +70,13 @@ class Uses:
     def note(self, use: Use) -> None:
         """Record what a run uses."""
         self.seen |= use
+
+    def require(self, use: Use) -> None:
+        """Record a use that makes every run wrong whose set-up has not allowed for it."""
+        self.note(use)
+        self.relevant |= use
+        self.of_start |= use
+        self.unvaried |= use
 
     def expect(self, use: Use) -> None:
         """Record a use that the set-up knows of before any run."""

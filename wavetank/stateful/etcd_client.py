@@ -1,0 +1,369 @@
+"""A client for the rules and plain tests of an ``EtcdMachine``: ``self.etcd_client().get("a")``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any, Literal, TypedDict, TypeVar, Unpack
+
+from attrs import frozen
+
+from wavetank.core.support.errors import BadInput, require_known, short_repr
+from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.model.etcd.client_actions import GiveUp
+from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.errors import EMPTY_WATCH_RANGE
+from wavetank.model.etcd.lease_requests import (
+    LeaseGrant,
+    LeaseGrantReply,
+    LeaseKeepAlive,
+    LeaseKeepAliveReply,
+    LeaseLeases,
+    LeaseLeasesReply,
+    LeaseRevoke,
+    LeaseRevokeReply,
+    LeaseTimeToLive,
+    LeaseTimeToLiveReply,
+)
+from wavetank.model.etcd.own_clients import (
+    CancelOwnWatch,
+    OpenOwnWatch,
+    OwnRequest,
+    SendOwnRequest,
+    next_own_call_id,
+    why_malformed,
+)
+from wavetank.model.etcd.quiescence import Replicate
+from wavetank.model.etcd.requests import (
+    Compact,
+    CompactReply,
+    Compare,
+    DeleteRange,
+    DeleteRangeReply,
+    Operation,
+    Put,
+    PutReply,
+    Range,
+    RangeReply,
+    Refused,
+    Txn,
+    TxnReply,
+    is_serializable,
+    prefix_range,
+)
+from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
+from wavetank.model.semantic_types import MemberId
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.support.rule_calls import rule_call, rule_calls
+
+R = TypeVar("R")
+
+
+@frozen
+class EtcdError:
+    """The result of a call that has no response. It is false, and every response is true.
+
+    - ``error``: etcd's message, such as ``etcdserver: requested lease not found``.
+    - ``is_unknown``: the call has timed out, so it may have taken effect, or may still do so.
+      Otherwise etcd has rejected it, and it has no effect.
+    """
+
+    error: str
+    is_unknown: bool = False
+
+    def __bool__(self) -> Literal[False]:
+        return False
+
+
+TIMED_OUT = EtcdError("context deadline exceeded", is_unknown=True)
+
+
+class RangeOptions(TypedDict, total=False):
+    """The optional fields of a ``Range``."""
+
+    serializable: bool
+    revision: int
+    limit: int
+    order: str
+    sorted_by: str
+    keys_only: bool
+    count_only: bool
+    min_mod_revision: int
+    max_mod_revision: int
+    min_create_revision: int
+    max_create_revision: int
+
+
+def _time_out(client: EtcdClient, _: object) -> EtcdError:
+    """Wait in vain, as the search has decided that a procedure's request or response is lost."""
+    client._wait(lambda: False, client._deadline())
+    return TIMED_OUT
+
+
+@rule_calls("etcd", _time_out, {EtcdError: _time_out})
+class EtcdClient:
+    """A client of etcd, from ``EtcdMachine.etcd_client``. Keys and values are strings.
+
+    A call returns etcd's response, or an ``EtcdError``. It takes no time if etcd can answer at
+    once. Otherwise simulated time passes until the response arrives or the call times out. The
+    client never retries a request.
+
+    ``range_end`` selects the keys from ``key`` up to that one, and ``prefix=True`` those that begin
+    with ``key``.
+    """
+
+    def __init__(
+        self, execution: Execution[EtcdState], number: int, endpoint: int | None, timeout: int
+    ) -> None:
+        _require_at_least("etcd_client: number", number, 1)
+        _require_at_least("etcd_client: timeout", timeout, 0)
+        ids = execution.run.state.group.ids
+        if endpoint is not None and (type(endpoint) is not int or endpoint not in ids):
+            raise BadInput(
+                f"etcd_client: endpoint: expected one of the members {', '.join(map(str, ids))}, "
+                f"found {short_repr(endpoint)}"
+            )
+        self._execution = execution
+        self._name = f"client {number}"
+        self._endpoint = endpoint
+        self._timeout = timeout
+
+    def put(
+        self,
+        key: str,
+        value: str,
+        lease: int = 0,
+        *,
+        prev_kv: bool = False,
+        ignore_value: bool = False,
+        ignore_lease: bool = False,
+    ) -> PutReply | EtcdError:
+        """Write a key. The options are those of ``Put``."""
+        request = Put(key, value, lease, prev_kv, ignore_value, ignore_lease)
+        return self._send("put", request, PutReply)
+
+    def get(
+        self,
+        key: str,
+        range_end: str = "",
+        *,
+        prefix: bool = False,
+        **options: Unpack[RangeOptions],
+    ) -> RangeReply | EtcdError:
+        """Read a key or a range. The options are those of ``Range``, such as ``limit``."""
+        for name in options:
+            require_known("option", name, RangeOptions.__annotations__, "etcd.get")
+        request = Range(*_key_range("get", key, range_end, prefix), **options)
+        return self._send("get", request, RangeReply)
+
+    def delete(
+        self, key: str, range_end: str = "", *, prefix: bool = False, prev_kv: bool = False
+    ) -> DeleteRangeReply | EtcdError:
+        """Delete a key or a range."""
+        request = DeleteRange(*_key_range("delete", key, range_end, prefix), prev_kv)
+        return self._send("delete", request, DeleteRangeReply)
+
+    def txn(
+        self,
+        compares: Iterable[Compare] = (),
+        success: Iterable[Operation] = (),
+        failure: Iterable[Operation] = (),
+    ) -> TxnReply | EtcdError:
+        """Run ``success`` if all ``compares`` hold, and otherwise ``failure``, atomically.
+
+        The response is true in both cases, and its ``succeeded`` tells them apart.
+        """
+        return self._send("txn", _transaction(compares, success, failure), TxnReply)
+
+    def compact(self, revision: int) -> CompactReply | EtcdError:
+        """Discard the history before a revision."""
+        self._wait(lambda: False, self._execution.clock)  # healthy watches do not lag
+        return self._send("compact", Compact(revision), CompactReply)
+
+    def lease_grant(self, ttl: int, lease: int = 0) -> LeaseGrantReply | EtcdError:
+        """Create a lease that expires after ``ttl`` seconds, at least 2. ``lease`` sets its ID."""
+        return self._send("lease_grant", LeaseGrant(ttl, lease), LeaseGrantReply)
+
+    def lease_keep_alive(self, lease: int) -> LeaseKeepAliveReply | EtcdError:
+        """Renew a lease once. The response's ``ttl`` is 0 if the lease has ended."""
+        return self._send("lease_keep_alive", LeaseKeepAlive(lease), LeaseKeepAliveReply)
+
+    def lease_revoke(self, lease: int) -> LeaseRevokeReply | EtcdError:
+        """End a lease, and delete its keys."""
+        return self._send("lease_revoke", LeaseRevoke(lease), LeaseRevokeReply)
+
+    def lease_time_to_live(
+        self, lease: int, *, keys: bool = False
+    ) -> LeaseTimeToLiveReply | EtcdError:
+        """Read the seconds that a lease has left, or -1 if it has ended."""
+        return self._send("lease_time_to_live", LeaseTimeToLive(lease, keys), LeaseTimeToLiveReply)
+
+    def lease_leases(self) -> LeaseLeasesReply | EtcdError:
+        """List the IDs of all leases."""
+        return self._send("lease_leases", LeaseLeases(), LeaseLeasesReply)
+
+    def watch(
+        self,
+        key: str,
+        range_end: str = "",
+        *,
+        prefix: bool = False,
+        start_revision: int = 0,
+        prev_kv: bool = False,
+        filters: Iterable[str] = (),
+    ) -> EtcdWatch | EtcdError:
+        """Watch a key or a range, from ``start_revision`` or else from its member's next revision.
+
+        ``filters`` are the kinds of event to leave out: ``put`` or ``delete``.
+        """
+        _require_at_least("etcd.watch: start_revision", start_revision, 0)
+        key, range_end = _key_range("watch", key, range_end, prefix)
+        kinds = _tuple_of("etcd.watch: filters", filters, str, "'put' or 'delete'")
+        request = WatchCreate(key, range_end, start_revision, prev_kv, kinds)
+        _check_request("watch", request)
+        if is_empty_watch_range(key, range_end):
+            return EtcdError(EMPTY_WATCH_RANGE)
+        if (server := self._connect(self._deadline(), is_local=True)) is None:
+            return TIMED_OUT
+        number = self._state.watched + 1
+        self._execution.advance(OpenOwnWatch(self._name, server, f"t{number}", request), as_is=True)
+        return EtcdWatch(self, number)
+
+    @property
+    def _state(self) -> EtcdState:
+        return self._execution.run.state
+
+    def _deadline(self) -> int:
+        return self._execution.clock + self._timeout
+
+    def _send(self, method: str, request: OwnRequest, expected: type[R]) -> R | EtcdError:
+        _check_request(method, request)
+        execution = self._execution
+        deadline = self._deadline()
+        if (server := self._connect(deadline, is_local=is_serializable(request))) is None:
+            return TIMED_OUT
+        with execution.as_one_step():  # the user's records lack the outcome until the call returns
+            call = next_own_call_id(self._state)
+            execution.advance(SendOwnRequest(self._name, server, request), as_is=True)
+            execution.advance_if_enabled(Replicate(), as_is=True)
+            self._wait(lambda: call in self._state.client(self._name).answers, deadline)
+            while call in self._state.client(self._name).calls:
+                execution.advance(GiveUp(self._name), as_is=True)
+            reply = self._state.client(self._name).answers.get(call)
+        if reply is None:
+            return TIMED_OUT
+        if isinstance(reply, Refused):
+            return EtcdError(reply.error)
+        assert isinstance(reply, expected)
+        return reply
+
+    def _connect(self, deadline: int, *, is_local: bool) -> MemberId | None:
+        """Wait for a member that can serve a request. Only a local request needs no leader."""
+
+        def member() -> MemberId | None:
+            group = self._state.group
+            chosen = MemberId(self._endpoint) if self._endpoint else group.leader()
+            candidates = (chosen,) if chosen else group.ids
+            for node in filter(None, map(group.node, candidates)):
+                if is_local or (chosen and node.leader):
+                    return node.id
+            return None
+
+        if member() is None and self._wait(member, deadline):
+            self._execution.advance_if_enabled(Replicate(), as_is=True)  # the rest of the election
+        self._execution.check_last_action()  # an invariant may take steps too
+        return member()
+
+    def _wait(self, condition: Callable[[], object], deadline: int) -> bool:
+        return self._execution.run_until(condition, deadline)
+
+
+class EtcdWatch:
+    """An open watch. If its member goes down, it resumes on another one, and misses no event."""
+
+    def __init__(self, client: EtcdClient, number: int) -> None:
+        self._client = client
+        self._execution = client._execution
+        self._number = number
+        self._polled = 0
+
+    def __repr__(self) -> str:
+        return f"<watch {self._number} of {self._client._name}>"
+
+    @rule_call
+    def poll(self, timeout: int = 0) -> WatchResponse:
+        """Return the ``events`` since the last poll. Wait up to ``timeout`` seconds for the first.
+
+        The response is ``canceled`` if the watch has ended, and has a ``compact_revision`` if a
+        compaction has ended it.
+        """
+        _require_at_least("poll: timeout", timeout, 0)
+        client = self._client
+        client._wait(self._has_news, self._execution.clock + timeout)
+        client._wait(lambda: False, self._execution.clock)  # for all that is on its way
+        subscription = client._state.client(client._name).watches.get(f"t{self._number}")
+        if subscription is None:
+            return WatchResponse(self._number, canceled=True)
+        responses = subscription.received
+        events = tuple(event for each in responses[self._polled :] for event in each.events)
+        self._polled = len(responses)
+        compacted = responses[-1].compact_revision if responses else 0
+        return WatchResponse(
+            self._number,
+            events,
+            canceled=bool(compacted),
+            revision=subscription.seen,
+            compact_revision=compacted,
+        )
+
+    @rule_call
+    def cancel(self) -> None:
+        """End the watch, and discard the events that have not been polled."""
+        self._execution.advance(CancelOwnWatch(self._client._name, f"t{self._number}"), as_is=True)
+
+    def _has_news(self) -> bool:
+        client = self._client
+        found = client._state.client(client._name).watches.get(f"t{self._number}")
+        return found is None or not found.server or len(found.received) > self._polled
+
+
+def _key_range(method: str, key: str, range_end: str, is_prefix: bool) -> tuple[str, str]:
+    if is_prefix and range_end:
+        raise BadInput(f"etcd.{method}: pass either range_end or prefix=True")
+    return prefix_range(key) if is_prefix and isinstance(key, str) else (key, range_end)
+
+
+def _transaction(compares: object, success: object, failure: object) -> Txn:
+    """Return a transaction that has tuples, even where a nested one was given lists."""
+
+    def branch(name: str, given: object) -> tuple[Operation, ...]:
+        operations = _tuple_of(
+            f"etcd.txn: {name}", given, Operation, "Put, Range, DeleteRange or Txn"
+        )
+        return tuple(
+            _transaction(e.compares, e.success, e.failure) if isinstance(e, Txn) else e
+            for e in operations
+        )
+
+    conditions = _tuple_of("etcd.txn: compares", compares, Compare, "Compare")
+    return Txn(conditions, branch("success", success), branch("failure", failure))
+
+
+def _tuple_of(where: str, given: object, kind: Any, expected: str) -> tuple[Any, ...]:
+    items = tuple(given) if isinstance(given, Iterable) and not isinstance(given, str) else None
+    if items is None or not all(isinstance(each, kind) for each in items):
+        raise BadInput(f"{where}: expected a list of {expected}, found {short_repr(given)}")
+    return items
+
+
+def _check_request(method: str, request: OwnRequest | WatchCreate) -> None:
+    """Raise ``BadInput`` unless a trace could store the request, and gRPC could carry it."""
+    from_json_data(type(request), to_json_data(request), f"etcd.{method}", type(request).__name__)
+    if problem := why_malformed(request):
+        raise BadInput(f"etcd.{method}: {problem}")
+
+
+def _require_at_least(where: str, number: object, least: int) -> None:
+    if type(number) is not int or number < least:
+        raise BadInput(
+            f"{where}: expected a whole number, {least} or more, found {short_repr(number)}"
+        )
