@@ -29,6 +29,7 @@ from wavetank.invariants.histories.online import (
 from wavetank.invariants.invariant import history
 from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME, InFlightCall
 from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.errors import REVISION_COMPACTED
 from wavetank.model.etcd.lease_requests import LeaseRequest, LeaseTimeToLiveReply
 from wavetank.model.etcd.observed import Executed, GaveUp, Invoked, Returned
 from wavetank.model.etcd.requests import (
@@ -222,8 +223,7 @@ def serializable_reads_return_consistent_snapshot(
 ) -> Generator[str, None, None]:
     """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
     if seen.request.is_serializable and not was_rejected_early(seen.result):
-        keys = past.get(seen.result.revision)
-        if keys is None or seen.result != _expected_read_reply(seen, keys):
+        if seen.result.revision not in past or seen.result != _expected_read_reply(seen, past):
             yield (
                 f"{seen.sentence()}; this serializable "
                 f"read does not match the store's contents "
@@ -231,9 +231,14 @@ def serializable_reads_return_consistent_snapshot(
             )
 
 
-def _expected_read_reply(returned: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
-    """Return the reply that the request would get from a store with these keys."""
-    key_space = KeySpace(returned.result.revision, keys)
+def _expected_read_reply(returned: Returned, past: KeysByRevision) -> Reply:
+    """Return the reply that the request would get from a store at the response's revision.
+
+    A compaction takes no revision, so that store may or may not have its earlier ones.
+    """
+    revision = returned.result.revision
+    is_compacted = returned.result == Refused(revision, REVISION_COMPACTED)
+    key_space = KeySpace(revision, past[revision], revision if is_compacted else 0, past)
     return apply_request(key_space, returned.request.request)[1]
 
 

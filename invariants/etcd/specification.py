@@ -19,6 +19,7 @@ from wavetank.model.etcd.errors import (
     KEY_NOT_FOUND,
     LEASE_EXISTS,
     LEASE_NOT_FOUND,
+    LEASE_TTL_TOO_LARGE,
     REVISION_COMPACTED,
 )
 from wavetank.model.etcd.lease_requests import (
@@ -62,6 +63,10 @@ _COMPARE_OPERATORS: Mapping[str, Callable[[Any, Any], bool]] = {
     "<": operator.lt,
     ">": operator.gt,
 }
+
+_SHORTEST_TTL = 2
+_LONGEST_TTL = 9_000_000_000
+"""In seconds. etcd rounds a TTL up to one and a half election timeouts, and rejects a huge one."""
 
 AnyLeaseRequest = LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
 SPECIFIED_REQUESTS = Operation | Compact | AnyLeaseRequest
@@ -303,10 +308,13 @@ def _apply_lease_request(
     lease, ttl = request.id, leases.get(request.id)
     attached = [kv for kv in keys.values() if kv.lease == lease]
     match request:
+        case LeaseGrant() if request.ttl > _LONGEST_TTL:
+            return leases, Refused(revision, LEASE_TTL_TOO_LARGE)
         case LeaseGrant() if ttl is not None:
             return leases, Refused(revision, LEASE_EXISTS)
         case LeaseGrant():
-            return leases.set(lease, request.ttl), LeaseGrantReply(revision, lease, request.ttl)
+            granted = max(request.ttl, _SHORTEST_TTL)
+            return leases.set(lease, granted), LeaseGrantReply(revision, lease, granted)
         case LeaseRevoke() if ttl is None:
             return leases, Refused(revision, LEASE_NOT_FOUND)
         case LeaseRevoke():

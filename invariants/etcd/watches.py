@@ -158,7 +158,8 @@ def etcd_watch_events_are_ordered(nothing: None, seen: Watched, had: WatchHistor
 @history("watch", source=f"{WATCH_GUARANTEES_DOCS}: unique", sees=(Watched,), ghosts=(watches,))
 def etcd_watch_events_are_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch never delivers an event twice."""
-    keys = [event.key for event in seen.events]
+    # One transaction can put a key and delete it, if the delete's range is open-ended.
+    keys = [(event.kind, event.key) for event in seen.events]
     if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
         yield (
             f"{seen.sentence()}, but the watch had already delivered revision "

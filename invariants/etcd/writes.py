@@ -194,8 +194,12 @@ def _find_revision_errors(
     expected = before.revision + bool(events)
     if after.revision != expected:
         yield f"{executed.sentence()}; expected revision {expected}"
+    deleted = set()
     for event in events:
-        kv, old = event.current, before.get(event.key)
+        kv = event.current
+        old = None if event.key in deleted else before.get(event.key)
+        if event.kind == "delete":
+            deleted.add(event.key)
         if event.revision != expected:
             yield (
                 f"{executed.sentence()}, but the {event.kind} "
