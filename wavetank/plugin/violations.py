@@ -112,16 +112,18 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
         trace = shrink_to_trace(trace, stop_session)
     if trace is None:
         return "\n".join(format_run(violation))
-    return _save_and_format_trace(item, trace)
+    has_searched_on = hasattr(violation, "wavetank_has_searched_on")
+    return _save_and_format_trace(item, trace, has_searched_on=has_searched_on)
 
 
-def _save_and_format_trace(item: pytest.Item, trace: Trace) -> str:
+def _save_and_format_trace(
+    item: pytest.Item, trace: Trace, *, has_searched_on: bool = False
+) -> str:
     folder = trace_folder_of(item.config)
     trace = with_origin(item, trace)
     save_counterexample(item, trace, folder)
-    impact_lines = (
-        report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
-    )
+    wants_impact = not has_searched_on and _wants_impact_search(trace)
+    impact_lines = report_deviation_impact(item, trace, folder) if wants_impact else []
     return "\n".join(
         [
             *format_with_headline(trace, item.config),

@@ -48,9 +48,10 @@ from wavetank.stateful.hypothesis_hooks import (
 from wavetank.stateful.options.claims import install_claims
 from wavetank.stateful.options.definitions import MachineDefinitions, MachineKind, definitions_of
 from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, current_test, running
+from wavetank.stateful.phases.deviations import replay_past_deviations
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
-from wavetank.stateful.phases.stored_uses import replay_trace_widening, replay_widening
+from wavetank.stateful.phases.stored_uses import replay_widening
 from wavetank.stateful.support.example_database import read_former_database_keys
 from wavetank.stateful.support.hypothesis_overrides import require_overridden_methods
 from wavetank.stateful.support.pass_warnings import holds, note_call
@@ -340,7 +341,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     def replay_trace(cls, trace: Trace) -> ReplayResult:
         """Replay a trace that this class saved, with its present options and manifests."""
         with cluster_of_trace(cls, trace) as test:
-            return replay_trace_widening(test, trace)
+            return replay_past_deviations(test, trace)[1]
 
     @classmethod
     def replay_script(
@@ -363,8 +364,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def shrink_trace(cls, trace: Trace) -> Trace:
         """Shrink a trace that this class saved and that still fails."""
-        with cluster_of_trace(cls, trace) as test:
-            replay_trace_widening(test, trace)
+        with cluster_of_trace(cls, trace) as test, running(replay_past_deviations(test, trace)[0]):
             return shrink_on_machine(cls, trace)
 
     @classmethod

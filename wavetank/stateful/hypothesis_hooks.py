@@ -27,6 +27,7 @@ from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.rule_sequences import begin_sequence
 from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.run_status import RunMode
 from wavetank.stateful.execution.script_replay import SCRIPT_BEING_REPLAYED, rerun_script
@@ -115,6 +116,7 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
     cleanup(conditions.close)
     conditions.enter_context(case_conditions(machine.defect, type(machine)))
     machine._wavetank_test.note_case()
+    sequence = begin_sequence(machine, context.data)
     if machine._wavetank_test.setup().assumptions is not None:
         with exclude_from_deadline():
             use_parts_of_stored_case(machine._wavetank_test)
@@ -141,6 +143,7 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
     is_varied = isinstance(start, Assumptions) and start.without_slice() != LUCKIEST
     execution = Execution(machine, setup, RunMode.LIVE, start, fair_time or is_varied)
     execution.opening, execution.case_opening = opening, case_opening
+    execution.sequence = sequence
     if not getattr(context, "is_final", False):
         cleanup(
             lambda: count_run(
@@ -310,7 +313,11 @@ def end_test_case(machine: ModelMachine[Any], outer_error: BaseException | None)
             run_guarded(machine, partial(end_run, execution))
             if execution.setup.defers_built_ins and machine._wavetank_test.is_stored_case():
                 _repeat_with_built_in_invariants(machine)
-            if execution.called_rules and currently_in_test_context():
+            if (
+                execution.called_rules
+                and execution.sequence is None
+                and currently_in_test_context()
+            ):
                 _repeat_with_injections(machine)
         elif current_exception() is outer_error and _is_driven_by_hypothesis(machine):
             reject_hypothesis("check_invariants")  # its first call begins the script

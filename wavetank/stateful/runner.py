@@ -18,7 +18,14 @@ from wavetank.core.support.interrupts import reraising_ignored, sigterm_as_inter
 from wavetank.engine.progress import reporting_progress, showing_progress
 from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.phases.assumptions import search_timelines_of_class
-from wavetank.stateful.phases.context import CaseFailure, MachineTest, case_conditions, set_up_test
+from wavetank.stateful.phases.context import (
+    CaseFailure,
+    MachineTest,
+    case_conditions,
+    running,
+    set_up_test,
+)
+from wavetank.stateful.phases.deviations import DeviationSearch, search_past_deviations
 from wavetank.stateful.phases.failing_subjects import add_failing_subjects, add_packing_to_summary
 from wavetank.stateful.phases.hypothesis_runs import replay_stored_failures, run_random_cases
 from wavetank.stateful.phases.margins import add_failure_margins, add_pass_margins
@@ -65,19 +72,31 @@ def _run_phases(machine: type[ModelMachine[Any]], wanted: settings) -> None:
         except KeyboardInterrupt:
             if test.last_failure is None:
                 raise
-            error, failures = test.last_failure.found.error, [test.last_failure]
+            _report_after_interrupt(test, wanted, [test.last_failure])
+            raise error_to_report(test.last_failure.found.error, [test.last_failure]) from None
+        if error is None:
+            _complete_summary(test, wanted)
+            return
+        # If a reference check has failed, repeat phases 2 to 4 without it.
+        search = search_past_deviations(test, wanted, error, _find_failure)
+        with running(search.test):
+            raise _explained_error(search, wanted)
+
+
+def _explained_error(search: DeviationSearch, wanted: settings) -> BaseException:
+    test = search.test
+    # There is one failure, unless Hypothesis has raised a group of them.
+    failures = test.failures_in(search.error)
+    if search.is_interrupted:
+        _report_after_interrupt(test, wanted, failures)
+    else:
+        try:
+            _explain_failures(test, wanted, failures)
+        except KeyboardInterrupt:
             _report_after_interrupt(test, wanted, failures)
-        else:
-            if error is None:
-                _complete_summary(test, wanted)
-                return
-            # There is one failure, unless Hypothesis has raised a group of them.
-            failures = test.failures_in(error)
-            try:
-                _explain_failures(test, wanted, failures)
-            except KeyboardInterrupt:
-                _report_after_interrupt(test, wanted, failures)
-        raise error_to_report(error, failures)
+    error = error_to_report(search.error, failures)
+    search.explain(error)
+    return error
 
 
 def _find_failure(test: MachineTest, wanted: settings) -> BaseException | None:

@@ -95,6 +95,8 @@ class MachineTotals(Coverage):
     - ``notes``: what was generated for the manifests, or left out of them.
     - ``refinement``: the runs that refinement checks covered, and those they did not.
     - ``drawn_runs``: the random runs for which Hypothesis has drawn durations or a placement.
+    - ``sequences``: the random runs that have called the user's rules without faults.
+    - ``walked``: whether it has taken a random walk.
     - ``unplayed``: the user's rules that no timeline called.
     - ``sampled``: those of which timelines tried only some arguments.
     - ``calls``, ``faults``, ``operations``, ``requests``: what happened, in timelines too.
@@ -171,6 +173,8 @@ class MachineTotals(Coverage):
     fault_limits: Any = None
     max_disturbances: int = 0
     defaults: set[str] = field(factory=set)
+    sequences: int = 0
+    walked: bool = False
 
     def end_timelines(self, coverage: TimelineCoverage) -> None:
         """Record what the timelines have covered under the luckiest assumptions."""
@@ -279,6 +283,7 @@ def count_scenario(machine: Any, setup: MachineSetup, run: Run[Any]) -> None:
 def count_walk(machine: Any, setup: MachineSetup, run: Run[Any]) -> None:
     """Add a run of a random walk. Only the machine's own configuration counts for its coverage."""
     totals = totals_of(machine, setup)
+    totals.walked = True
     totals.steps += len(run.actions) - run.inherited
     if run.config == setup.start.config or read_option(machine, "vary_config"):
         _count_coverage(totals, Run(run.model, run.config, run.checker), run)
@@ -300,6 +305,8 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
     for span in execution.spans:
         if isinstance(span.entry, RuleInvocation) and span.entry.rule in totals.calls:
             totals.calls[span.entry.rule] += 1
+    if execution.sequence is not None and execution.sequence.is_undisturbed:
+        totals.sequences += 1
     totals.requests.add(execution.kubectl_calls)
     start, end = map(cluster_config, (execution.setup.start.config, execution.run.config))
     if start and end and end.assumed_objects != start.assumed_objects:

@@ -9,6 +9,7 @@ from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine
 
 from wavetank.stateful.phases.shrinking import without_shrinking
+from wavetank.stateful.support.machine_settings import for_machine
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -22,7 +23,7 @@ def adapt_test_case(machine: type[ModelMachine[Any]], case: Any) -> Any:
         def run_test(self: Any) -> None:
             from wavetank.stateful.runner import run_machine_test  # a replay needs no search
 
-            run_machine_test(machine, self.settings)
+            run_machine_test(machine, for_machine(self.settings))
 
         vars(run_test)["wavetank_machine"] = machine
         case._defaults = _default_settings(machine)

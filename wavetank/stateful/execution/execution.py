@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from wavetank.core.runs.raft_schedule import RaftSchedule
     from wavetank.model.cluster.cluster import ControlPlane
     from wavetank.stateful.base import ModelMachine
+    from wavetank.stateful.execution.rule_sequences import RuleSequence
     from wavetank.stateful.options.machine_setup import MachineSetup
 
 W = TypeVar("W")
@@ -76,6 +77,7 @@ class Execution(Generic[W]):
     - ``running``: the name of the user's rule or invariant that a failure would belong to.
     - ``opening``: the actions to take before the first built-in rule.
     - ``case_opening``: the key and header of its test case, if it has drawn them at its start.
+    - ``sequence``: what chooses its rules, if it is a sequence of the user's rules.
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``raft_schedule``: that of a machine of ``raft`` or ``etcd``.
     - ``refusal``: the last call of ``take``, ``inject`` or ``kubectl`` that returned False.
@@ -118,6 +120,7 @@ class Execution(Generic[W]):
         self.running, self.checks_model = "", False
         self.opening: tuple[Action, ...] = ()
         self.case_opening: tuple[bytes, bytes | None, str] | None = None
+        self.sequence: RuleSequence | None = None
         self.own_invariants = UserInvariantChecker(
             self.definitions.invariants, self.definitions.deadlines, self._model_time
         )

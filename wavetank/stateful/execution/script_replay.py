@@ -25,6 +25,7 @@ from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.rule_places import PlaceList
 from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.scripts import (
+    BundlePosition,
     InvalidScript,
     MachineFailure,
     MachineScript,
@@ -218,8 +219,12 @@ def repeat_call_if_enabled(
     sources = {name: s for name, s in rule.arguments.items() if isinstance(s, Bundle)}
     for name, strategy in rule.arguments.items():
         choices = bundles.get(strategy.name) if name in sources else sampled_from_values(strategy)
-        original = present_choice(call.arguments[name], choices or ())
-        if original is not call.arguments[name]:
+        saved = call.arguments[name]
+        if isinstance(saved, BundlePosition) and choices and saved.index < len(choices):
+            original = choices[saved.index]
+        else:
+            original = present_choice(saved, choices or ())
+        if original is not saved:
             call = evolve(call, arguments={**call.arguments, name: original})
     if not all(call.arguments[n] in bundles.get(s.name, ()) for n, s in sources.items()):
         return False

@@ -43,6 +43,13 @@ class DrawnValues(list[Any]):
     strategies: Sequence[Any] = ()
 
 
+@frozen
+class BundlePosition:
+    """As an argument of a call, it stands for the value that its Bundle has at this ``index``."""
+
+    index: int
+
+
 class _RecordingData:
     """Stands in for Hypothesis's ``data`` object and records what is drawn."""
 

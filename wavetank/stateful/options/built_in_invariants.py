@@ -34,18 +34,23 @@ APPLICATION_MODELS = ("kube", "network", "full")
 class SelectedInvariants:
     """The invariants that a machine's options select. The built-in ones are imported on demand.
 
-    ``anomaly`` is the ID of the machine's defect, or "".
+    ``anomaly`` is the ID of the machine's defect, or "". The invariants in ``skipped`` are left
+    out too.
     """
 
-    def __init__(self, machine: Any, model: Model[Any], anomaly: str) -> None:
+    def __init__(
+        self, machine: Any, model: Model[Any], anomaly: str, skipped: frozenset[str] = frozenset()
+    ) -> None:
         self._machine, self._model, self._anomaly = machine, model, anomaly
+        self._skipped = skipped
 
     @cached_property
     def all(self) -> tuple[Invariant, ...]:
         """The built-in invariants and the user's, with their coverage targets."""
         declared = invariants_for(self._model, self._anomaly)
         available = select_user_invariants(self._machine, declared)
-        return tuple(_select_invariants(self._machine, available))
+        selected = _select_invariants(self._machine, available)
+        return tuple(each for each in selected if each.name not in self._skipped)
 
     @cached_property
     def users(self) -> tuple[Invariant, ...]:

@@ -95,13 +95,19 @@ from wavetank.stateful.support.uses import Uses
 
 
 def load_machine_setup(
-    machine: Any, defaults: ClusterDefaults = PRESENT_DEFAULTS, uses: Uses | None = None
+    machine: Any,
+    defaults: ClusterDefaults = PRESENT_DEFAULTS,
+    uses: Uses | None = None,
+    skipped_checks: frozenset[str] = frozenset(),
 ) -> MachineSetup:
-    """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
+    """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
+
+    ``skipped_checks`` are left out like those in ``skip_invariants``.
+    """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine, defaults, uses or Uses())
+        return _build_machine_setup(machine, defaults, uses or Uses(), skipped_checks)
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -113,7 +119,9 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) -> MachineSetup:
+def _build_machine_setup(
+    machine: Any, defaults: ClusterDefaults, uses: Uses, skipped_checks: frozenset[str]
+) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
     reads_state = own.kind is MachineKind.CLUSTER and not is_plain_test(machine)
@@ -219,7 +227,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         check_etcd_quota(model, config)
     notes += (*describe_bootstrap(config), *describe_node_assumptions(config))
     notes += tuple(describe_control_plane(config))
-    selected = SelectedInvariants(machine, model, defect.id if defect else "")
+    selected = SelectedInvariants(machine, model, defect.id if defect else "", skipped_checks)
     is_fixed = space is not None and own.kind is MachineKind.CLUSTER
     defers = defers_built_in_invariants(machine, selected, has_fixed_simulated_cluster=is_fixed)
     invariants = list(selected.users if defers else selected.all)

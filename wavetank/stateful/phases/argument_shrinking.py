@@ -8,13 +8,21 @@ from typing import Any
 from hypothesis.stateful import Bundle
 
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.scripts import DrawnValues, RuleInvocation, ShrinkAttempt
+from wavetank.stateful.execution.scripts import (
+    BundlePosition,
+    DrawnValues,
+    RuleInvocation,
+    ShrinkAttempt,
+)
 from wavetank.stateful.support.strategy_values import simplest_value
 
 ScriptEntries = tuple[Action | RuleInvocation, ...]
 
 MAX_SHRINK_PASSES = 3
 """Most passes over all arguments. A simpler value can make an earlier argument simpler too."""
+
+MAX_BUNDLE_POSITIONS = 8
+"""The positions at which a value is looked for. A shrunk script puts few values in a Bundle."""
 
 
 def shrink_arguments(
@@ -23,7 +31,12 @@ def shrink_arguments(
     attempt: ShrinkAttempt,
     has_budget: Callable[[], bool],
 ) -> ScriptEntries:
-    """Return the entries with the simplest arguments and draws with which they still fail."""
+    """Return the entries with the simplest arguments and draws with which they still fail.
+
+    A call that takes a value from a Bundle follows that value as it shrinks. Run the result once,
+    to put the values in place of their positions.
+    """
+    entries = _with_bundle_positions(entries, rules, attempt)
     for _ in range(MAX_SHRINK_PASSES):
         before, count = repr(entries), 0
         for position in range(len(entries)):
@@ -35,6 +48,29 @@ def shrink_arguments(
         if count < 2 or repr(entries) == before:
             break
     return entries
+
+
+def _with_bundle_positions(
+    entries: ScriptEntries, rules: Mapping[str, Any], attempt: ShrinkAttempt
+) -> ScriptEntries:
+    """Replace each value from a Bundle by the position with which the same calls are made."""
+    executed = repr(entries)
+    for position, call in enumerate(entries):
+        arguments = rules[call.rule].arguments if isinstance(call, RuleInvocation) else {}
+        for name in (name for name, each in arguments.items() if isinstance(each, Bundle)):
+            candidates = (
+                _with_argument(entries, position, name, BundlePosition(index))
+                for index in range(MAX_BUNDLE_POSITIONS)
+            )
+            entries = next((e for e in candidates if repr(attempt(e)) == executed), entries)
+    return entries
+
+
+def _with_argument(entries: ScriptEntries, position: int, name: str, value: Any) -> ScriptEntries:
+    call = entries[position]
+    assert isinstance(call, RuleInvocation)
+    changed = RuleInvocation(call.rule, {**call.arguments, name: value}, call.inside)
+    return (*entries[:position], changed, *entries[position + 1 :])
 
 
 def _shrinkable_arguments(
@@ -68,8 +104,7 @@ def _shrink_one_argument(
             draws = call.arguments[name]
             value = DrawnValues((*draws[:index], value, *draws[index + 1 :]))
             value.strategies = list(draws.strategies)
-        simpler = RuleInvocation(call.rule, {**call.arguments, name: value}, call.inside)
-        return (*entries[:position], simpler, *entries[position + 1 :])
+        return _with_argument(entries, position, name, value)
 
     def fails(value: Any) -> bool:
         if (key := repr(value)) not in known:

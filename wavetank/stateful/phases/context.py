@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from enum import Enum, auto
@@ -107,6 +107,8 @@ class MachineTest:
     - ``uses``: the parts of the cluster that its code uses. The set-up depends on them.
     - ``case_uses``: those that each random run is set up for, by the key of its case.
     - ``knows_uses``: whether stored cases get the present uses, without a trial of others.
+    - ``wants_sequences``: whether Hypothesis's present cases are sequences of the user's rules.
+    - ``skipped_checks``: the reference checks that have failed, and that it goes on without.
     """
 
     def __init__(
@@ -143,6 +145,14 @@ class MachineTest:
         self.uses = Uses()
         self.case_uses: dict[bytes, Use] = {}
         self.knows_uses = False
+        self.wants_sequences = False
+        self.skipped_checks: frozenset[str] = frozenset()
+
+    def without_checks(self, names: Iterable[str]) -> MachineTest:
+        """Return a new test of the same machine, which also skips these built-in invariants."""
+        test = MachineTest(self.machine, self.defaults)
+        test.skipped_checks = self.skipped_checks.union(names)
+        return test
 
     def set_up_again(self, defaults: ClusterDefaults) -> None:
         """Give later instances a new set-up, with these defaults."""
@@ -191,7 +201,9 @@ class MachineTest:
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(self.machine, self.defaults, self.uses)
+                self._setup = load_machine_setup(
+                    self.machine, self.defaults, self.uses, self.skipped_checks
+                )
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):

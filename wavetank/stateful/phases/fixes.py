@@ -185,7 +185,9 @@ class _MachineTrials:
 
     def _start_again(self) -> MachineTest:
         uses = self._test.uses
+        skipped_checks = self._test.skipped_checks
         self._test = MachineTest(self._test.machine)
+        self._test.skipped_checks = skipped_checks
         self._test.allow(uses.allowed | uses.seen)
         self._test.knows_uses = True
         self._test.ignored_claims = self._ignored

@@ -15,9 +15,11 @@ from wavetank.core.support.brief import detail
 from wavetank.core.support.deadlines import ExternalTimeout
 from wavetank.engine.cpu_limit import OutOfTime
 from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.execution.rule_sequences import RUNS_PER_SEQUENCE, has_sequences
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.phases.context import CaseSource, MachineTest
 from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.example_database import SequenceDatabase
 
 REUSED_SHARE = 0.1
 """The share of ``max_examples`` that Hypothesis spends on stored cases when it also generates."""
@@ -29,7 +31,23 @@ MIN_RUNS = 5
 def replay_stored_failures(test: MachineTest, wanted: settings) -> BaseException | None:
     """Replay the example database or ``@reproduce_failure``. It takes no search to fail again."""
     if not test.may_generate(wanted):
-        return _run_hypothesis(test, CaseSource.STORED_FAILURES, wanted)
+        has_blob = hasattr(test.machine, "_hypothesis_internal_use_reproduce_failure")
+        error = None if has_blob else _replay_sequences(test, wanted)
+        return error or _run_hypothesis(test, CaseSource.STORED_FAILURES, wanted)
+    return _replay_database(test, wanted) or _replay_sequences(test, wanted)
+
+
+def _replay_sequences(test: MachineTest, wanted: settings) -> BaseException | None:
+    return _replay_database(test, _for_sequences(wanted)) if has_sequences(test.machine) else None
+
+
+def _for_sequences(wanted: settings) -> settings:
+    if wanted.database is None:
+        return wanted
+    return settings(wanted, database=SequenceDatabase(wanted.database))
+
+
+def _replay_database(test: MachineTest, wanted: settings) -> BaseException | None:
     if wanted.database is None or Phase.reuse not in wanted.phases:
         return None
     only_reuse = settings(
@@ -68,9 +86,23 @@ def run_random_cases(test: MachineTest, wanted: settings) -> BaseException | Non
 
 
 def _run_share(test: MachineTest, wanted: settings, share: float) -> BaseException | None:
-    if (runs := max(round(share * wanted.max_examples), MIN_RUNS)) < wanted.max_examples:
-        wanted = settings(wanted, max_examples=runs)
-    return _run_hypothesis(test, CaseSource.RANDOM_RUNS, wanted)
+    """Begin with the sequences of the user's rules, unless a failing timeline is to be stored."""
+    runs = min(max(round(share * wanted.max_examples), MIN_RUNS), wanted.max_examples)
+    has_failed = test.timelines is not None and test.timelines.failing_timeline
+    sequences = runs // RUNS_PER_SEQUENCE if has_sequences(test.machine) and not has_failed else 0
+    if sequences and (error := _run_sequences(test, settings(wanted, max_examples=sequences))):
+        return error
+    others = settings(wanted, max_examples=runs - sequences)
+    return _run_hypothesis(test, CaseSource.RANDOM_RUNS, others)
+
+
+def _run_sequences(test: MachineTest, wanted: settings) -> BaseException | None:
+    test.wants_sequences = True
+    try:
+        error = _run_hypothesis(test, CaseSource.RANDOM_RUNS, _for_sequences(wanted))
+    finally:
+        test.wants_sequences = False
+    return None if isinstance(error, Unsatisfiable) else error  # an assume() may need a fault
 
 
 def _run_hypothesis(

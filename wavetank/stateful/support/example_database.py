@@ -17,6 +17,8 @@ from typing import Any
 from hypothesis import settings, stateful
 from hypothesis.database import ExampleDatabase
 
+from wavetank.stateful.support.machine_settings import for_machine
+
 _FORMER_SIGNATURE = Signature(return_annotation="None")
 
 _MARK = b"\x69all parts"
@@ -55,8 +57,47 @@ class VersionedDatabase(ExampleDatabase):
             self._database.delete(each, value + _MARK)
 
 
+class KeepingDatabase(ExampleDatabase):
+    """A view of a database from which nothing is deleted."""
+
+    def __init__(self, database: ExampleDatabase) -> None:
+        super().__init__()
+        self._database = database
+
+    def save(self, key: bytes, value: bytes) -> None:
+        self._database.save(key, value)
+
+    def fetch(self, key: bytes) -> Iterable[bytes]:
+        return self._database.fetch(key)
+
+    def delete(self, key: bytes, value: bytes) -> None:
+        pass
+
+
+class SequenceDatabase(ExampleDatabase):
+    """The part of a database for sequences of the user's rules.
+
+    Hypothesis requires all cases of one run to begin with the same draw, and these do not.
+    """
+
+    _PREFIX = b"sequences of "
+
+    def __init__(self, database: ExampleDatabase) -> None:
+        super().__init__()
+        self._database = database
+
+    def save(self, key: bytes, value: bytes) -> None:
+        self._database.save(self._PREFIX + key, value)
+
+    def fetch(self, key: bytes) -> Iterable[bytes]:
+        return self._database.fetch(self._PREFIX + key)
+
+    def delete(self, key: bytes, value: bytes) -> None:
+        self._database.delete(self._PREFIX + key, value)
+
+
 def read_former_database_keys(base: type) -> None:
-    """Give every test of a subclass of ``base`` its former examples too.
+    """Give every test of a subclass of ``base`` its former examples, and a machine's settings.
 
     ``run_state_machine_as_test`` calls no method of a machine before it has read the database, so
     this wraps the function that builds its test. Tests of other classes are left as they are.
@@ -70,9 +111,11 @@ def read_former_database_keys(base: type) -> None:
     def build(state_machine_factory: Any, **options: Any) -> Any:
         machine = state_machine_factory
         test = build_test(machine, **options)
-        wanted: settings = test._hypothesis_internal_use_settings
-        is_ours = isinstance(machine, type) and issubclass(machine, base)
-        if not is_ours or wanted.database is None or hasattr(machine, "__signature__"):
+        if not (isinstance(machine, type) and issubclass(machine, base)):
+            return test
+        wanted = for_machine(test._hypothesis_internal_use_settings)
+        test._hypothesis_internal_use_settings = wanted
+        if wanted.database is None or hasattr(machine, "__signature__"):
             return test
         machine.__signature__ = _FORMER_SIGNATURE
         try:

@@ -1,0 +1,208 @@
+"""After a reference check has failed, goes on without it, to tell a bug from a change of design.
+
+A reference check fails at the first step that differs from upstream's algorithm, which is before
+that step has had any consequence.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from attrs import define, field
+from hypothesis import settings
+from hypothesis.errors import DidNotReproduce
+
+from wavetank.core.runs.run import Run
+from wavetank.core.support.deadlines import ExternalTimeout
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import ReplayResult
+from wavetank.core.traces.trace import Trace
+from wavetank.engine.progress import showing_progress
+from wavetank.invariants.invariant import Invariant, InvariantViolation, Kind, Level
+from wavetank.invariants.plurals import format_count
+from wavetank.stateful.execution.scripts import is_test_failure
+from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.stored_uses import replay_trace_widening
+from wavetank.stateful.statistics import MachineTotals, reset_totals, totals_of
+from wavetank.stateful.support.example_database import KeepingDatabase
+from wavetank.stateful.traces.machine_traces import add_section
+
+FIRST_DEVIATION_TITLE = "Deviation from upstream"
+DESIGN_TITLE = "Bug or design change"
+
+
+@define
+class DeviationSearch:
+    """The search past the reference checks that have failed.
+
+    - ``test``, ``error``: the failure to report. It is the first deviation's, unless a later search
+      ``has_found_violation`` of something else.
+    - ``deviations``: the first evidence of each reference check that has failed.
+    - ``outcome``: what the last search did, if it found no such violation.
+    - ``is_interrupted``: whether the user has cut it short.
+    """
+
+    test: MachineTest
+    error: BaseException
+    deviations: dict[Invariant, str] = field(factory=dict)
+    has_found_violation: bool = False
+    outcome: str = ""
+    is_interrupted: bool = False
+
+    def explain(self, error: BaseException) -> None:
+        """Add the result to the error that is reported."""
+        for each in _members(error) if self.deviations else ():
+            vars(each)["wavetank_has_searched_on"] = True
+            if self.has_found_violation:
+                add_section(each, FIRST_DEVIATION_TITLE, self._describe_deviations())
+            else:
+                add_section(each, DESIGN_TITLE, self._describe_choice())
+
+    def _describe_deviations(self) -> Iterator[str]:
+        for check, evidence in self.deviations.items():
+            yield f"the reference check {check.name} failed first: {evidence}"
+        yield "the test went on without " + ("it" if len(self.deviations) == 1 else "them")
+
+    def _describe_choice(self) -> Iterator[str]:
+        machine = self.test.machine
+        for check, evidence in list(self.deviations.items())[1:]:
+            yield f"the reference check {check.name} fails too: {evidence}"
+        yield self.outcome
+        yield "it may still be a bug: some documented promises have only a reference check"
+        for check in self.deviations:
+            claim = " ".join(check.doc.partition(". ")[0].split()).replace("``", "`")
+            yield f"{check.name} checks: {claim}"
+        skipped = machine.skip_invariants
+        names = [skipped] if isinstance(skipped, str) else list(skipped)
+        names += [each.name for each in self.deviations]
+        yield f"if you meant to change that, put this line in class {machine.__name__}:"
+        yield f"  skip_invariants = {json.dumps(names)}"
+
+
+def search_past_deviations(
+    test: MachineTest,
+    wanted: settings,
+    error: BaseException,
+    find: Callable[[MachineTest, settings], BaseException | None],
+) -> DeviationSearch:
+    """While ``find`` returns failures of reference checks, repeat it without those checks."""
+    search = DeviationSearch(test, error)
+    failed = _failed_reference_checks(error)
+    if not failed or not _has_other_checks(test):
+        return search
+    if wanted.database is not None:  # a stored deviation passes here, but has not been repaired
+        wanted = settings(wanted, database=KeepingDatabase(wanted.database))
+    try:
+        with showing_progress(f"{next(iter(failed)).name} fails; going on (Ctrl-C ends it): "):
+            _search_on(search, failed, partial(_find_without, find, wanted))
+    except (KeyboardInterrupt, ExternalTimeout) as interrupt:
+        search.is_interrupted = isinstance(interrupt, KeyboardInterrupt)
+        search.outcome = "undecided: the search for a violated guarantee was interrupted"
+    except BadInput as problem:
+        search.outcome = f"undecided: the search for a violated guarantee stopped: {problem}"
+    return search
+
+
+def _search_on(
+    search: DeviationSearch,
+    failed: dict[Invariant, str],
+    find: Callable[[MachineTest], tuple[BaseException | None, str]],
+) -> None:
+    test = search.test
+    while failed.keys() - search.deviations.keys():
+        search.deviations |= failed
+        test = test.without_checks(each.name for each in failed)
+        error, searched = find(test)
+        if error is None:
+            search.outcome = f"the test went on, and no guarantee failed in {searched}"
+            return
+        failed = _failed_reference_checks(error)
+    assert error is not None
+    if any(map(is_test_failure, _members(error))):
+        search.test = test
+        search.error = error
+        search.has_found_violation = True
+    else:
+        search.outcome = f"undecided: the search for a violated guarantee stopped: {error}"
+
+
+def _find_without(
+    find: Callable[[MachineTest, settings], BaseException | None],
+    wanted: settings,
+    test: MachineTest,
+) -> tuple[BaseException | None, str]:
+    """Return the failure of a test that skips some checks, and what it has searched."""
+    reset_totals(test.machine)
+    with running(test):
+        error = find(test, wanted)
+    if isinstance(error, DidNotReproduce):  # @reproduce_failure has only the deviation
+        error = None
+    if not test.may_generate(wanted):
+        return error, "the stored runs, which are all that these settings allow"
+    return error, _describe_search(totals_of(test.machine, test.setup()))
+
+
+def _describe_search(totals: MachineTotals) -> str:
+    parts = [format_count(totals.runs, "random run")]
+    if totals.timelines is not None:
+        parts.append("its timelines")
+    if totals.scenarios:
+        parts.append(format_count(totals.scenarios, "scenario"))
+    if totals.walked:
+        parts.append("a random walk")
+    return f"{format_count(totals.steps, 'step')} ({', '.join(parts)})"
+
+
+def _members(error: BaseException) -> list[BaseException]:
+    if isinstance(error, BaseExceptionGroup):
+        return [member for each in error.exceptions for member in _members(each)]
+    return [error]
+
+
+def _failed_reference_checks(error: BaseException) -> dict[Invariant, str]:
+    """Return each with its first evidence, or none if anything else has failed too."""
+    failed = {}
+    for each in _members(error):
+        if not isinstance(each, InvariantViolation) or not isinstance(each.trace, Run):
+            return {}
+        check = each.trace.findings[0].invariant
+        if check.level is not Level.REFERENCE:
+            return {}
+        failed[check] = each.evidence[0]
+    return failed
+
+
+def _has_other_checks(test: MachineTest) -> bool:
+    """Return whether the test's options select anything but reference checks."""
+    if (selected := test.setup().selected) is None:  # ``machine_for`` has no such options
+        return False
+    own = definitions_of(test.machine)
+    has_others = any(
+        each.level is not Level.REFERENCE and each.kind is not Kind.SOMETIMES
+        for each in selected.all
+    )
+    return has_others or bool(own.invariants) or own.has_assertions
+
+
+def replay_past_deviations(test: MachineTest, trace: Trace) -> tuple[MachineTest, ReplayResult]:
+    """Replay a trace, without the reference checks that fail before its own invariant does.
+
+    Return the test in which it fails. If its invariant holds, the first deviation is the result.
+    """
+    first = result = replay_trace_widening(test, trace)
+    lenient = test
+    while result.outcome == "other" and (
+        names := _reference_checks_in(result) - lenient.skipped_checks
+    ):
+        lenient = lenient.without_checks(names)
+        with running(lenient):
+            result = replay_trace_widening(lenient, trace)
+    return (lenient, result) if result.outcome == "same" else (test, first)
+
+
+def _reference_checks_in(result: ReplayResult) -> set[str]:
+    checks = (each.invariant for each in result.findings)
+    return {each.name for each in checks if each.level is Level.REFERENCE}
