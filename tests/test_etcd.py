@@ -1,20 +1,81 @@
 """etcd on Raft: ``pytest tests/test_etcd.py``.
 
-Clients write, read and watch, while members crash and links fail. A random walk adds lease expiry,
-alarms, authentication and changes of membership. One invariant is spelled out, and every built-in
-one, such as linearizability, is checked beside it.
+Hypothesis draws the requests of ``Client``, and built-in invariants compare every response with
+etcd's specification. The walk of ``Etcd`` adds replication, watches, alarms, users and new members.
 """
 
 from itertools import combinations
 
-from hypothesis.stateful import invariant
+from attrs import asdict, evolve
+from hypothesis import strategies as st
+from hypothesis.stateful import initialize, invariant, rule
 
-from wavetank.stateful import EtcdMachine
+from wavetank import EtcdConfig, RaftConfig
+from wavetank.etcd import Compare, DeleteRange, Put, Range, Txn
+from wavetank.stateful import EtcdMachine, atomic
+
+
+@st.composite
+def with_some(draw, requests, **options):  # with more than two options, few reads would find a key
+    names = draw(st.lists(st.sampled_from(sorted(options)), min_size=1, max_size=2))
+    return evolve(draw(requests), **{name: draw(options[name]) for name in names})
+
+
+KEYS, ENDS = st.sampled_from("abcd"), st.sampled_from(["\0", "e", "d", ""])  # "\0" means no end
+VALUES, LEASES, REVISIONS = st.sampled_from(["x", "y", ""]), st.integers(1, 2), st.integers(1, 9)
+FIELDS, YES = st.sampled_from(["version", "create_revision", "mod_revision"]), st.just(True)
+RELATIONS = st.sampled_from(["=", "!=", "<", ">"])
+READ = {f"{end}_{of}_revision": REVISIONS for end in ("min", "max") for of in ("create", "mod")}
+READ |= {"order": st.sampled_from(["descending", "ascending"]), "revision": REVISIONS}
+READ |= {"sorted_by": FIELDS | st.just("value"), "keys_only": YES, "count_only": YES}
+WRITE = {"lease": LEASES, "prev_kv": YES, "ignore_value": YES, "ignore_lease": YES}
+RANGES = with_some(st.builds(Range, KEYS, ENDS, limit=st.integers(0, 3)), **READ, serializable=YES)
+PUTS = st.builds(Put, KEYS, VALUES) | with_some(st.builds(Put, KEYS, VALUES), **WRITE)
+COMPARES = st.builds(Compare, KEYS, FIELDS | st.just("lease"), st.integers(0, 5), RELATIONS, ENDS)
+COMPARES |= st.builds(Compare, KEYS, st.just("value"), VALUES, RELATIONS, ENDS)
+TXNS = st.deferred(lambda: st.builds(Txn, st.lists(COMPARES, max_size=2), BRANCHES, BRANCHES))
+BRANCHES = st.lists(PUTS | RANGES | st.builds(DeleteRange, KEYS, ENDS, YES) | TXNS, max_size=2)
+
+
+class Client(EtcdMachine):
+    config = EtcdConfig(raft=RaftConfig(members=1, spares=0, faults={"crash": 1}))  # it is fast
+    start_converged = True
+    hunt_steps, default_examples, default_rules = 0, 40, 15
+
+    @initialize(keys=st.permutations("abcdab"))
+    def fill(self, keys):
+        self.etcd = self.etcd_client()
+        leases = [self.etcd.lease_grant(60, lease).id for lease in (1, 2)]
+        for key, lease in zip(keys, [0, *leases] * 2, strict=True):
+            self.etcd.put(key, "x", lease)
+
+    @atomic  # no fault falls inside this rule
+    @rule(puts=st.lists(PUTS, min_size=1, max_size=4))
+    def write(self, puts):
+        for put in puts:
+            self.etcd.put(**asdict(put))
+
+    @atomic
+    @rule(ranges=st.lists(RANGES, min_size=1, max_size=20))
+    def read(self, ranges):
+        for each in ranges:
+            if response := self.etcd.get(**asdict(each)):  # false for an error or a timeout
+                assert len(response.kvs) <= (each.limit or response.count)
+
+    @atomic
+    @rule(txn=TXNS)
+    def transact(self, txn):
+        self.etcd.txn(txn.compares, txn.success, txn.failure)
+
+    @atomic
+    @rule(lease=LEASES)
+    def replace_lease(self, lease):
+        self.etcd.lease_revoke(lease)
+        self.etcd.lease_grant(60, lease)
 
 
 class Etcd(EtcdMachine):
-    hunt_steps = 11_000
-    default_examples = 3
+    hunt_steps, default_examples = 11_000, 3
 
     @invariant()
     def members_at_one_revision_have_the_same_keys(self):
@@ -24,4 +85,4 @@ class Etcd(EtcdMachine):
                 assert one.keys == other.keys
 
 
-TestEtcd = Etcd.TestCase
+TestClient, TestEtcd = Client.TestCase, Etcd.TestCase
