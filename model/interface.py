@@ -227,7 +227,8 @@ class Schedule(_RuleBase[W]):
     may belong to another schedule, and is sent the resulting state. Invariants are checked after
     each small step, a trace stores only the compound action, and exhaustive search skips schedules.
     ``sure`` means that it yields only actions that it has just found enabled, so they are not
-    checked again (except in the contract tests). For the other fields, see :class:`Rule`.
+    checked again (except in the contract tests). ``is_batch`` means that it sends many independent
+    requests, so shrinking splits it into its steps. For the other fields, see :class:`Rule`.
     """
 
     action: type[Action]
@@ -240,6 +241,7 @@ class Schedule(_RuleBase[W]):
     may: Callable[[W], bool] | None = field(default=None, alias="allowed")
     name: str = field(default=attrs.Factory(_default_rule_name, takes_self=True))
     sure: bool = False
+    is_batch: bool = False
     why_not: Callable[[W, Any], str | None] = field(
         init=False, repr=False, eq=False, default=attrs.Factory(_build_guard, takes_self=True)
     )
@@ -265,7 +267,7 @@ class Schedule(_RuleBase[W]):
                     return
 
         arguments = self._lifted_arguments(get, why_not, weight, prefix)
-        return Schedule(steps=steps, sure=self.sure, **arguments)
+        return Schedule(steps=steps, sure=self.sure, is_batch=self.is_batch, **arguments)
 
 
 Row: TypeAlias = Rule[W] | Schedule[W]

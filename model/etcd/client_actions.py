@@ -426,5 +426,6 @@ ALL_PREDEFINED_SCHEDULE: Schedule[EtcdState] = Schedule(
     why_not_send_request,
     weight=24,
     allowed=lambda state: state.config.requests >= 2 * len(PREDEFINED_REQUESTS),
+    is_batch=True,
 )
 """The schedule for :class:`AskForAll`, enabled only if the run's request limit is high enough."""

@@ -192,6 +192,7 @@ COMPOUND_ACTIONS: tuple[Schedule[EtcdState], ...] = (
         allowed=lambda state: (
             state.group.config.stories and state.config.requests >= len(PREDEFINED_REQUESTS)
         ),
+        is_batch=True,
     ),
     Schedule(
         RenewLate,

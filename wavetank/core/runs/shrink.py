@@ -13,6 +13,7 @@ canonical run, the shrinker also removes whole members and kinds of action, and 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from itertools import islice, product
 from operator import contains
 from random import Random
@@ -30,7 +31,7 @@ from wavetank.core.runs.normal_form import (
     try_simpler_action_kinds,
     try_smaller_actions,
 )
-from wavetank.core.runs.run import Run
+from wavetank.core.runs.run import Run, initial_state, state_after
 from wavetank.core.runs.shrink_attempts import ShrinkAttempts, ShrinkTimeout
 from wavetank.core.support.chunks import halvings, without_chunks
 from wavetank.model.interface import Action, Model, Schedule, W
@@ -89,7 +90,7 @@ def shrink(
             if not attempts.recovery:
                 # A failing step often fails from the initial state too.
                 attempts.shortens(run.actions[-1:])
-            _run_passes_to_fixpoint(attempts, _delete_chunks, _simplify_actions)
+            _run_passes_to_fixpoint(attempts, _delete_chunks, _split_batches, _simplify_actions)
             if canonical:
                 _run_passes_to_fixpoint(
                     attempts,
@@ -140,6 +141,36 @@ def _delete_chunks(attempts: ShrinkAttempts[W]) -> None:
     sizes = halvings(max(len(attempts.best.actions) // 2, 1))
     for shorter in without_chunks(lambda: attempts.best.actions, sizes):
         attempts.shortens(shorter)
+
+
+def _split_batches(attempts: ShrinkAttempts[W]) -> None:
+    """Replace each batch of requests with those of its steps that matter."""
+    if batches := steps_of_batches(attempts.best):
+        actions = enumerate(attempts.best.actions)
+        split = [step for index, action in actions for step in batches.get(index, (action,))]
+        if (run := attempts.breaks(split)) is not None:
+            attempts.keep(run)
+            _delete_chunks(attempts)
+
+
+def steps_of_batches(run: Run[Any]) -> dict[int, list[Action]]:
+    """Return the steps of each schedule that is a batch, by its position in the run."""
+    model = run.model
+    rows = enumerate(map(model.rule_of, run.actions))
+    batches = {index: row for index, row in rows if isinstance(row, Schedule) and row.is_batch}
+    found: dict[int, list[Action]] = {index: [] for index in batches}
+    for index, row in batches.items():
+        state = initial_state(model, run.config)
+        for earlier in run.actions[:index]:
+            state = state_after(model, state, earlier)
+        steps = row.steps(state, run.actions[index])
+        with suppress(StopIteration):
+            step = next(steps)
+            while True:
+                found[index].append(step)
+                state = state_after(model, state, step)
+                step = steps.send(state)
+    return found
 
 
 def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:

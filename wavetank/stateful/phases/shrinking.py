@@ -13,7 +13,7 @@ from hypothesis import Phase, settings
 from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.runs.fair_schedule import is_fair_work
-from wavetank.core.runs.shrink import shrink
+from wavetank.core.runs.shrink import shrink, steps_of_batches
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.failure_listener import announce_interrupt
 from wavetank.core.traces.places import DELAY_EVENTS, Injection
@@ -102,6 +102,8 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
     entries = attempt(_merge_consecutive_waits(found)) if found.fair_time else None
     if (entries := entries or attempt(found.script.entries)) is not None:
         entries = shrink_entries(entries, attempt, steps_left())
+        if split := _with_split_batches(found, entries, repeat):
+            entries = shrink_entries(attempt(split) or entries, attempt, steps_left())
         entries = _with_simplest_injections(entries, attempt)
         rules = machine._wavetank.definitions.rules
         simpler = shrink_arguments(entries, rules, attempt, steps_left())
@@ -112,6 +114,23 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
     else:
         found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
     return best
+
+
+def _with_split_batches(
+    found: MachineFailure,
+    entries: ScriptEntries,
+    repeat: Callable[[MachineScript], MachineFailure | None],
+) -> ScriptEntries:
+    """Return the entries with each batch of requests split into its steps, or () without any."""
+    failure = repeat(evolve(found.script, entries=entries)) if steps_of_batches(found.run) else None
+    if failure is None:
+        return ()
+    batches = steps_of_batches(failure.run)
+    split: list[Action | RuleInvocation] = []
+    for span in failure.spans:
+        is_batch = isinstance(span.entry, Action) and span.start in batches
+        split += batches[span.start] if is_batch else [span.entry]
+    return tuple(split)
 
 
 def _with_simplest_injections(entries: ScriptEntries, attempt: ShrinkAttempt) -> ScriptEntries:
