@@ -28,9 +28,9 @@ RELATIONS = st.sampled_from(["=", "!=", "<", ">"])
 READ = {f"{end}_{of}_revision": REVISIONS for end in ("min", "max") for of in ("create", "mod")}
 READ |= {"order": st.sampled_from(["descending", "ascending"]), "revision": REVISIONS}
 READ |= {"sorted_by": FIELDS | st.just("value"), "keys_only": YES, "count_only": YES}
-WRITE = {"lease": LEASES, "prev_kv": YES, "ignore_value": YES, "ignore_lease": YES}
 RANGES = with_some(st.builds(Range, KEYS, ENDS, limit=st.integers(0, 3)), **READ, serializable=YES)
-PUTS = st.builds(Put, KEYS, VALUES) | with_some(st.builds(Put, KEYS, VALUES), **WRITE)
+PUTS = st.builds(Put, KEYS, VALUES, st.just(0) | LEASES)
+PUTS |= with_some(PUTS, prev_kv=YES, ignore_value=YES, ignore_lease=YES)
 COMPARES = st.builds(Compare, KEYS, FIELDS | st.just("lease"), st.integers(0, 5), RELATIONS, ENDS)
 COMPARES |= st.builds(Compare, KEYS, st.just("value"), VALUES, RELATIONS, ENDS)
 TXNS = st.deferred(lambda: st.builds(Txn, st.lists(COMPARES, max_size=2), BRANCHES, BRANCHES))
@@ -42,17 +42,18 @@ class Client(EtcdMachine):
     start_converged = True
     hunt_steps, default_examples, default_rules = 0, 40, 15
 
-    @initialize(keys=st.permutations("abcdab"))
-    def fill(self, keys):
+    @initialize(keys=st.permutations("abcdab"), most=st.integers(0, 30))  # `most` lets it shrink
+    def fill(self, keys, most):
         self.etcd = self.etcd_client()
-        leases = [self.etcd.lease_grant(60, lease).id for lease in (1, 2)]
-        for key, lease in zip(keys, [0, *leases] * 2, strict=True):
-            self.etcd.put(key, "x", lease)
+        for key in keys[:most]:
+            self.etcd.put(key, "x")
 
     @atomic  # no fault falls inside this rule
     @rule(puts=st.lists(PUTS, min_size=1, max_size=4))
     def write(self, puts):
         for put in puts:
+            if put.lease:
+                self.etcd.lease_grant(60, put.lease)  # rejected if it exists
             self.etcd.put(**asdict(put))
 
     @atomic
@@ -69,9 +70,8 @@ class Client(EtcdMachine):
 
     @atomic
     @rule(lease=LEASES)
-    def replace_lease(self, lease):
+    def revoke(self, lease):
         self.etcd.lease_revoke(lease)
-        self.etcd.lease_grant(60, lease)
 
 
 class Etcd(EtcdMachine):

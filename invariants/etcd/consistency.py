@@ -223,7 +223,8 @@ def serializable_reads_return_consistent_snapshot(
 ) -> Generator[str, None, None]:
     """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
     if seen.request.is_serializable and not was_rejected_early(seen.result):
-        if seen.result.revision not in past or seen.result != _expected_read_reply(seen, past):
+        has_existed = seen.result.revision in past
+        if not has_existed or seen.result != _expected_read_reply(seen, past):
             yield (
                 f"{seen.sentence()}; this serializable "
                 f"read does not match the store's contents "
