@@ -1,0 +1,138 @@
+"""The share of the random runs that calls the user's rules without faults."""
+
+import re
+
+import pytest
+from hypothesis import Phase, assume, reproduce_failure, seed, settings
+from hypothesis import strategies as st
+from hypothesis.database import InMemoryExampleDatabase
+from hypothesis.stateful import Bundle, precondition, rule
+
+from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, RaftMachine, procedure
+from wavetank.stateful.statistics import pop_totals
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces")]
+
+
+def run(machine, **options):
+    wanted = {"database": None, "derandomize": False, "max_examples": 9} | options
+    machine.TestCase.settings = settings(**wanted)
+    try:
+        machine.TestCase().runTest()
+    finally:
+        totals = pop_totals()
+    return totals[0]
+
+
+def chain_machine(base=RaftMachine):
+    """It fails after four given calls in a row, and only if no fault has happened."""
+
+    @seed(1)
+    class Chain(base):
+        hunt_steps = 0
+        max_disturbances = 0
+        only_invariants = []
+        calls = ""
+
+        def note(self, call):
+            self.calls += call
+            run = self.current_run
+            has_fault = any(run.model.rule_of(each).fault for each in run.actions)
+            assert has_fault or len(self.calls) < 40 or "abba" not in self.calls, "the chain"
+
+        @rule()
+        def a(self):
+            self.note("a")
+
+        @rule()
+        def b(self):
+            self.note("b")
+
+    return Chain
+
+
+@pytest.mark.parametrize("base", [RaftMachine, EtcdMachine, KubeMachine, FullMachine])
+def test_a_long_chain_of_calls_is_found_in_every_model(base, monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.runner.shrink_failure", lambda machine, found: found)
+    with pytest.raises(AssertionError, match="the chain"):
+        run(chain_machine(base))
+
+
+def test_a_failing_sequence_is_stored_and_has_a_blob():
+    database = InMemoryExampleDatabase()
+    machine = chain_machine()
+    del machine._hypothesis_internal_use_seed  # a seed turns the database off
+    with pytest.raises(AssertionError, match="the chain") as caught:
+        run(machine, database=database, print_blob=True, max_examples=60)
+    with pytest.raises(AssertionError, match="the chain"):
+        run(machine, database=database, phases=[Phase.reuse])
+    notes = "\n".join(caught.value.__notes__)
+    version, blob = re.search(r"@reproduce_failure\('(.+?)', b'(.+?)'\)", notes).groups()
+    with pytest.raises(AssertionError, match="the chain"):
+        run(reproduce_failure(version, blob.encode())(chain_machine()))
+
+
+class Quiet(RaftMachine):
+    hunt_steps = 0
+    only_invariants = []
+
+
+def test_a_pass_counts_the_sequences_among_its_runs():
+    class Counting(Quiet):
+        faults = {}
+
+        @rule(number=st.integers())
+        def count(self, number):
+            pass
+
+    totals = run(Counting, stateful_step_count=3, derandomize=True)
+    assert totals.sequences == 3
+    assert "  among the random runs: 3 sequences of your rules without faults" in totals.describe()
+
+
+def test_the_components_work_until_a_rule_is_possible():
+    class Waiting(Quiet):
+        @precondition(lambda self: self.state.leaders() and self._wavetank.sequence)
+        @rule()
+        def lead(self):
+            raise AssertionError("it has a leader")
+
+    with pytest.raises(AssertionError, match="it has a leader"):
+        run(Waiting, derandomize=True)
+
+
+def test_a_rule_that_assumes_a_fault_is_left_to_the_other_runs():
+    class Assuming(Quiet):
+        @rule()
+        def after_a_fault(self):
+            assume(self._wavetank.sequence is None)
+
+    assert run(Assuming, stateful_step_count=5, max_examples=3, derandomize=True).runs
+
+
+def test_a_single_procedure_has_no_sequences():
+    class Once(Quiet):
+        faults = {}
+
+        @procedure
+        def wait(self):
+            self.run_for(1)
+
+    assert run(Once, stateful_step_count=5, derandomize=True).sequences == 0
+
+
+def test_values_in_a_bundle_shrink():
+    class Sizes(Quiet):
+        sizes = Bundle("sizes")
+
+        @rule(target=sizes, size=st.integers(1, 4000).map(lambda n: f"{n}Mi"))
+        def make(self, size):
+            return size
+
+        @rule(a=sizes, b=sizes)
+        def add(self, a, b):
+            total = int(a[:-2]) + int(b[:-2])
+            assert a == b or total < 3000, f"{total} in all"
+
+    with pytest.raises(AssertionError, match="3000 in all"):
+        run(Sizes, max_examples=30, derandomize=True)
