@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from functools import partial
+from unittest import SkipTest
 
 from attrs import define, field
 from hypothesis import settings
@@ -138,9 +139,9 @@ def _find_without(
     reset_totals(test.machine)
     with running(test):
         error = find(test, wanted)
-    if isinstance(error, DidNotReproduce):  # @reproduce_failure has only the deviation
-        error = None
     if not test.may_generate(wanted):
+        if isinstance(error, DidNotReproduce | SkipTest):  # nothing else is stored
+            error = None
         return error, "the stored runs, which are all that these settings allow"
     return error, _describe_search(totals_of(test.machine, test.setup()))
 

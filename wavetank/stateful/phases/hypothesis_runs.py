@@ -18,7 +18,7 @@ from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.rule_sequences import RUNS_PER_SEQUENCE, has_sequences
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.phases.context import CaseSource, MachineTest
-from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.statistics import runs_counted, totals_of
 from wavetank.stateful.support.example_database import SequenceDatabase
 
 REUSED_SHARE = 0.1
@@ -33,7 +33,9 @@ def replay_stored_failures(test: MachineTest, wanted: settings) -> BaseException
     if not test.may_generate(wanted):
         has_blob = hasattr(test.machine, "_hypothesis_internal_use_reproduce_failure")
         error = None if has_blob else _replay_sequences(test, wanted)
-        return error or _run_hypothesis(test, CaseSource.STORED_FAILURES, wanted)
+        has_replayed = runs_counted(test.machine) > 0
+        error = error or _run_hypothesis(test, CaseSource.STORED_FAILURES, wanted)
+        return None if has_replayed and isinstance(error, SkipTest) else error
     return _replay_database(test, wanted) or _replay_sequences(test, wanted)
 
 
