@@ -37,6 +37,7 @@ does not interpret is JSON in `rest` (`pod.spec.rest.get("volumes")`).
 OTHER_MODULES = {
     "wavetank.stateful": "Hypothesis state machines",
     "wavetank.strategies": "Hypothesis strategies",
+    "wavetank.etcd": "A client of etcd",
 }
 
 TABLE_SECTIONS = ("Kubernetes objects", "Parts of Kubernetes objects", "Actions", "Observations")

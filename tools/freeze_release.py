@@ -26,7 +26,13 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 COMPAT = Path(__file__).resolve().parents[1] / "tests" / "compat"
-PUBLIC_MODULES = ("wavetank", "wavetank.stateful", "wavetank.states", "wavetank.strategies")
+PUBLIC_MODULES = (
+    "wavetank",
+    "wavetank.stateful",
+    "wavetank.states",
+    "wavetank.strategies",
+    "wavetank.etcd",
+)
 BLOCK = re.compile(r"^```(python|yaml)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 RECORDED = (

@@ -1,8 +1,8 @@
 """wavetank: a simulator and model checker for Kubernetes.
 
 Import everything from here, except the Hypothesis state machines (``wavetank.stateful``),
-strategies (``wavetank.strategies``) and the parts of states (``wavetank.states``). Other modules
-are internal and may move::
+strategies (``wavetank.strategies``), the parts of states (``wavetank.states``) and the client of
+etcd (``wavetank.etcd``). Other modules are internal and may move::
 
     from wavetank import ControlPlane, Pod, always
 

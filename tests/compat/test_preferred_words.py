@@ -25,7 +25,13 @@ def has_former_word(text):
 
 def public_names():
     former = wavetank._sections()["Former names"]
-    modules = ("wavetank", "wavetank.stateful", "wavetank.states", "wavetank.strategies")
+    modules = (
+        "wavetank",
+        "wavetank.stateful",
+        "wavetank.states",
+        "wavetank.strategies",
+        "wavetank.etcd",
+    )
     for module in map(import_module, modules):
         yield from ((name, getattr(module, name)) for name in module.__all__ if name not in former)
 

@@ -53,7 +53,7 @@ def test_private_names_stay_in_their_file() -> None:
 
 def test_only_packages_define_dunder_all() -> None:
     """Elsewhere what begins with an underscore is private, and all else is not."""
-    public = ("__init__.py", "wavetank/states.py", "wavetank/strategies.py")
+    public = ("__init__.py", "wavetank/states.py", "wavetank/strategies.py", "wavetank/etcd.py")
     found = [
         name for name, text in TEXTS.items() if not name.endswith(public) and "\n__all__ = " in text
     ]

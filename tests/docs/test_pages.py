@@ -15,7 +15,13 @@ from wavetank import ControlPlane
 from wavetank.plugin import plugin
 from wavetank.stateful import Kubectl, KubeMachine
 
-PUBLIC_MODULES = ("wavetank", "wavetank.stateful", "wavetank.states", "wavetank.strategies")
+PUBLIC_MODULES = (
+    "wavetank",
+    "wavetank.stateful",
+    "wavetank.states",
+    "wavetank.strategies",
+    "wavetank.etcd",
+)
 OTHER_PAGES = [
     ROOT / name
     for name in re.findall(r"(?m)- ([\w/]+\.md)$", (ROOT / "mkdocs.yml").read_text("utf-8"))

@@ -12,7 +12,13 @@ import wavetank
 from tests.support.paths import ROOT
 from wavetank.model.api.kind_table import KIND_TABLE
 
-PUBLIC_MODULES = {"wavetank", "wavetank.stateful", "wavetank.states", "wavetank.strategies"}
+PUBLIC_MODULES = {
+    "wavetank",
+    "wavetank.stateful",
+    "wavetank.states",
+    "wavetank.strategies",
+    "wavetank.etcd",
+}
 
 
 def run_python(code):

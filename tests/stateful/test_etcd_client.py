@@ -56,6 +56,11 @@ def test_a_transaction_takes_one_branch_and_may_nest_lists(etcd):
     assert etcd.txn(success=[DeleteRange("a", "z")]).replies[0].deleted == 2
 
 
+def test_a_ttl_is_within_the_bounds_of_etcd(etcd):
+    assert etcd.lease_grant(1).ttl == 2
+    assert etcd.lease_grant(10**10).error == "etcdserver: too large lease TTL"
+
+
 def test_a_rejected_request_is_false_and_has_a_known_outcome(etcd):
     response = etcd.put("a", "x", lease=7)
     assert not response
@@ -174,7 +179,7 @@ BAD_CALLS = {
 
 @pytest.mark.parametrize("message", BAD_CALLS)
 def test_a_bad_argument_gets_one_error(etcd, message):
-    with pytest.raises(BadInput, match=message):
+    with pytest.raises(BadInput, match=rf"^test_etcd_client.py:\d+: .*{message}"):
         BAD_CALLS[message](etcd)
 
 

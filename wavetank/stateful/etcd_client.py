@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from copy import copy
+from pathlib import Path
 from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
 from attrs import frozen
@@ -47,6 +49,7 @@ from wavetank.model.etcd.requests import (
     Refused,
     Txn,
     TxnReply,
+    is_read_only,
     is_serializable,
     prefix_range,
 )
@@ -54,6 +57,7 @@ from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empt
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.rule_calls import rule_call, rule_calls
+from wavetank.stateful.support.user_source import users_frame
 
 R = TypeVar("R")
 
@@ -105,7 +109,8 @@ class EtcdClient:
 
     A call returns etcd's response, or an ``EtcdError``. It takes no time if etcd can answer at
     once. Otherwise simulated time passes until the response arrives or the call times out. The
-    client never retries a request.
+    client never retries a request. In an invariant, it may only read, and does so on a copy of
+    the cluster.
 
     ``range_end`` selects the keys from ``key`` up to that one, and ``prefix=True`` those that begin
     with ``key``.
@@ -119,7 +124,7 @@ class EtcdClient:
         ids = execution.run.state.group.ids
         if endpoint is not None and (type(endpoint) is not int or endpoint not in ids):
             raise BadInput(
-                f"etcd_client: endpoint: expected one of the members {', '.join(map(str, ids))}, "
+                f"{_at('etcd_client')}: endpoint: expected one of the members {list(ids)}, "
                 f"found {short_repr(endpoint)}"
             )
         self._execution = execution
@@ -151,7 +156,7 @@ class EtcdClient:
     ) -> RangeReply | EtcdError:
         """Read a key or a range. The options are those of ``Range``, such as ``limit``."""
         for name in options:
-            require_known("option", name, RangeOptions.__annotations__, "etcd.get")
+            require_known("option", name, RangeOptions.__annotations__, _at("etcd.get"))
         request = Range(*_key_range("get", key, range_end, prefix), **options)
         return self._send("get", request, RangeReply)
 
@@ -220,6 +225,7 @@ class EtcdClient:
         kinds = _tuple_of("etcd.watch: filters", filters, str, "'put' or 'delete'")
         request = WatchCreate(key, range_end, start_revision, prev_kv, kinds)
         _check_request("watch", request)
+        self._reject_in_invariant("etcd.watch")
         if is_empty_watch_range(key, range_end):
             return EtcdError(EMPTY_WATCH_RANGE)
         if (server := self._connect(self._deadline(), is_local=True)) is None:
@@ -238,6 +244,12 @@ class EtcdClient:
     def _send(self, method: str, request: OwnRequest, expected: type[R]) -> R | EtcdError:
         _check_request(method, request)
         execution = self._execution
+        if execution.is_checking:  # its steps would disturb the schedule that it interrupts
+            if not is_read_only(request) or isinstance(request, LeaseKeepAlive):
+                self._reject_in_invariant(f"etcd.{method}")
+            aside = copy(self)
+            aside._execution = execution.scratch_copy()
+            return aside._send(method, request, expected)
         deadline = self._deadline()
         if (server := self._connect(deadline, is_local=is_serializable(request))) is None:
             return TIMED_OUT
@@ -270,11 +282,16 @@ class EtcdClient:
 
         if member() is None and self._wait(member, deadline):
             self._execution.advance_if_enabled(Replicate(), as_is=True)  # the rest of the election
-        self._execution.check_last_action()  # an invariant may take steps too
         return member()
 
     def _wait(self, condition: Callable[[], object], deadline: int) -> bool:
+        if self._execution.is_checking:
+            return bool(condition())
         return self._execution.run_until(condition, deadline)
+
+    def _reject_in_invariant(self, call: str) -> None:
+        if self._execution.is_checking:
+            raise BadInput(f"{_at(call)}: an invariant may only read; move this call to a rule")
 
 
 class EtcdWatch:
@@ -318,6 +335,7 @@ class EtcdWatch:
     @rule_call
     def cancel(self) -> None:
         """End the watch, and discard the events that have not been polled."""
+        self._client._reject_in_invariant("cancel")
         self._execution.advance(CancelOwnWatch(self._client._name, f"t{self._number}"), as_is=True)
 
     def _has_news(self) -> bool:
@@ -326,9 +344,15 @@ class EtcdWatch:
         return found is None or not found.server or len(found.received) > self._polled
 
 
+def _at(call: str) -> str:
+    """Return the name of the call that the user's code is making, after its file and line."""
+    frame = users_frame()
+    return f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}: {call}"
+
+
 def _key_range(method: str, key: str, range_end: str, is_prefix: bool) -> tuple[str, str]:
     if is_prefix and range_end:
-        raise BadInput(f"etcd.{method}: pass either range_end or prefix=True")
+        raise BadInput(f"{_at('etcd.' + method)}: pass either range_end or prefix=True")
     return prefix_range(key) if is_prefix and isinstance(key, str) else (key, range_end)
 
 
@@ -351,19 +375,20 @@ def _transaction(compares: object, success: object, failure: object) -> Txn:
 def _tuple_of(where: str, given: object, kind: Any, expected: str) -> tuple[Any, ...]:
     items = tuple(given) if isinstance(given, Iterable) and not isinstance(given, str) else None
     if items is None or not all(isinstance(each, kind) for each in items):
-        raise BadInput(f"{where}: expected a list of {expected}, found {short_repr(given)}")
+        raise BadInput(f"{_at(where)}: expected a list of {expected}, found {short_repr(given)}")
     return items
 
 
 def _check_request(method: str, request: OwnRequest | WatchCreate) -> None:
     """Raise ``BadInput`` unless a trace could store the request, and gRPC could carry it."""
-    from_json_data(type(request), to_json_data(request), f"etcd.{method}", type(request).__name__)
+    where = _at(f"etcd.{method}")
+    from_json_data(type(request), to_json_data(request), where, type(request).__name__)
     if problem := why_malformed(request):
-        raise BadInput(f"etcd.{method}: {problem}")
+        raise BadInput(f"{where}: {problem}")
 
 
 def _require_at_least(where: str, number: object, least: int) -> None:
     if type(number) is not int or number < least:
         raise BadInput(
-            f"{where}: expected a whole number, {least} or more, found {short_repr(number)}"
+            f"{_at(where)}: expected a whole number, {least} or more, found {short_repr(number)}"
         )

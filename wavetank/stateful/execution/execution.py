@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager
+from copy import copy
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
@@ -17,6 +18,7 @@ from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.acceptance.outages import Disturbance, ProcedureDisturbance, RunOutages
@@ -75,6 +77,7 @@ class Execution(Generic[W]):
     - ``start``, ``fair_time``, ``checks_model``, ``spans``: its script, as in ``MachineFailure``.
     - ``first_action``: the number of actions before the script, once that has begun.
     - ``running``: the name of the user's rule or invariant that a failure would belong to.
+    - ``is_checking``: whether the user's invariants are running.
     - ``opening``: the actions to take before the first built-in rule.
     - ``case_opening``: the key and header of its test case, if it has drawn them at its start.
     - ``sequence``: what chooses its rules, if it is a sequence of the user's rules.
@@ -126,6 +129,7 @@ class Execution(Generic[W]):
         )
         self._uninitialized = set(self.definitions.initializers)
         self._invariants_act = False
+        self.is_checking = False
         self._schedule = self._new_schedule()
         self.raft_schedule = self._new_raft_schedule()
         self.refusal: Refusal | None = None
@@ -369,6 +373,20 @@ class Execution(Generic[W]):
         """Return the run with a higher limit. Equal runs share its state, and so cached steps."""
         return Run.resume(self.run, at=self.step_cache.derive(self.run, key, grant))
 
+    def scratch_copy(self) -> Execution[W]:
+        """In Raft or etcd, return a copy whose steps are neither checked nor recorded."""
+        scratch = copy(self)
+        scratch.run = Run.resume(self.run)
+        scratch.run.start_checking(self.setup.unchecked)
+        scratch.raft_schedule = scratch._new_raft_schedule()
+        scratch.step_cache = StepCache()
+        scratch.events = EventLog()
+        scratch.spans = []
+        scratch.rule_run = None
+        scratch.is_checking = False
+        scratch._checks = CheckStatus.PAUSED
+        return scratch
+
     # The user's code.
 
     @property
@@ -491,11 +509,13 @@ class Execution(Generic[W]):
             return
         running, steps, status = self.running, len(self.run.actions), self._checks
         self._checks = CheckStatus.PAUSED
+        self.is_checking = True
         try:
             self.own_invariants.check(
                 self.machine, not self._uninitialized, partial(setattr, self, "running")
             )
         finally:
+            self.is_checking = False
             if status is not CheckStatus.PAUSED:
                 has_acted = len(self.run.actions) > steps
                 self._invariants_act |= has_acted

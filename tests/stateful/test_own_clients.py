@@ -1,0 +1,249 @@
+"""Machines that call ``etcd_client``: nobody else uses their etcd, and their traces replay."""
+
+import json
+
+import pytest
+from hypothesis import seed, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import Bundle, initialize, invariant, rule
+
+from wavetank import EtcdConfig, always
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.etcd import Compare, DeleteRange, Put, Range, Txn
+from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.etcd import ETCD
+from wavetank.model.etcd.client_actions import AskForAll
+from wavetank.model.etcd.quiescence import Replicate
+from wavetank.model.raft.group.rules import TimeOut
+from wavetank.stateful import EtcdMachine, atomic, procedure
+from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.runner import run_machine_test
+from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces")]
+
+SHORT = settings(
+    EtcdMachine.TestCase.settings, max_examples=4, stateful_step_count=8, database=None
+)
+
+
+def run(machine):
+    try:
+        run_machine_test(seed(1)(machine), SHORT)
+    finally:
+        pop_totals()
+
+
+def trace_of(machine):
+    with pytest.raises(AssertionError) as caught:
+        run(machine)
+    return caught.value.wavetank_trace
+
+
+class Short(EtcdMachine):
+    start_converged = True
+    faults = {}
+    hunt_steps = 0
+
+
+class Alone(Short):
+    hunt_steps = 400
+
+    @invariant()
+    def has_no_other_client(self):
+        assert all(each.id.startswith("t") for each in self.calls())
+        assert not self.state.watched
+
+    def calls(self):
+        for member in self.state.group.members.values():
+            entries = member.disk.written.log.entries
+            calls = (each.data for each in entries if hasattr(each.data, "client"))
+            yield from (each for each in calls if each.client.startswith("client"))
+
+
+class InARule(Alone):
+    @atomic
+    @rule(data=st.data())
+    def lock(self, data):
+        is_free = Compare("lock", "create_revision", 0)
+        self.etcd_client().txn([is_free], [Put("lock", data.draw(st.sampled_from("xy")))])
+
+
+class BehindABundle(Alone):
+    keys = Bundle("keys")
+
+    @rule(target=keys)
+    def name(self):
+        return "a"
+
+    @atomic
+    @rule(key=keys)
+    def delete(self, key):
+        self.etcd_client().delete(key)
+
+
+class InOtherConfigurations(InARule):
+    vary_config = True
+
+    @invariant()
+    def nothing_is_compacted_or_rejected(self):
+        config = self.state.config
+        assert not {"compaction", "alarms", "auth", "users"} & {*config.operator.subjects}
+        assert not config.servers.quota
+
+
+class OnlyForSomeArguments(Short):
+    @atomic
+    @rule(number=st.integers(0, 3))
+    def look(self, number):
+        if number and (response := self.etcd_client().get("", prefix=True)):
+            assert not response.kvs
+            assert self.state.config.requests == 0
+
+
+@pytest.mark.parametrize(
+    "machine", [InARule, BehindABundle, InOtherConfigurations, OnlyForSomeArguments]
+)
+def test_no_built_in_client_shares_the_runs(machine):
+    run(machine)
+
+
+def test_a_machine_without_a_client_keeps_the_built_in_ones():
+    class WithoutClient(Alone):
+        @rule()
+        def wait(self):
+            self.run_for(0)
+
+    assert trace_of(WithoutClient).invariant == "has_no_other_client"
+
+
+def test_a_later_mixin_keeps_its_own_etcd_client():
+    class Mixin:
+        def etcd_client(self):
+            return "mine"
+
+    assert type("Mine", (EtcdMachine, Mixin), {}).etcd_client is Mixin.etcd_client
+
+
+class Counter(Short):
+    @atomic
+    @rule()
+    def add(self):
+        self.etcd_client().put("n", "x")
+
+    @invariant()
+    def stays_small(self):
+        if response := self.etcd_client(timeout=1).get("n"):
+            assert sum(kv.version for kv in response.kvs) < 2
+
+
+def test_the_reads_of_an_invariant_are_no_steps():
+    trace = trace_of(Counter)
+    assert [each.request for each in trace.actions if hasattr(each, "request")] == [
+        Put("n", "x")
+    ] * 2
+
+
+def test_an_invariant_may_not_write(tank_simulation):
+    class Writer(Short):
+        @invariant()
+        def writes(self):
+            self.etcd_client().put("a", "x")
+
+    with pytest.raises(BadInput, match="put: an invariant may only read"):
+        tank_simulation(machine=Writer)
+
+
+class Retries(Short):
+    @procedure(lost_replies=True)
+    def add_one(self):
+        etcd = self.etcd_client(timeout=1)
+        response = etcd.put("n", "x", prev_kv=True)
+        if not response and (retried := etcd.put("n", "x", prev_kv=True)):
+            assert retried.prev_kv is None, "twice"
+
+
+def test_a_procedure_may_lose_a_response():
+    assert "twice" in " ".join(trace_of(Retries).evidence)
+
+
+class EveryAction(Short):
+    @initialize()
+    def start(self):
+        etcd = self.etcd_client()
+        watch = etcd.watch("a", "z", filters=["delete"])
+        lease = etcd.lease_grant(1)
+        inner = Txn([Compare("a", "value", "x", "!=")], [Range("a", limit=1)])
+        # An open-ended delete is the only one that etcd allows beside a put of its keys.
+        etcd.txn([], [Put("a", "x", lease.id), inner, DeleteRange("a", "\0")])
+        etcd.put("b", "x")
+        etcd.txn([], [DeleteRange("a", "\0"), Put("b", "y")])
+        self.seen = len(watch.poll().events)
+        watch.cancel()
+
+    @invariant()
+    def sees_little(self):
+        assert self.seen < 3
+
+
+def test_requests_and_watches_are_stored_and_replay():
+    trace = trace_of(EveryAction)
+    text = dump_trace(trace)
+    stored = json.loads(text)
+    assert stored["version"] == 14
+    assert {"send_own_request", "open_own_watch", "cancel_own_watch"} <= {
+        each["do"] for each in stored["actions"]
+    }
+
+    loaded = load_trace(text, "trace.json")
+    assert loaded.actions == trace.actions
+    assert EveryAction.replay_trace(loaded).outcome == "same"
+
+
+def test_a_stored_request_with_a_bad_value_is_not_enabled():
+    stored = json.loads(dump_trace(trace_of(Counter)))
+    del stored["machine"]
+    stored |= {"invariant": "linearizable_reads_and_writes", "made_by": {}}
+    assert replay(load_trace(json.dumps(stored), "trace.json")).outcome == "holds"
+
+    next(each for each in stored["actions"] if "request" in each)["request"]["value"] = []
+    result = replay(load_trace(json.dumps(stored), "trace.json"))
+    assert result.outcome == "not_enabled"
+    assert "expected a string" in result.why
+
+
+class Menu(Short):
+    config = EtcdConfig(requests=80)
+
+    @invariant()
+    def no_key_has_a_lease(self):
+        no_key_has_a_lease(self.state)
+
+
+def no_key_has_a_lease(etcd):
+    for _, server in etcd.servers():
+        assert not any(kv.lease for kv in server.store.keys.values())
+
+
+MENU = AskForAll("client 1", 1, "the names of all keys")
+
+
+def requests_in(actions):
+    return [each.request_name for each in actions if hasattr(each, "request_name")]
+
+
+def test_a_machine_shrinks_the_menu_to_the_requests_that_matter():
+    failure = run_in_hypothesis_test(lambda: Menu.shrink_script(MachineScript((MENU,))))
+    assert requests_in(failure.run.actions) == ["a lease", "a put with the lease"]
+
+
+def test_a_hunt_shrinks_the_menu_to_the_requests_that_matter():
+    checker = Checker.of(ETCD, [always("etcd")(no_key_has_a_lease)])
+    failed = Run(ETCD, Menu.config, checker)
+    assert failed.follow([TimeOut(1), Replicate(), MENU])
+    assert requests_in(shrink(failed).run.actions) == ["a lease", "a put with the lease"]
