@@ -212,6 +212,28 @@ def install_in_new_environment(wheel: Path, folder: Path) -> Path:
     return folder / "bin" / "python"
 
 
+TYPED_ETCD = """\
+from wavetank.etcd import Compare, Put, Range, RangeReply
+from wavetank.stateful import EtcdMachine
+
+
+class Typed(EtcdMachine):
+    def use(self) -> list[str]:
+        etcd = self.etcd_client(2, endpoint=1)
+        lease = etcd.lease_grant(3)
+        if not lease:
+            return [lease.error] if lease.is_unknown else []
+        free = Compare("lock", "create_revision", 0)
+        response = etcd.txn([free], [Put("lock", "me", lease.id), Range("lock")])
+        if response and isinstance(read := response.replies[1], RangeReply):
+            etcd.compact(read.kvs[0].mod_revision)
+        if (got := etcd.get("a", prefix=True, limit=1)) and got.count:
+            return [got.kvs[0].value]
+        watch = etcd.watch("a")
+        return [event.kv.key for event in watch.poll().events] if watch else [watch.error]
+"""
+
+
 def write_annotated_readme_tests(folder: Path) -> None:
     blocks = re.findall(r"```python\n# (\S+)\n(.*?)```", (ROOT / "README.md").read_text(), re.S)
     assert len(blocks) >= 3
@@ -227,6 +249,7 @@ def test_mypy_accepts_the_readme_and_finds_typos(kind, request, tmp_path) -> Non
     python = install_in_new_environment(request.getfixturevalue(kind), tmp_path / ".venv")
     write_annotated_readme_tests(tmp_path)
     (tmp_path / "typed.py").write_text(TYPED)
+    (tmp_path / "typed_etcd.py").write_text(TYPED_ETCD)
     shutil.copy(ROOT / "examples" / "kube_invariant.py", tmp_path)
     cache = tmp_path.parent / "mypy_cache"  # shared, so that the second case is cheap
     command = [python, "-I", "-m", "mypy", "--strict", f"--cache-dir={cache}", "."]

@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, initialize, invariant, rule
 
 from wavetank import EtcdConfig, always
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.support.errors import BadInput
@@ -227,7 +228,7 @@ class Menu(Short):
 
 def no_key_has_a_lease(etcd):
     for _, server in etcd.servers():
-        assert not any(kv.lease for kv in server.store.keys.values())
+        assert not any(event.current.lease for event in server.store.history)
 
 
 MENU = AskForAll("client 1", 1, "the names of all keys")
@@ -243,7 +244,8 @@ def test_a_machine_shrinks_the_menu_to_the_requests_that_matter():
 
 
 def test_a_hunt_shrinks_the_menu_to_the_requests_that_matter():
-    checker = Checker.of(ETCD, [always("etcd")(no_key_has_a_lease)])
+    always("etcd")(no_key_has_a_lease)
+    checker = Checker.of(ETCD, [lookup_invariant(ETCD, "no_key_has_a_lease")])
     failed = Run(ETCD, Menu.config, checker)
     assert failed.follow([TimeOut(1), Replicate(), MENU])
     assert requests_in(shrink(failed).run.actions) == ["a lease", "a put with the lease"]

@@ -303,6 +303,9 @@ class EtcdWatch:
         self._number = number
         self._polled = 0
 
+    def __bool__(self) -> Literal[True]:  # lets a type checker tell it from an error
+        return True
+
     def __repr__(self) -> str:
         return f"<watch {self._number} of {self._client._name}>"
 
