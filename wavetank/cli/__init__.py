@@ -115,6 +115,9 @@ WRAPPER_COMMANDS = ("serve",)
 FEATURE_GATE_COMMANDS = ("check", "feasible", "whatif", "hunt", "show")
 """Subcommands that read manifests under ``--feature-gates``."""
 
+MANIFEST_COMMANDS = (*FEATURE_GATE_COMMANDS, "serve")
+"""Subcommands that read manifests."""
+
 
 def build_parser(*names: str) -> argparse.ArgumentParser:
     """Return an argument parser with the named subcommands."""
@@ -133,10 +136,33 @@ def build_parser(*names: str) -> argparse.ArgumentParser:
                 metavar="GATE=BOOL,...",
                 help="Accept or reject the manifest fields that these feature gates guard",
             )
+        if name in MANIFEST_COMMANDS:
+            for leaf in leaf_parsers(parser):
+                _add_target_cluster_options(leaf)
     for parser in leaf_parsers(top) if names else ():
         add_verbosity_and_usage(parser)
         list_common_options_first(parser)
     return top
+
+
+def _add_target_cluster_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``helm template`` that state the cluster."""
+    parser.add_argument(
+        "--kube-version",
+        default="",
+        metavar="VERSION",
+        help="Render charts for this Kubernetes version, and accept what a newer one than the "
+        "model's has on by default",
+    )
+    parser.add_argument(
+        "-a",
+        "--api-versions",
+        action="append",
+        default=[],
+        metavar="API,...",
+        help="Render charts for a cluster that also serves this GROUP/VERSION or "
+        "GROUP/VERSION/KIND (repeatable)",
+    )
 
 
 def _build_base_parser() -> tuple[argparse.ArgumentParser, Any]:
@@ -294,6 +320,7 @@ def _dispatch(options: argparse.Namespace) -> int:
             use_default_namespace(getattr(options, "namespace", None)),
             listen_for_warnings(_print_warning),
             _feature_gates_context(getattr(options, "manifest_gates", "")),
+            _target_cluster_context(options),
         ):
             code: int = options.run(options)
     except SystemExit as error:
@@ -310,6 +337,21 @@ def _feature_gates_context(settings: str) -> AbstractContextManager[None]:
     from wavetank.manifests.gated_fields import override_feature_gates
 
     return override_feature_gates(settings)
+
+
+def _target_cluster_context(options: argparse.Namespace) -> AbstractContextManager[None]:
+    if options.command not in MANIFEST_COMMANDS:
+        return nullcontext()
+    from wavetank.manifests import target_cluster
+
+    cluster = target_cluster.TargetCluster(
+        target_cluster.parse_kube_version(options.kube_version, "--kube-version"),
+        target_cluster.parse_api_versions(options.api_versions, "--api-versions"),
+    )
+    # The report of check has the note, because its settings may name the version too.
+    if options.command != "check" and (note := cluster.describe_difference()):
+        _print_warning(note)
+    return target_cluster.use_target_cluster(cluster)
 
 
 MAX_MESSAGE_LENGTH = 2000

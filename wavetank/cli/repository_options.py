@@ -9,6 +9,7 @@ from pathlib import Path
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.manifests.files import parse_values_files
 from wavetank.manifests.repository import ReadOptions
+from wavetank.manifests.target_cluster import current_target_cluster
 
 
 def add_repository_options(parser: argparse.ArgumentParser) -> None:
@@ -37,6 +38,7 @@ def read_options_of(options: argparse.Namespace, configured: ReadOptions) -> Rea
     for folder in sources.values():
         if not Path(folder).is_dir():
             raise BadInput(f"--source {folder}: no such directory")
+    stated = current_target_cluster()
     return ReadOptions(
         (*configured.exclude, *filter(None, options.exclude)),
         configured.skip_remote or options.skip_remote,
@@ -49,6 +51,8 @@ def read_options_of(options: argparse.Namespace, configured: ReadOptions) -> Rea
         },
         {**configured.sources, **sources},
         base_values=None if configured.base_values is None else (*configured.base_values, *values),
+        kube_version=stated.kube_version or configured.kube_version,
+        api_versions=tuple(dict.fromkeys((*configured.api_versions, *stated.api_versions))),
     )
 
 

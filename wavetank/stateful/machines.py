@@ -107,6 +107,16 @@ class ClusterMachine(ModelMachine[W]):
     ``wavetank check --values``. Later files take precedence.
     """
 
+    kube_version: ClassVar[str] = ""
+    """The Kubernetes version for which ``manifests`` are rendered and accepted, such as ``"1.37"``,
+    like ``wavetank check --kube-version``. It does not change the model.
+    """
+
+    api_versions: ClassVar[str | Sequence[str]] = ()
+    """The APIs that charts find beside the built-in ones, such as ``["cert-manager.io/v1"]``, like
+    ``wavetank check --api-versions``.
+    """
+
     read_options: ClassVar[ReadOptions | None] = None
     """If set, ``manifests`` are found and read as by ``wavetank check``, with this namespace and
     these exclusions, variables and feature gates. Files that ``check`` ignores give no warning.

@@ -93,6 +93,10 @@ def settings_not_in_effect(used: CheckConfig, head: CheckConfig) -> Iterator[str
         yield "skip-remote: true"
     if head.namespace != used.namespace:
         yield f"namespace: {head.namespace or 'default'}"
+    if new.kube_version != old.kube_version:
+        yield f"kube-version: {new.kube_version or 'none'}"
+    if set(new.api_versions) != set(old.api_versions):
+        yield f"api-versions: {', '.join(new.api_versions) or 'none'}"
     yield from (f"values: {c}={file}" for c, file in new.values if (c, file) not in old.values)
     for key, before, after in (
         ("variables", old.variables, new.variables),

@@ -9,7 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from attrs import field, frozen
+import yaml
+from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
@@ -21,11 +22,13 @@ from wavetank.manifests.confinement import Confinement, OutsideRepository, git_r
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import LocatedValue, parse_documents
 from wavetank.manifests.repository import ReadOptions
+from wavetank.manifests.target_cluster import parse_api_versions, parse_kube_version
 
 CONFIG_FILE_NAME = ".wavetank.yaml"
 
-CONFIG_VERSION = 3
-"""Version 2 added the keys for repositories, and 3 ``trigger`` and the ids of hunts' findings.
+CONFIG_VERSION = 4
+"""Version 2 added the keys for repositories, 3 ``trigger`` and the ids of hunts' findings, and 4
+the keys that state the cluster.
 
 A file without ``version`` is version 1.
 """
@@ -33,7 +36,10 @@ A file without ``version`` is version 1.
 _MISNAMED_FILES = (".wavetank.yml", "wavetank.yaml", "wavetank.yml")
 _MANIFEST_OR_WORKFLOW_KEY = re.compile(rb"""(?m)^[^\w#\n]*(apiVersion|kind|jobs)["']?\s*:""")
 
-_REPOSITORY_KEYS = ("exclude", "skip-remote", "sources", "values", "variables")
+_FIRST_VERSION_OF_KEY = {
+    **dict.fromkeys(("exclude", "skip-remote", "sources", "values", "variables"), 2),
+    **dict.fromkeys(("api-versions", "kube-version"), 4),
+}
 
 
 @frozen
@@ -107,7 +113,7 @@ def read_config(
         raise _config_error(path, documents[1], "expected one YAML document")
     if documents and isinstance(documents[0].value, dict):
         _check_version(path, documents[0].value)
-    keys = ("accept", "fail-on", "namespace", *_REPOSITORY_KEYS, "version")
+    keys = ("accept", "fail-on", "namespace", *_FIRST_VERSION_OF_KEY, "version")
     fields = _parse_mapping(path, documents[0], keys) if documents else {}
     fail_on = _parse_string(path, fields.get("fail-on"))
     if fail_on and fail_on not in FAIL_ON_LEVELS:
@@ -119,18 +125,25 @@ def read_config(
     accept = tuple(_parse_acceptance(path, entry) for entry in entries or ())
     if namespace := _parse_string(path, fields.get("namespace")):
         check_namespace(namespace, f"{path}: line {fields['namespace'].line}: namespace")
-    return CheckConfig(
-        namespace, fail_on, accept, _read_options(path, fields, tree, skip_bad_paths)
-    )
+    reading = _read_options(path, fields, tree, skip_bad_paths)
+    if node := fields.get("kube-version"):
+        # As a number, 1.30 would be 1.3.
+        written = yaml.load(text, yaml.BaseLoader).get("kube-version", node.plain())
+        origin = f"{path}: line {node.line}: kube-version"
+        reading = evolve(reading, kube_version=parse_kube_version(written, origin))
+    if node := fields.get("api-versions"):
+        origin = f"{path}: line {node.line}: api-versions"
+        reading = evolve(reading, api_versions=parse_api_versions(node.plain() or (), origin))
+    return CheckConfig(namespace, fail_on, accept, reading)
 
 
 def _check_version(path: Path, fields: dict[str, LocatedValue]) -> None:
     version = fields.get("version", LocatedValue(IMPLICIT_FORMAT_VERSION, 1))
     check_format_version(version.plain(), CONFIG_VERSION, f"{path}: line {version.line}")
-    for key in _REPOSITORY_KEYS:
-        if key in fields and version.value < 2:
+    for key, first in _FIRST_VERSION_OF_KEY.items():
+        if key in fields and version.value < first:
             raise _config_error(
-                path, fields[key], f"{key} needs the line `version: 2` in this file"
+                path, fields[key], f"{key} needs the line `version: {first}` in this file"
             )
     entries = fields["accept"].value if "accept" in fields and version.value < 3 else None
     for entry in entries if isinstance(entries, list) else ():

@@ -24,8 +24,13 @@ from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.patches import ObjectEdit, Patch, patch_of_edits
 from wavetank.manifests.fixes.sources import Sources
 from wavetank.manifests.repository.discovery import read_repository
-from wavetank.manifests.repository.renderer import Rendering
+from wavetank.manifests.repository.renderer import ReadOptions, Rendering, with_current_cluster
 from wavetank.manifests.secret_values import SecretValues
+from wavetank.manifests.target_cluster import (
+    TargetCluster,
+    current_target_cluster,
+    use_target_cluster,
+)
 
 
 class FixRecord(TypedDict):
@@ -39,10 +44,12 @@ class FixRecord(TypedDict):
     - ``secret_lines``: by file, the indexes of the lines with a value of a Secret.
     """
 
+    api_versions: list[str]
     diff: list[str]
     digests: dict[str, str]
     edits: list[list[Any]]
     has_objects: bool
+    kube_version: str
     namespace: str
     secret_lines: dict[str, list[int]]
 
@@ -54,10 +61,12 @@ def record_fix(patch: Patch) -> None:
     """Keep a verified fix for :func:`pop_fixes`."""
     edits = [(file, title, e.target, e.path, e.value) for file, title, e in patch.edits]
     record = FixRecord(
+        api_versions=list(current_target_cluster().api_versions),
         diff=patch.diff(patch.folder(Path.cwd())),
         digests={file: digest_of(old) for file, (old, _) in patch.texts.items()},
         edits=json.loads(json.dumps(edits)),
         has_objects=bool(patch.objects),
+        kube_version=current_target_cluster().kube_version,
         namespace=current_namespace() if is_namespace_given() else "",
         secret_lines={
             file: [
@@ -86,7 +95,8 @@ class MergedFixes:
 
     def add(self, fix: FixRecord) -> str | None:
         """Add a fix, or return why it cannot be added."""
-        with use_default_namespace(fix["namespace"]):
+        cluster = TargetCluster(fix["kube_version"], tuple(fix["api_versions"]))
+        with use_default_namespace(fix["namespace"]), use_target_cluster(cluster):
             return self._add(fix)
 
     def _add(self, fix: FixRecord) -> str | None:
@@ -148,7 +158,8 @@ def _read_places(files: Iterable[str]) -> Iterator[tuple[tuple[str, str], Any]]:
             found = (each for release in releases for each in release.documents)
             documents = [e for e in found if e.place.rendering and e.place.rendering.key == file]
         elif Path(path).is_dir():
-            documents = [*Sources(Rendering(path, tuple(values))).render().values()]
+            rendering = Rendering(path, tuple(values), options=with_current_cluster(ReadOptions()))
+            documents = [*Sources(rendering).render().values()]
         else:
             documents = [*split_documents(file, Path(file).read_bytes().decode())]
         yield from (((file, each.title), evolve(each.place, tree=each.item)) for each in documents)

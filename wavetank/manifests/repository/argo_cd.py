@@ -42,6 +42,7 @@ from wavetank.manifests.repository.workspace import (
     matches_glob,
     merge_values,
 )
+from wavetank.manifests.target_cluster import TargetCluster
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 IN_CLUSTER_DESTINATION = {"name": "in-cluster", "server": "https://kubernetes.default.svc"}
@@ -120,6 +121,9 @@ def _render_source(draft: ReleaseDraft, owner: Document, source: Document) -> li
             fixed = {key: source.get(key) for key in ("chart", "path", "repoURL", "targetRevision")}
             source = Document.of(merged | fixed, source.place).moved_to(source.place, source.item)
     tool = _explicit_type(source)
+    draft.own_target = TargetCluster(
+        source.get(f"{tool}.kubeVersion"), tuple(source.get(f"{tool}.apiVersions", []))
+    )
     if tool == "plugin" and not _is_kustomize_plugin(draft, source, folder):
         for path in workspace.files_below(folder):
             draft.take(path)
@@ -293,9 +297,7 @@ def _render_helm(
     draft.render_from(folder, values, is_chart=True)
     inline = helm.get("valuesObject", {})
     values["its helm.values"] = to_yaml_bytes(inline) if inline else helm.get("values").encode()
-    flags = [f"--api-versions={each}" for each in helm.get("apiVersions", [])]
-    overrides = {"--namespace": helm.get("namespace"), "--kube-version": helm.get("kubeVersion")}
-    flags += [f"{flag}={value}" for flag, value in overrides.items() if value]
+    flags = [f"--namespace={helm.get('namespace')}"] if helm.get("namespace") else []
     for each in helm.each("parameters"):
         value = _expand_build_env(owner, source, each.item.plain().get("value"))
         value = value if re.fullmatch(r"\{.*}", value) else re.sub(r"(?<!\\),", r"\\,", value)

@@ -9,6 +9,7 @@ import gzip
 import io
 import re
 import zlib
+from collections.abc import Collection
 from contextlib import suppress
 
 from wavetank.core.support.input_files import MAX_FILE_BYTES
@@ -17,18 +18,22 @@ from wavetank.model.api.kind_table import KINDS
 SERVED_KINDS = ",".join(sorted(f"{row.api_version}/{row.kind}" for row in KINDS.values()))
 """The value for ``--api-versions``."""
 
-_REMOVED_API_VERSIONS = {version.encode() for row in KINDS.values() for version in row.gone}
+_REMOVED_API_VERSIONS = {version for row in KINDS.values() for version in row.gone}
 _API_VERSIONS_HAS_CALL = re.compile(rb"""(APIVersions\.Has\s+["`])([\w./]+)(?=["`])""")
 
 
-def without_removed_apis(name: str, content: bytes) -> bytes:
-    """Return a chart's file, or a packaged chart, in which each test for a removed API fails."""
+def without_removed_apis(name: str, content: bytes, stated: Collection[str] = ()) -> bytes:
+    """Return a chart's file, or a packaged chart, in which each test for a removed API fails.
+
+    An API that the user has ``stated`` does not count as removed.
+    """
     if not name.endswith(".tgz"):  # no length changes, so a tar archive stays valid
+        removed = {each.encode() for each in _REMOVED_API_VERSIONS.difference(stated)}
         return _API_VERSIONS_HAS_CALL.sub(
-            lambda m: m[1] + m[2].upper() if m[2] in _REMOVED_API_VERSIONS else m[0], content
+            lambda m: m[1] + m[2].upper() if m[2] in removed else m[0], content
         )
     with suppress(OSError, EOFError, zlib.error), gzip.open(io.BytesIO(content)) as packed:
         archive = packed.read(MAX_FILE_BYTES)
-        if (edited := without_removed_apis("", archive)) != archive:
+        if (edited := without_removed_apis("", archive, stated)) != archive:
             return gzip.compress(edited, 1, mtime=0)
     return content

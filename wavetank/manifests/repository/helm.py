@@ -277,15 +277,18 @@ def render_chart(
     """
     workspace, renderer = draft.space, draft.space.renderer
     stubs: list[str] = []
+    cluster = renderer.options.target_cluster.overridden_by(draft.own_target)
     files = {
-        f"chart/{n}": without_removed_apis(n, content)
+        f"chart/{n}": without_removed_apis(n, content, cluster.api_versions)
         for n, content in chart_files(draft, folder, stubs).items()
     }
     files |= {"chart/values.yaml": defaults} if defaults else {}
     draft.require_included(folder)
-    command = ["helm", "template", "--include-crds", f"--kube-version={KUBE_VERSION}"]
+    command = ["helm", "template", "--include-crds"]
+    command.append(f"--kube-version={cluster.kube_version or KUBE_VERSION}")
     command.append(f"--namespace={draft.namespace or current_namespace()}")
     command.append(f"--api-versions={SERVED_KINDS}")
+    command += (f"--api-versions={each}" for each in cluster.api_versions)
     if any(has_remote_schema(*each) for each in files.items()):
         command.append("--skip-schema-validation")
     schema = files.get("chart/values.schema.json", b"")

@@ -52,6 +52,7 @@ from wavetank.manifests.repository.plain_files import (
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.substitution import substitute_known_variables
 from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace
+from wavetank.manifests.target_cluster import TargetCluster
 from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 
 _ABSENT_OBJECT_ERROR = re.compile(
@@ -424,6 +425,13 @@ class KustomizeBuild:
     ) -> dict[str, Any] | None:
         name = chart.get("name")
         data: dict[str, Any] = chart.item.plain()
+        own = TargetCluster(chart.get("kubeVersion"), tuple(chart.get("apiVersions", [])))
+        cluster = self.options.target_cluster.overridden_by(own)
+        cluster = cluster.overridden_by(self.draft.own_target)
+        if cluster.kube_version != own.kube_version:
+            data["kubeVersion"] = cluster.kube_version
+        if cluster.api_versions != own.api_versions:
+            data["apiVersions"] = list(cluster.api_versions)
         require_distinct_keys(data | {"name": name})
         for key, value in data.items():  # kustomize puts them on Helm's command line
             if isinstance(value, str) and value.startswith("-"):

@@ -13,7 +13,7 @@ from wavetank.core.support.input_warnings import report_warning
 from wavetank.manifests.documents import Document
 from wavetank.manifests.read import ErrorFilter, Manifests, read_manifests
 from wavetank.manifests.repository.contents import DEPLOYER_API_PATTERN, KUSTOMIZATION_FILE_NAMES
-from wavetank.manifests.repository.renderer import ReadOptions, Renderer
+from wavetank.manifests.repository.renderer import ReadOptions, Renderer, with_current_cluster
 from wavetank.manifests.unread import UnreadReason
 
 MAX_DEFINITION_BYTES = 1 << 20
@@ -77,9 +77,8 @@ def render_folders(
     """Return the objects that the folders deploy. Raises ``BadInput`` if a part is skipped."""
     from wavetank.manifests.repository.discovery import read_repository  # slow to import
 
-    repository = read_repository(
-        folders, Renderer(ReadOptions(values=tuple(values))), only_given=True
-    )
+    options = with_current_cluster(ReadOptions(values=tuple(values)))
+    repository = read_repository(folders, Renderer(options), only_given=True)
     repository.require_manifests(folders)
     repository.require_one_environment(folders, "its rendered output")
     for each in repository.unread:

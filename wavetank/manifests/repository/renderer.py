@@ -14,13 +14,20 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, TypeVar
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.manifests.confinement import git_variables
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.gated_fields import override_feature_gates
+from wavetank.manifests.target_cluster import (
+    TargetCluster,
+    current_target_cluster,
+    parse_api_versions,
+    parse_kube_version,
+    use_target_cluster,
+)
 from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 
 TOOL_TIMEOUT_SECONDS = 300
@@ -75,6 +82,8 @@ class ReadOptions:
     - ``base_values``: what replaces ``values`` in the base of a comparison, if they differ there.
     - ``namespace``: that of the objects that name none.
     - ``feature_gates``: the gates that differ from their defaults, such as ``A=true,B=false``.
+    - ``kube_version``, ``api_versions``: the cluster's version and the APIs that it adds, as for
+      ``helm template``.
     """
 
     exclude: tuple[str, ...] = ()
@@ -87,13 +96,29 @@ class ReadOptions:
     base_values: tuple[tuple[str, str], ...] | None = field(default=None, kw_only=True)
     namespace: str = field(default="", kw_only=True)
     feature_gates: str = field(default="", kw_only=True)
+    kube_version: str = field(default="", kw_only=True)
+    api_versions: tuple[str, ...] = field(default=(), kw_only=True)
+
+    @property
+    def target_cluster(self) -> TargetCluster:
+        """The cluster that these options state. Raises ``BadInput``."""
+        return TargetCluster(
+            parse_kube_version(self.kube_version, "kube_version"),
+            parse_api_versions(self.api_versions, "api_versions"),
+        )
 
     @contextmanager
     def in_effect(self) -> Iterator[None]:
-        """Within the block, read all manifests with this namespace and these feature gates."""
+        """Within the block, read all manifests with this namespace, cluster and feature gates."""
         gates = override_feature_gates(self.feature_gates) if self.feature_gates else nullcontext()
-        with use_default_namespace(self.namespace), gates:
+        with use_default_namespace(self.namespace), use_target_cluster(self.target_cluster), gates:
             yield
+
+
+def with_current_cluster(options: ReadOptions) -> ReadOptions:
+    """Return the options, with the cluster for which manifests are being read."""
+    cluster = current_target_cluster()
+    return evolve(options, kube_version=cluster.kube_version, api_versions=cluster.api_versions)
 
 
 @frozen(eq=False)
@@ -177,7 +202,8 @@ class Renderer:
         on_progress: Callable[[str], None] = lambda text: None,
         on_environment: Callable[[str], None] | None = None,
     ) -> None:
-        self.options, self.on_progress = options or ReadOptions(), on_progress
+        self.options = options or with_current_cluster(ReadOptions())
+        self.on_progress = on_progress
         self.on_environment = on_environment or on_progress
         self._results: dict[str, Any] = {}
 

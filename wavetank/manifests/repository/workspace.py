@@ -25,6 +25,7 @@ from wavetank.manifests.located_yaml import (
 )
 from wavetank.manifests.repository.contents import Release
 from wavetank.manifests.repository.renderer import Deployer, NotRendered, Renderer, Rendering
+from wavetank.manifests.target_cluster import TargetCluster
 from wavetank.manifests.unread import RepairOrExclude, UnreadInput, UnreadReason
 
 
@@ -139,6 +140,7 @@ class ReleaseDraft:
     - ``inputs``: all that defines it, for the digest of what is skipped.
     - ``used``: the real paths of the files that it takes.
     - ``copied``: the paths that its source fills from another one, and why those are not read.
+    - ``own_target``: the version and the APIs that its Argo CD Application states.
     """
 
     space: Workspace
@@ -162,6 +164,7 @@ class ReleaseDraft:
     copied: dict[str, NotRendered] = field(factory=dict, kw_only=True)
     rendering: Rendering | None = field(default=None, kw_only=True)
     deployer: Deployer | None = field(default=None, kw_only=True)
+    own_target: TargetCluster = field(factory=TargetCluster, kw_only=True)
 
     def render_from(
         self,

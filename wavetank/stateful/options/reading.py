@@ -1,8 +1,8 @@
-"""The option ``read_options``, with which a machine reads its manifests as ``check`` does."""
+"""The options that say how a machine reads its manifests, such as ``read_options``."""
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any
 
@@ -13,6 +13,8 @@ from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster
 from wavetank.manifests.repository import ReadOptions
+from wavetank.manifests.repository.renderer import with_current_cluster
+from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.stateful.options.paths import values_files, with_resolved_paths
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
@@ -21,20 +23,33 @@ from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 def load_manifests_of(machine: type[Any], paths: list[str]) -> ManifestModel:
     """Read a machine's manifests. Raises ``BadInput``."""
     values = values_files(machine, read_option(machine, "values"))
-    if (options := read_option(machine, "read_options")) is None:
-        with listen_for_warnings(partial(warn_if_test_passes, machine)):
-            return load_machine_cluster(paths, values)
+    options = read_option(machine, "read_options")
     excluded: object = getattr(options, "exclude", None)
-    if not isinstance(options, ReadOptions) or isinstance(excluded, str):
+    if not isinstance(options, ReadOptions | None) or isinstance(excluded, str):
         example = 'ReadOptions(namespace="prod", exclude=("docs",))'
         raise BadInput(f"read_options: expected a value such as {example}")
     notes: list[str] = []
-    with options.in_effect(), listen_for_warnings(notes.append):
-        loaded = load_machine_cluster(paths, values, with_resolved_paths(machine, options))
+    listener = notes.append if options else partial(warn_if_test_passes, machine)
+    with reading_as(machine), listen_for_warnings(listener):
+        if options is not None:
+            options = with_current_cluster(with_resolved_paths(machine, options))
+        loaded = load_machine_cluster(paths, values, options)
+        if difference := current_target_cluster().describe_difference():
+            notes.append(difference)
     return evolve(loaded, left_out=tuple(dict.fromkeys((*loaded.left_out, *notes))))
 
 
 def reading_as(machine: type[Any]) -> AbstractContextManager[None]:
-    """Within the block, fixes and applied manifests have the machine's namespace and gates."""
+    """Within the block, all manifests are read with the machine's namespace, cluster and gates."""
     options = read_option(machine, "read_options")
-    return options.in_effect() if isinstance(options, ReadOptions) else nullcontext()
+    if not isinstance(options, ReadOptions):
+        options = ReadOptions()
+    own = ReadOptions(
+        kube_version=read_option(machine, "kube_version", ""),
+        api_versions=read_option(machine, "api_versions", ()),
+    ).target_cluster
+    return evolve(
+        options,
+        kube_version=own.kube_version or options.kube_version,
+        api_versions=(*options.target_cluster.api_versions, *own.api_versions),
+    ).in_effect()

@@ -56,6 +56,7 @@ def _is_like_values(value: Any) -> bool:
 
 _IS_LIKE_OPTION: dict[str, Callable[[Any], bool]] = {
     "accepted_findings": lambda value: type(value) is bool or _is_like_values([value]),
+    "api_versions": lambda value: isinstance(value, str | list | tuple),
     "behaviours": _has_entry(lambda _, value: isinstance(value, Behaviour)),
     "check_model": lambda value: value is None or type(value) is bool,
     "confirm_with_z3": lambda value: type(value) is bool,
@@ -65,6 +66,7 @@ _IS_LIKE_OPTION: dict[str, Callable[[Any], bool]] = {
     "cpu_load": _has_entry(
         lambda key, value: type(key) is str and type(value) in (str, int, float)
     ),
+    "kube_version": lambda value: isinstance(value, str),
     "margins": lambda value: type(value) is bool,
     "probe_needs": _has_entry(lambda key, _: type(key) is str),
     "node_pools": _has_entry(lambda _, value: isinstance(value, NodePool)),
@@ -79,7 +81,10 @@ _IS_LIKE_OPTION: dict[str, Callable[[Any], bool]] = {
 }
 """The options whose names were free in earlier releases."""
 
-_OPTIONS_UNLESS_READ = ("cpu_load", "probe_needs", "vary_config", "hunt_steps")
+_OPTIONS_UNLESS_READ = (
+    *("cpu_load", "probe_needs", "vary_config", "hunt_steps"),
+    *("kube_version", "api_versions"),
+)
 """A user's own table can have such a name and value, so it is theirs if their code reads it."""
 
 
