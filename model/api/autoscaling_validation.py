@@ -31,10 +31,12 @@ from wavetank.model.frozen_map import FrozenMap
 def validate_autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     """Validate a HorizontalPodAutoscaler."""
     spec = obj.spec
-    if spec.min_replicas < 1:
-        hint = gate_hint("HPAScaleToZero") if spec.min_replicas == 0 else ""
-        cause = FeatureGateCause if hint else Cause
-        yield cause("spec.minReplicas", INVALID, f"must be greater than or equal to 1{hint}")
+    message = "must be greater than or equal to 1"
+    if spec.min_replicas == 0:
+        gate = "HPAScaleToZero"
+        yield FeatureGateCause("spec.minReplicas", INVALID, message + gate_hint(gate), gate)
+    elif spec.min_replicas < 0:
+        yield Cause("spec.minReplicas", INVALID, message)
     yield from validate_range(spec.max_replicas, "spec.maxReplicas", 1)
     if spec.max_replicas < spec.min_replicas:
         message = f"must be greater than or equal to minReplicas, {spec.min_replicas}"
@@ -51,6 +53,14 @@ def validate_autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
         rules = nested_object(raw_spec, "behavior", field)
         if rules:
             yield from _validate_scaling_rules(rules, f"spec.behavior.{field}")
+
+
+def validate_scale_to_zero(obj: HorizontalPodAutoscaler) -> Causes:
+    """Validate that an autoscaler which may stop all pods has a metric that needs none."""
+    types = {string_field(each, "type") for each in obj.spec.metrics or ()}
+    if obj.spec.min_replicas == 0 and types.isdisjoint(("Object", "External")):
+        message = "minReplicas: 0 needs at least one metric of the type Object or External"
+        yield Cause("spec.metrics", FORBIDDEN, message)
 
 
 METRIC_SOURCE_FIELDS = {

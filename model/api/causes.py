@@ -10,6 +10,8 @@ from collections.abc import Iterable, Iterator
 from difflib import get_close_matches
 from typing import Any
 
+import attrs
+
 from wavetank.model.values import frozen
 
 INVALID = "FieldValueInvalid"
@@ -39,7 +41,9 @@ Causes = Iterator[Cause]
 
 @frozen
 class FeatureGateCause(Cause):
-    """An error that a cluster with other feature gates does not report."""
+    """An error that a cluster with other feature gates does not report. ``gate`` is the one."""
+
+    gate: str = attrs.field(default="", metadata={"digest": False})
 
 
 @frozen

@@ -7,7 +7,7 @@ of a disabled gate, so a manifest that sets it does not do what it says.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from functools import cache
 from typing import Any
 
@@ -160,18 +160,22 @@ def disabled_gates(
 DISABLED_BY_DEFAULT = disabled_gates()
 
 
-def parse_gate_settings(text: str) -> dict[str, bool]:
-    """Parse ``A=true,B=false``, as in ``--feature-gates``. Raises ``ValueError``."""
+def parse_gate_settings(text: str, also: Collection[str] = ()) -> dict[str, bool]:
+    """Parse ``A=true,B=false``, as in ``--feature-gates``. Raises ``ValueError``.
+
+    ``also`` has the gates that the caller handles, although the model does not.
+    """
     settings = {}
+    known = {*FEATURE_GATES, *also}
     for part in filter(None, map(str.strip, text.split(","))):
         gate, _, value = map(str.strip, part.partition("="))
-        if gate not in FEATURE_GATES:
-            hint = did_you_mean(gate, FEATURE_GATES)
+        if gate not in known:
+            hint = did_you_mean(gate, known)
             raise ValueError(f"{gate!r} is not a feature gate that guards a known field{hint}")
         if value.lower() not in ("true", "false"):
             raise ValueError(f"expected {gate}=true or {gate}=false")
         settings[gate] = value.lower() == "true"
-        if settings[gate] and gate in UNIMPLEMENTED_GATES:
+        if settings[gate] and gate in UNIMPLEMENTED_GATES and gate not in also:
             raise ValueError(f"{gate} cannot be turned on: the model does not implement it")
     return settings
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.model.api.autoscaling_validation import validate_scale_to_zero
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.client_rules.apply_constraints import validate_field_constraints
 from wavetank.model.api.codec import encode
@@ -38,6 +39,8 @@ def validate_manifest_object(
 ) -> Iterator[Cause]:
     """Yield the errors of ``validate_new_object``, and those of giving it a UID and node ports."""
     yield from validate_new_object(obj, api_version, disabled)
+    if obj.kind == "HorizontalPodAutoscaler":  # the API server stops at ``minReplicas: 0`` itself
+        yield from validate_scale_to_zero(obj)
     if obj.kind == "Job":
         job = evolve(obj, metadata=evolve(obj.metadata, uid="the UID of the new Job"))
         yield from validate_new_job_selector(

@@ -13,6 +13,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import (
     describe_unsimulated_kinds,
 )
+from wavetank.manifests.target_cluster import TargetCluster, current_target_cluster
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.hunts.hunt import HuntResult
@@ -42,6 +43,7 @@ class CheckResult:
     - ``is_quick``, ``unasked``: whether the check was quick, and the Services that have no row in
       the table because of that.
     - ``storage``: the storage that the answers of the table have assumed.
+    - ``cluster``: the version and the APIs for which the manifests were read.
     """
 
     paths: tuple[str, ...]
@@ -66,6 +68,7 @@ class CheckResult:
     is_quick: bool = field(default=False, kw_only=True)
     unasked: tuple[str, ...] = field(default=(), kw_only=True)
     storage: tuple[str, ...] = field(default=(), kw_only=True)
+    cluster: TargetCluster = field(factory=current_target_cluster, kw_only=True)
 
     @property
     def problems(self) -> int:

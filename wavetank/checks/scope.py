@@ -119,6 +119,8 @@ def describe_limits(checked: CheckResult) -> Iterator[str]:
         yield _describe_quick(checked.unasked)
     if with_pods := _custom_resources_with_pods(checked):
         yield f"not the pods of {format_count(len(with_pods), 'custom resource')}"
+    if difference := checked.cluster.describe_difference():
+        yield difference
     if charts := [each.release for each in manifests.places if " with ci/" in each.release]:
         yield f"rendered {abbreviate_names(charts, 2)}"
 
@@ -172,6 +174,7 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
     return {
         **({"change": checked.change.as_json()} if checked.change else {}),
         **({"quick": {"services_without_row": list(checked.unasked)}} if checked.is_quick else {}),
+        **({"kube_version": version} if (version := checked.cluster.kube_version) else {}),
         "workloads": checked.workloads,
         "operation_timelines": checked.timelines and checked.timelines.as_json(),
         "environments": list(checked.environments),

@@ -348,8 +348,8 @@ def _target_cluster_context(options: argparse.Namespace) -> AbstractContextManag
         target_cluster.parse_kube_version(options.kube_version, "--kube-version"),
         target_cluster.parse_api_versions(options.api_versions, "--api-versions"),
     )
-    # The report of check has the note, because its settings may name the version too.
-    if options.command != "check" and (note := cluster.describe_difference()):
+    has_note_in_report = options.command in ("check", "feasible", "whatif")
+    if not has_note_in_report and (note := cluster.describe_difference()):
         _print_warning(note)
     return target_cluster.use_target_cluster(cluster)
 

@@ -48,13 +48,13 @@ from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.manifests.inventory.initial_objects import without_non_install_hooks
 from wavetank.manifests.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests.inventory.unread_objects import (
-    TRAFFIC_KINDS,
     describe_gaps,
-    kind_of,
-    relevant_gaps,
+    fix_of,
+    placement_gaps,
     require_independence,
 )
 from wavetank.manifests.ordering import in_canonical_order
+from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries
 from wavetank.model.digest import digest
@@ -137,7 +137,7 @@ def read_pod_demand(paths: Sequence[str]) -> PodDemand:
     manifests, hooks = without_non_install_hooks(
         in_canonical_order(with_adapted_objects(read_dump_with_gaps(paths)))
     )
-    needed = (each for each in relevant_gaps(manifests) if kind_of(each) not in TRAFFIC_KINDS)
+    needed = (each for each in placement_gaps(manifests) if not each.newer_field)
     require_independence(manifests, "the placement", needed)
     skipped = (*manifests.passed_over, *hooks, *describe_gaps(manifests.unread))
     manifests = evolve(manifests, passed_over=skipped)
@@ -167,6 +167,8 @@ def decide_placement(
     unseen, with_jobs = list_skipped_workloads(manifests, SIMULATED_KINDS), with_next_jobs(wanted)
     unasked = list_unevaluated_rules(with_jobs, question)
     assumed = list_assumptions(with_jobs, question)
+    if difference := current_target_cluster().describe_difference():
+        assumed = (difference, *assumed)
     outcome, confirmed = solve_feasibility_question(wanted, question, left), 0
     if isinstance(outcome.answer, Infeasible):
         named = {name for each in outcome.answer.reasons for name in facts_of(each).objects}
@@ -186,6 +188,9 @@ def decide_placement(
                 "smaller requests; use whatif to evaluate them"
             )
             outcome = evolve(outcome, answer=Undecided(why))
+    if fields := [each for each in placement_gaps(manifests) if each.newer_field]:
+        why = f"it depends on {fields[0].title}, which cannot be read; {fix_of(fields)}"
+        outcome = evolve(outcome, answer=Undecided(why))
     if isinstance(outcome.answer, Feasible) and with_jobs is not wanted:
         jobs_answer = solve_feasibility_question(with_jobs, question, left).answer
         if not isinstance(jobs_answer, Feasible):

@@ -15,12 +15,13 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
+from wavetank.manifests.dump_gaps import MASK
 from wavetank.manifests.gated_fields import (
     current_disabled_gates,
     disabled_field_errors,
     off_by_default_field_warnings,
 )
-from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
+from wavetank.manifests.kind_lookup import is_exported, qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
     InputErrorType,
     LocatedError,
@@ -28,14 +29,20 @@ from wavetank.manifests.located_yaml import (
     ReaderWarning,
     SourceLocation,
 )
+from wavetank.manifests.newer_fields import (
+    corrected_path,
+    is_in_stated_cluster,
+    may_be_in_another_cluster,
+    with_release_or_gate,
+)
 from wavetank.model.api.causes import (
     INVALID,
+    NOT_SUPPORTED,
     REQUIRED,
     UNKNOWN_FIELD,
     Cause,
     CelEvaluationCause,
     FeatureGateCause,
-    UnknownFieldCause,
 )
 from wavetank.model.api.codec import Undecodable
 from wavetank.model.api.conversion import convert_to_storage_version
@@ -69,7 +76,7 @@ def read_built_in_object(item: LocatedValue, place: SourceLocation) -> tuple[Any
     if row is None:
         raise place.error(f"expected a built-in kind, found {qualified_kind(item)}")
     try:
-        obj, found = read_object(row, item, place, {})
+        obj, found = read_object(row, item, place, {}, in_dump=True)
     except LocatedError as error:
         location = evolve(error.place, object=place.object)
         raise LocatedError(location, error.problem, error.defect) from None
@@ -109,15 +116,78 @@ def read_object(
     place: SourceLocation,
     defined: CustomKindTable,
     excused: ErrorFilter | None = None,
+    *,
+    in_dump: bool = False,
+    on_newer: Callable[[Cause], object] = lambda cause: None,
 ) -> tuple[Any, SourceLocation]:
     """Decode, default and validate an object as the API server would.
 
     Also return its location. ``row`` is its kind, ``defined`` the custom kinds that CRDs define,
-    and ``excused`` selects the validation errors to tolerate.
+    and ``excused`` selects the validation errors to tolerate. ``on_newer`` gets the error of each
+    field that is accepted but left out (``newer_fields.py``). An object that was exported from a
+    cluster may have been edited since, so unless it is ``in_dump``, a typo stays an error.
     """
-    metadata = item.value.get("metadata")
     name = item.get("metadata.name") or item.get("metadata.generateName")
     place = evolve(place, path="", object=f"{row.kind} {name}".strip(), tree=item)
+    is_trusted = is_exported(item) or (in_dump and has_field(item, ("metadata", "uid")))
+    newer: list[Cause] = []
+
+    def is_excused(cause: Cause) -> bool:
+        if is_trusted and may_be_in_another_cluster(cause):
+            is_masked = MASK.search(f'"{item.find(cause.field)[0].value}"')
+            is_newer = not (is_masked and cause.reason == NOT_SUPPORTED)
+            is_newer = is_newer and (in_dump or not corrected_path(cause))
+        else:
+            is_newer = is_in_stated_cluster(cause, item)
+        if is_newer and not item.find(cause.field)[1]:
+            newer.append(cause)
+            return True
+        return excused is not None and excused(cause)
+
+    removed: list[Cause] = []
+    while True:  # each round but the last removes a part of the object
+        try:
+            obj = _decode(row, item, place, defined, is_excused, is_trusted)
+            if not newer:
+                break
+        except LocatedError as error:
+            if not is_trusted:
+                raise
+            if not newer:
+                item = _without_remainder(item, error, removed)
+        item = item.without(*(item.find(each.field)[0] for each in newer))
+        removed += newer
+        newer.clear()
+    struct = openapi.struct_name_of(item.get("apiVersion"), row.kind)
+    if is_trusted and struct is not None and row.kind != "Event":
+        removed += disabled_field_errors(item.plain(), struct)
+    for cause in {each.field: each for each in reversed(removed)}.values():
+        on_newer(cause)
+    return obj, place
+
+
+def _without_remainder(
+    item: LocatedValue, error: LocatedError, removed: Sequence[Cause]
+) -> LocatedValue:
+    """Remove a part that is invalid without its newer field, like a probe. Else raise the error."""
+    for cause in removed:
+        parent = cause.field.rpartition(".")[0]
+        node, rest = item.find(parent)
+        if "." in parent and not rest and error.place.path in (cause.field, parent):
+            return item.without(node)
+    raise error
+
+
+def _decode(
+    row: Kind,
+    item: LocatedValue,
+    place: SourceLocation,
+    defined: CustomKindTable,
+    excused: ErrorFilter,
+    is_trusted: bool,
+) -> Any:
+    """Return the object as it is stored. A gated field is no error if the object ``is_trusted``."""
+    metadata = item.value.get("metadata")
     for path, number in item.not_json():
         message = f"expected a valid JSON number, found {number.text}"
         raise _located_error(Cause(path, INVALID, message), item, place)
@@ -125,20 +195,16 @@ def read_object(
     if row.kind == "Secret":
         _reject_values_in_keys(data, item, place)
     struct = openapi.struct_name_of(item.get("apiVersion"), row.kind)
-    is_dumped = has_field(item, ("metadata", "uid")) and has_field(
-        item, ("metadata", "resourceVersion")
-    )
+    is_dumped = is_exported(item)
     is_event = is_dumped and row.kind == "Event"  # may follow the other Event group's rules
     if struct is not None and not is_dumped:
         data = normalize_zero_values(data, struct)
     if struct is not None and not is_event:
         for cause in openapi.validate_against_openapi(data, struct, strict=is_dumped):
-            if is_dumped and isinstance(cause, UnknownFieldCause) and not cause.near:
-                continue  # written by a different Kubernetes release
-            if excused is None or not excused(cause):
+            if not excused(cause):
                 raise _located_error(cause, item, place)
     for cause in (
-        disabled_field_errors(data, struct) if struct is not None and not is_dumped else ()
+        disabled_field_errors(data, struct) if struct is not None and not is_trusted else ()
     ):
         raise _located_error(cause, item, place)
     if metadata is None or metadata.value is None:
@@ -156,12 +222,12 @@ def read_object(
     obj = evolve(obj, metadata=evolve(obj.metadata, namespace=namespace))
     obj = prepare_for_storage(deduplicate_owner_references(obj))
     if is_event:
-        return obj, place
+        return obj
     manifest_errors = validate_manifest_object(obj, data["apiVersion"], current_disabled_gates())
     for cause in validate_object(obj) if obj.metadata.uid else manifest_errors:
-        if excused is None or not excused(cause):
+        if not excused(cause):
             raise _located_error(_prefer_schema_error(cause, data, struct), item, place)
-    return _apply_crd_schema(obj, row, item, place), place
+    return _apply_crd_schema(obj, row, item, place)
 
 
 def field_warnings(row: Kind, item: LocatedValue, place: SourceLocation) -> list[ReaderWarning]:
@@ -216,6 +282,7 @@ def _reject_values_in_keys(secret: Any, item: LocatedValue, place: SourceLocatio
 def _located_error(cause: Cause, item: LocatedValue, place: SourceLocation) -> BadInput:
     """Return a ``BadInput`` for a validation error, with the line of the offending field."""
     location = evolve(place, path=cause.field, line=item.line_of(cause.field))
+    cause = with_release_or_gate(cause, item)
     defects = {UNKNOWN_FIELD: InputErrorType.UNKNOWN_FIELD, REQUIRED: InputErrorType.INCOMPLETE}
     defect = defects.get(cause.reason, InputErrorType.OTHER)
     return LocatedError(

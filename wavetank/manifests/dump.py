@@ -26,7 +26,9 @@ from wavetank.manifests.fast_parser import (
     UnsupportedSyntax,
     parse_items,
 )
+from wavetank.manifests.gated_fields import current_disabled_gates
 from wavetank.manifests.located_yaml import FileExcerpt, SourceLocation
+from wavetank.manifests.newer_fields import may_affect_placement
 from wavetank.manifests.read import (
     Manifests,
     check_unique_names,
@@ -43,6 +45,7 @@ from wavetank.model.api.causes import (
     UnknownFieldCause,
 )
 from wavetank.model.api.codec import Undecodable, decode
+from wavetank.model.api.feature_gates import gated_fields
 from wavetank.model.api.kinds import find_kind, validate_object
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.object_codec import decode_object, prepare_for_storage
@@ -259,6 +262,9 @@ def _decode_builtin(data: dict[str, Any]) -> Any:
     if struct is not None and not all(
         map(is_ignorable_in_dump, openapi.validate_against_openapi(data, struct))
     ):
+        raise UnsupportedSyntax
+    gated = gated_fields(data, struct, current_disabled_gates()) if struct else ()
+    if any(may_affect_placement(row.kind, path) for path, _ in gated):
         raise UnsupportedSyntax
     obj: Any = decode_object(data)
     namespace = (obj.metadata.namespace or current_namespace()) if row.namespaced else ""

@@ -87,8 +87,9 @@ def read_with_gaps(
 
 
 def require_no_gaps(manifests: Manifests) -> Manifests:
-    """Return the manifests. Raises ``BadInput`` with all unread parts that may affect a result."""
-    if gaps := [each for each in manifests.unread if each.obstacle is not UnreadReason.EXCLUDED]:
+    """Return the manifests. Raises ``BadInput`` with the unread objects that may matter."""
+    whole = (each for each in manifests.unread if not each.newer_field)
+    if gaps := [each for each in whole if each.obstacle is not UnreadReason.EXCLUDED]:
         raise BadInput("; ".join(each.message or each.describe() for each in gaps))
     return manifests
 
@@ -121,6 +122,8 @@ def _is_unused(document: Document) -> bool:
 def _as_gap(invalid: UnreadInput, is_in_dump: bool) -> UnreadInput:
     """Return the record of an invalid part as a gap, unless it is a mistake in a manifest."""
     document = invalid.document
+    if invalid.newer_field and document and _is_unused(document):
+        return evolve(invalid, obstacle=UnreadReason.EXCLUDED)
     if invalid.obstacle is not UnreadReason.INVALID or document is None:
         return invalid
     if _is_unused(document) and (is_in_dump or invalid.defect is InputErrorType.SYNTAX):

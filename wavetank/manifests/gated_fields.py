@@ -10,9 +10,10 @@ from typing import Any
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import errors_at
-from wavetank.manifests.target_cluster import current_target_cluster
+from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, current_target_cluster
 from wavetank.model.api.causes import Cause, FeatureGateCause
 from wavetank.model.api.feature_gates import (
+    FEATURE_GATES,
     GATES_ENABLED_IN_MODEL,
     disabled_gate_cause,
     disabled_gates,
@@ -20,26 +21,39 @@ from wavetank.model.api.feature_gates import (
     is_on_by_default,
     parse_gate_settings,
 )
+from wavetank.model.api.next_release import NEXT_RELEASE, new_fields
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.frozen_map import FrozenMap
 
 _NO_SETTINGS: FrozenMap[str, bool] = FrozenMap()
 _settings = ContextVar("feature_gates", default=_NO_SETTINGS)
-_cached_disabled_gates = cache(disabled_gates)
 
 
 @contextmanager
 def override_feature_gates(text: str) -> Iterator[None]:
     """Within the block, read manifests with these gates, such as ``A=true,B=false``."""
+    accepted_only = {"HPAScaleToZero", *(each.gate for each in new_fields().values() if each.gate)}
     with errors_at("--feature-gates", ValueError):
-        settings = FrozenMap(parse_gate_settings(text))
+        settings = FrozenMap(parse_gate_settings(text, accepted_only))
     with setting(_settings, settings):
         yield
 
 
 def current_disabled_gates() -> frozenset[str]:
     """Return the gates that are off for the manifests being read."""
-    return _cached_disabled_gates(_settings.get(), current_target_cluster().accepted_release)
+    return _disabled_gates(_settings.get(), current_target_cluster().accepted_release)
+
+
+@cache
+def _disabled_gates(settings: FrozenMap[str, bool], release: str) -> frozenset[str]:
+    return disabled_gates(settings, release).intersection(FEATURE_GATES)
+
+
+def is_gate_enabled(gate: str) -> bool:
+    """Return whether a gate is on for the manifests being read. It may be of the next release."""
+    if gate in FEATURE_GATES:
+        return gate not in current_disabled_gates()
+    return _settings.get().get(gate, False)
 
 
 def _assumed_gates() -> frozenset[str]:
@@ -58,9 +72,20 @@ def enabled_controller_gates() -> FrozenMap[str, bool]:
 def disabled_field_errors(data: Any, struct: str) -> Iterator[Cause]:
     """Yield an error for each field of an object whose gate is off."""
     for path, gate in gated_fields(data, struct, current_disabled_gates()):
-        cause = disabled_gate_cause(path, gate)
-        fix = f"remove the field, or pass --feature-gates {gate}=true if your cluster has it on"
-        yield FeatureGateCause(path, cause.reason, f"{cause.message}; {fix}")
+        yield disabled_field_error(path, gate)
+
+
+def disabled_field_error(path: str, gate: str) -> Cause:
+    """Return the error for a field whose gate is off."""
+    cause = disabled_gate_cause(path, gate)
+    fix = f"remove the field, or pass --feature-gates {gate}=true if your cluster has it on"
+    return FeatureGateCause(path, cause.reason, f"{cause.message}; {fix}", gate)
+
+
+def describe_newer_default(gate: str) -> str:
+    """Return the end of an error about a gate that only the next release has on, or ""."""
+    is_new = gate in current_disabled_gates() and is_on_by_default(gate, NEXT_RELEASE)
+    return f"; {NEXT_RELEASE_HINT}" if is_new and gate not in _settings.get() else ""
 
 
 def off_by_default_field_warnings(data: Any, struct: str) -> Iterator[tuple[str, str]]:

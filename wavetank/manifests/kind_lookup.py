@@ -7,10 +7,12 @@ from difflib import SequenceMatcher, get_close_matches
 from attrs import evolve
 
 from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
+from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, accepts_next_release
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS
 from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.kind_table import KINDS, Kind
 from wavetank.model.api.kinds import find_kind
+from wavetank.model.api.next_release import NEW_KINDS
 from wavetank.model.api.object_codec import CustomKindTable
 
 GROUPS_WITHOUT_DOT = ("", "apps", "autoscaling", "batch", "extensions", "policy")
@@ -24,6 +26,11 @@ def qualified_kind(item: LocatedValue) -> str:
     group, slash, _ = item.get("apiVersion").rpartition("/")
     kind: str = item.get("kind")
     return f"{kind}.{group}" if slash and "." in group else kind
+
+
+def is_exported(item: LocatedValue) -> bool:
+    """Return whether an object has the fields that only an API server sets."""
+    return all(item.at(f"metadata.{each}") for each in ("uid", "resourceVersion"))
 
 
 def is_misspelt_kind(kind: str) -> bool:
@@ -51,6 +58,11 @@ def resolve_kind(
         return resolved
     versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
     if api_version in versions and name not in PODLESS_BUILTIN_KINDS:
+        is_new = f"{api_version}/{name}" in NEW_KINDS
+        if is_new and accepts_next_release():
+            return None
+        if is_exported(item) and (is_new or not is_misspelt_kind(name)):
+            return None  # a real API server has served it
         location = evolve(place, line=item.line_of("kind"), path="kind")
         known = KINDS.get(name)
         if known is not None:
@@ -58,7 +70,9 @@ def resolve_kind(
                 f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
             )
         hint = did_you_mean(name, KINDS)
-        if not is_misspelt_kind(name) and sorted(name) not in map(sorted, KINDS):
+        if is_new:
+            hint = f"; {NEXT_RELEASE_HINT}"
+        elif not is_misspelt_kind(name) and sorted(name) not in map(sorted, KINDS):
             hint = "; a kind that is not built into Kubernetes needs its API group in apiVersion"
         raise location.error(f"unknown kind {name!r} in {api_version}{hint}")
     _check_api_group(

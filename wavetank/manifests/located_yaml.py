@@ -172,6 +172,17 @@ class LocatedValue:
             return [item.plain() for item in self.value]
         return self.value
 
+    def without(self, *nodes: LocatedValue) -> LocatedValue:
+        """Return a copy that lacks these fields and list items, which are told by identity."""
+        removed = set(map(id, nodes))
+        if isinstance(self.value, dict):
+            fields = {k: e.without(*nodes) for k, e in self.value.items() if id(e) not in removed}
+            return LocatedValue(fields, self.line)
+        if isinstance(self.value, list):
+            items = [each.without(*nodes) for each in self.value if id(each) not in removed]
+            return LocatedValue(items, self.line)
+        return self
+
     def at(self, path: str, of_type: type = object) -> LocatedValue | None:
         """Return the field at a dotted path, or None if it is unset or of another type."""
         found: Any = self

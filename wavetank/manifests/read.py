@@ -35,10 +35,16 @@ from wavetank.manifests.located_yaml import (
     SourceLocation,
     parse_documents,
 )
+from wavetank.manifests.newer_fields import (
+    merge_field_notes,
+    note_newer_field,
+    without_new_safe_sysctls,
+)
 from wavetank.manifests.overlay import overlaid_documents, record_read
 from wavetank.manifests.resource import Resource
 from wavetank.manifests.secret_values import secrets_of
 from wavetank.manifests.unread import UnreadInput, UnreadReason
+from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import uninterpreted_field_paths
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.devices import DRA_KINDS
@@ -104,6 +110,9 @@ def read_manifests(
         raise BadInput(f"{names}: no manifests: {reason}")
     for warning in manifests.warnings:
         report_warning(str(warning))
+    if excused is None:  # any other caller lists what is unread
+        for note in merge_field_notes(each for each in manifests.unread if each.newer_field):
+            report_warning(note.describe())
     record_read(paths, manifests)
     return evolve(manifests, passed_over=(*passed_over, *filter(None, (advice,))))
 
@@ -165,12 +174,16 @@ def read_documents(
     secrets = secrets_of(documents)
     if secrets:
         documents = [Document(e.item, evolve(e.place, secrets=secrets)) for e in documents]
-    for document in documents:
+    in_dump = is_dump(documents)
+    notes: list[UnreadInput] = []
+    for written_document in documents:
+        document, sysctls = without_new_safe_sysctls(written_document, documents)
         item, place = as_replica_set(document.item), document.place
+        newer: list[Cause] = []
         try:
             if item is not document.item and (row := resolve_kind(document.item, place, defined)):
                 # An error names the kind and the fields that the user has written.
-                written = read_object(row, document.item, place, defined, excused)
+                written = read_object(row, document.item, place, defined, excused, in_dump=in_dump)
                 _check_unique_name(*written, locations_by_name)
             resolved = resolve_kind(item, place, defined)
             if resolved is None:
@@ -178,7 +191,9 @@ def read_documents(
                 kind = qualified_kind(item)
                 skipped[kind] = skipped.get(kind, 0) + 1
                 continue
-            obj, place = read_object(resolved, item, place, defined, excused)
+            obj, place = read_object(
+                resolved, item, place, defined, excused, in_dump=in_dump, on_newer=newer.append
+            )
             warnings += field_warnings(resolved, item, place)
             if resolved is not KINDS.get(resolved.kind):
                 resources.append(Resource.of(item, document.place))
@@ -195,6 +210,7 @@ def read_documents(
                 raise secrets.hide_in_error(error) from None
             invalid.append(UnreadInput.of_invalid(document, secrets.hide_in_error(error)))
             continue
+        notes += (*sysctls, *(note_newer_field(document, each) for each in newer))
         if item is not document.item:
             converted.append(f"{obj.kind} {key_of(obj)}")
         objects.append(
@@ -225,7 +241,7 @@ def read_documents(
         converted=frozenset(converted),
         warnings=tuple(warnings),
         resources=tuple(resources),
-        unread=tuple(invalid),
+        unread=(*invalid, *notes),
     )
 
 

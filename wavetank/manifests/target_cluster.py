@@ -12,11 +12,13 @@ from contextvars import ContextVar
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.model.api.next_release import NEXT_RELEASE
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.values import frozen
 
-NEWEST_RELEASE = "1.37"
-"""The newest release whose defaults are known."""
+NEXT_RELEASE_HINT = (
+    f"for Kubernetes {NEXT_RELEASE}, which has it, pass --kube-version {NEXT_RELEASE}"
+)
 
 _VERSION = re.compile(r"v?(0|[1-9][0-9]{0,8})\.([0-9]{1,9})(?![0-9])[!-~]*")
 """Helm needs two numbers, and allows any suffix (``ParseKubeVersion``, in ``capabilities.go``)."""
@@ -41,7 +43,7 @@ class TargetCluster:
     def accepted_release(self) -> str:
         """The release whose defaults decide which objects are accepted."""
         is_newer = _major_and_minor(self.kube_version) > _major_and_minor(RELEASE)
-        return NEWEST_RELEASE if is_newer else RELEASE
+        return NEXT_RELEASE if is_newer else RELEASE
 
     def describe_difference(self) -> str:
         """Return what a result says if the version is not the model's, and otherwise ""."""
@@ -52,15 +54,15 @@ class TargetCluster:
         if stated < _major_and_minor(RELEASE):
             rendered = f"charts are rendered for Kubernetes {self.kube_version}"
             return f"{rendered}, but validation and the simulation follow {RELEASE}"
-        if stated > _major_and_minor(NEWEST_RELEASE):
-            read += f" with the API of {NEWEST_RELEASE}, the newest that is known"
+        if stated > _major_and_minor(NEXT_RELEASE):
+            read += f" with the API of {NEXT_RELEASE}, the newest that is known"
         return f"{read}, but the simulation follows {RELEASE}"
 
 
 def _major_and_minor(version: str) -> tuple[int, int]:
-    found = _VERSION.match(version or RELEASE)
-    assert found is not None, version
-    return int(found[1]), int(found[2])
+    """Helm reports an Argo CD Application's invalid version, which counts as the model's here."""
+    found = _VERSION.match(version)
+    return (int(found[1]), int(found[2])) if found else _major_and_minor(RELEASE)
 
 
 def parse_kube_version(text: object, origin: str) -> str:
@@ -95,6 +97,11 @@ _current = ContextVar("target_cluster", default=_UNSTATED)
 def current_target_cluster() -> TargetCluster:
     """Return the cluster for which manifests are being read."""
     return _current.get()
+
+
+def accepts_next_release() -> bool:
+    """Return whether manifests are being read for a newer release than the model's."""
+    return _current.get().accepted_release == NEXT_RELEASE
 
 
 def use_target_cluster(cluster: TargetCluster) -> AbstractContextManager[None]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from wavetank.manifests.adapters import adapter_for
+from wavetank.model.api.next_release import NEW_KINDS
 
 PODLESS_BUILTIN_KINDS = frozenset(
     {
@@ -40,6 +41,8 @@ def may_create_pods(kind: str) -> bool:
     """Return whether a kind like ``Website.example.com`` may have pods that are not simulated."""
     name, _, group = kind.partition(".")
     if name in PODLESS_BUILTIN_KINDS and (not group or group.endswith(".k8s.io")):
+        return False
+    if any(re.fullmatch(f"{re.escape(group)}/.*/{re.escape(name)}", each) for each in NEW_KINDS):
         return False
     is_config = kind.endswith(_CONFIG_ONLY_GROUPS) or _CONFIG_ONLY_KIND_SUFFIX.search(name)
     return not is_config and adapter_for(kind) is None

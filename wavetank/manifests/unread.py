@@ -62,6 +62,8 @@ class UnreadInput:
     - ``part``: the file of a release that can be excluded alone, if that is what was not read.
     - ``absent_file``: a file of an external Secret, without which Flux or Argo CD cannot build.
     - ``advice``: the parts of ``fix``, if that offers an exclusion. ``with_fix`` sets both.
+    - ``newer_field``: the path of a field, if the rest of its object was read (``newer_fields``).
+    - ``affects_placement``: that field may decide where pods run.
     """
 
     title: str
@@ -80,6 +82,8 @@ class UnreadInput:
     part: str = field(default="", kw_only=True, repr=False)
     absent_file: str = field(default="", kw_only=True, repr=False)
     advice: RepairOrExclude | None = field(default=None, kw_only=True, eq=False, repr=False)
+    newer_field: str = field(default="", kw_only=True, repr=False)
+    affects_placement: bool = field(default=False, kw_only=True, repr=False)
 
     @classmethod
     def of_path(cls, noun: str, path: str, reason: str, fix: str = "", **more: Any) -> UnreadInput:
@@ -139,7 +143,7 @@ class UnreadInput:
 
     def may_supply(self, kind: str, namespace: str, name: str = "") -> bool:
         """Return whether it may contain such an object. Cluster-scoped ones have no namespace."""
-        if self.namespace and namespace and self.namespace != namespace:
+        if self.newer_field or (self.namespace and namespace and self.namespace != namespace):
             return False
         if self.kinds:
             return kind in self.kinds

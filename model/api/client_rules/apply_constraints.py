@@ -100,7 +100,7 @@ def _validate_recursively(
         elif (gate[1:] in disabled) == (gate[0] == "-"):
             note = f" (the feature gate {gate[1:]} is {'off' if gate[0] == '-' else 'on'})"
             yield from (
-                FeatureGateCause(c.field, c.reason, c.message + note)
+                FeatureGateCause(c.field, c.reason, c.message + note, gate[1:])
                 for c in _apply_constraint(value, entry, path)
             )
     if type in CROSS_FIELD_VALIDATORS:

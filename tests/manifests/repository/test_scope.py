@@ -79,7 +79,7 @@ def test_paths_in_the_configuration_are_relative_to_it(check, monkeypatch):
     ("text", "message"),
     [
         ("exclude: [a]", "line 1: exclude needs the line `version: 2`"),
-        ("version: 4\nnew: 1", "needs a newer wavetank"),
+        ("version: 5\nnew: 1", "needs a newer wavetank"),
         ("version: 2\ndownload: true", "line 2: unknown key 'download'"),
         ("version: 2\nvalues: {.: gone.yaml}", "line 2: gone.yaml: no such file"),
     ],

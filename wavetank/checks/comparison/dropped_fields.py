@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 from wavetank.checks.comparison.pairing import EnvironmentPair, map_documents
 from wavetank.manifests.documents import Document
-from wavetank.manifests.located_yaml import InputErrorType, LocatedValue
+from wavetank.manifests.located_yaml import InputErrorType
 from wavetank.manifests.read import read_documents
 from wavetank.manifests.repository import Environment, Release
 from wavetank.manifests.unread import UnreadInput
@@ -41,11 +41,9 @@ def without_dropped_fields(
             ):
                 break
             old_by_id[id(pair.before[name])] = old = Document(
-                _without_field(old.item, old_field), old.place
+                old.item.without(old_field), old.place
             )
-            new_by_id[id(pair.after[name])] = new = Document(
-                _without_field(new.item, new_field), new.place
-            )
+            new_by_id[id(pair.after[name])] = new = Document(new.item.without(new_field), new.place)
             dropped.append(invalid)
     if dropped:
         pair = EnvironmentPair(
@@ -65,19 +63,6 @@ def _leniently_applied_objects(environment: Environment) -> set[str]:
 def _ignores_unknown_fields(release: Release, document: Document) -> bool:
     texts = (each.text for each in (release.owner, document) if each)
     return release.tool == "argocd" and not any("ServerSideApply=true" in each for each in texts)
-
-
-def _without_field(node: LocatedValue, field: LocatedValue) -> LocatedValue:
-    if isinstance(node.value, dict):
-        kept = {
-            key: _without_field(each, field)
-            for key, each in node.value.items()
-            if each is not field
-        }
-        return LocatedValue(kept, node.line)
-    if isinstance(node.value, list):
-        return LocatedValue([_without_field(each, field) for each in node.value], node.line)
-    return node
 
 
 def _with_replaced_documents(

@@ -7,7 +7,7 @@ that the input leaves open is either an error or a recorded assumption.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import filterfalse
 from typing import Any
 
@@ -26,7 +26,6 @@ from wavetank.core.models import custom_scheduler_plugins
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests import Manifests
-from wavetank.manifests.dump_gaps import GAP_FIX_HINT
 from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.assumptions import (
     ASSUME_STAYS_UNREADY,
@@ -56,15 +55,18 @@ from wavetank.manifests.inventory.nodes import (
 from wavetank.manifests.inventory.pod_creation import is_unapplied
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner, PodIndex
 from wavetank.manifests.inventory.unread_objects import (
-    TRAFFIC_KINDS,
     describe_gaps,
+    fix_of,
     gaps_concerning,
     kind_of,
-    relevant_gaps,
+    placement_gaps,
 )
 from wavetank.manifests.inventory.volumes import with_pod_claims
 from wavetank.manifests.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads
+from wavetank.manifests.newer_fields import merge_field_notes
+from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.manifests.unmodelled_kinds import KARPENTER_NODE_POOL_KIND
+from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -86,17 +88,45 @@ WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
 
 
 def leave_undecided_if_unread(answer: WhatIfResult, dump: Manifests, facts: PodIndex) -> None:
-    """Withdraw ``works`` if an unread object may affect a pod that the operation moves."""
-    if answer.verdict != "works" or not relevant_gaps(dump):
+    """Withdraw ``works`` if an unread part may affect a pod that the operation moves.
+
+    Also withdraw each problem that a field which the model lacks may solve.
+    """
+    gaps = placement_gaps(dump)
+    if not gaps or answer.verdict == "undecided":
         return
-    gaps = [each for each in relevant_gaps(dump) if kind_of(each) not in TRAFFIC_KINDS]
-    keys = {step.pod for step in answer.schedule if step.pod}
-    if answer.schedule and keys <= facts.pods.keys():
-        concerned = [each for key in keys for each in gaps_concerning(dump, facts.pods[key])]
-        gaps = [each for each in gaps if each in concerned or kind_of(each) == "Pod"]
-    if gaps:
-        titles = join_first([each.title for each in gaps])
-        answer.undecided = f"it depends on {titles}, which cannot be read; {GAP_FIX_HINT}"
+    needed: list[UnreadInput] = []
+    if answer.problems:
+        fields = [each for each in gaps if each.newer_field]
+        for problem in list(answer.problems):
+            if found := _gaps_of_pods(fields, problem.pods, dump, facts):
+                answer.problems.remove(problem)
+                needed += found
+    elif answer.schedule:
+        needed = _gaps_of_pods(gaps, {e.pod for e in answer.schedule if e.pod}, dump, facts)
+    else:
+        needed = gaps
+    if needed and not answer.problems:
+        titles = join_first([each.title for each in merge_field_notes(dict.fromkeys(needed))])
+        answer.undecided = f"it depends on {titles}, which cannot be read; {fix_of(needed)}"
+        answer.plan = ""
+        answer.remedies.clear()
+        answer.trace = None
+
+
+def _gaps_of_pods(
+    gaps: list[UnreadInput], keys: Collection[str], dump: Manifests, facts: PodIndex
+) -> list[UnreadInput]:
+    """Return the gaps that may affect these pods. For a pod that is not in the dump, all may."""
+    if not gaps or any(key not in facts.pods for key in keys):
+        return gaps
+    concerned = {each for key in keys for each in gaps_concerning(dump, facts.pods[key])}
+    return [each for each in gaps if each in concerned or _may_affect_other_pods(each)]
+
+
+def _may_affect_other_pods(gap: UnreadInput) -> bool:
+    repels_or_takes_room = "podAntiAffinity" in gap.newer_field or "resource" in gap.newer_field
+    return kind_of(gap) == "Pod" and (repels_or_takes_room or not gap.newer_field)
 
 
 def load_cluster(
@@ -125,6 +155,8 @@ def load_cluster(
     )
     for each in manifests.stand_ins:
         facts.assume(f"a {each.resource.kind} acts as a {each.kind}", each.resource.title)
+    if difference := current_target_cluster().describe_difference():
+        facts.assume(difference)
     for line in describe_gaps(manifests.unread):
         facts.assume(f"not read: {line}")
     facts.assume_of("files that are not manifests are ignored", manifests.passed_over)

@@ -58,6 +58,8 @@ from wavetank.model.values import frozen
 MAX_SIMULATED_PODS = 3_000
 """The most pods that are simulated. The cost of a step grows with the size of the state."""
 
+_UNKNOWN_FIELDS = "not simulated: fields that the model lacks, and that can change the result"
+
 _BACKEND_REF_FIELDS = ("group", "kind", "namespace", "name", "port", "weight")
 
 
@@ -139,6 +141,7 @@ def load_manifest_model(
     skipped_workloads = list_skipped_workloads(manifests, SIMULATED_KINDS)
     unknown = sorted(f"{kind} ({number})" for kind, number in manifests.skipped.items())
     unchecked = describe_unchecked_input(manifests)
+    has_doubts = any(each.newer_field and each.fix for each in manifests.unread)
     return ManifestModel(
         evolve(config, routes=tuple(_gateway_routes(manifests))),
         sources=source_documents(manifests),
@@ -146,6 +149,7 @@ def load_manifest_model(
         made_up=(describe_generated_nodes(config.nodes),) if has_generated_nodes else (),
         left_out=(
             *((describe_unsimulated_kinds(skipped_workloads),) if skipped_workloads else ()),
+            *((_UNKNOWN_FIELDS,) if has_doubts else ()),
             *((_describe_unknown_kinds(unknown),) if unknown else ()),
             *(
                 (f"the input has only kinds that are not simulated: {unchecked}",)

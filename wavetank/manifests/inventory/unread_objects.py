@@ -10,6 +10,9 @@ What depends on a masked or unreadable part:
 - The pods that it may select or be, for a workload, a budget, an autoscaler or a pod's labels.
 - Everything, for a cluster-scoped object, a pod with resources whose node is unknown, or a file of
   unknown content.
+
+A field that the model lacks (``newer_fields.py``) concerns what its object would, but one of a
+device or a volume concerns only the pods that use any.
 """
 
 from __future__ import annotations
@@ -26,10 +29,13 @@ from wavetank.manifests.inventory.workloads import (
     pod_selector_of,
     representative_pods,
 )
+from wavetank.manifests.newer_fields import UNKNOWN_FIELD_FIX_HINT, merge_field_notes
 from wavetank.manifests.unread import UnreadInput, UnreadReason
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import Service
+from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.services.gateway import ROUTE_KINDS
 
 MAX_LISTED_FIELDS = 5
@@ -71,10 +77,22 @@ def relevant_gaps(manifests: Manifests) -> list[UnreadInput]:
     return [each for each in gaps if kind_of(each) not in _ASSUMED_KINDS]
 
 
+def placement_gaps(manifests: Manifests) -> list[UnreadInput]:
+    """Return the unread parts that may affect where pods run."""
+    gaps = (each for each in relevant_gaps(manifests) if kind_of(each) not in TRAFFIC_KINDS)
+    return [each for each in gaps if each.affects_placement or not each.newer_field]
+
+
+def fix_of(gaps: Iterable[UnreadInput]) -> str:
+    """Return what the user can do about these unread parts."""
+    return UNKNOWN_FIELD_FIX_HINT if all(each.newer_field for each in gaps) else GAP_FIX_HINT
+
+
 def describe_gaps(gaps: Sequence[UnreadInput]) -> Iterator[str]:
     """Yield a line for each object or file, and for the first of the ignored fields."""
-    fields = [each for each in gaps if each.noun == "field"]
-    yield from (each.describe() for each in gaps if each.noun != "field")
+    merged = list(merge_field_notes(gaps))
+    fields = [e for e in merged if e.noun == "field" and e.obstacle is UnreadReason.EXCLUDED]
+    yield from (each.describe() for each in merged if each not in fields)
     yield from (each.describe() for each in fields[:MAX_LISTED_FIELDS])
     if rest := len(fields[MAX_LISTED_FIELDS:]):
         yield f"such fields of {format_count(rest, 'more object')}; `check --verbose` lists them"
@@ -84,7 +102,7 @@ def require_independence(manifests: Manifests, what: str, needed: Iterable[Unrea
     """Raise ``BadInput`` with all unread parts, if ``what`` depends on some: the ``needed``."""
     if needed := list(needed):
         others = [each for each in manifests.unread if each not in needed]
-        lines = [f"{what} depends on parts of the dump that cannot be read; {GAP_FIX_HINT}:"]
+        lines = [f"{what} depends on parts of the dump that cannot be read; {fix_of(needed)}:"]
         lines += (f"  {each}" for each in describe_gaps(needed))
         if others:
             lines.append("also not read:")
@@ -97,6 +115,8 @@ def cluster_wide_gaps(manifests: Manifests) -> Iterator[UnreadInput]:
     has_pods = any(each.spec.node_name for each in manifests.of_kind("Pod"))
     for gap in relevant_gaps(manifests):
         document, kind = gap.document, kind_of(gap)
+        if gap.newer_field:  # the rest of its object was read
+            continue
         if document is None or not kind or not document.namespace:
             if kind != "Namespace":
                 yield gap
@@ -130,8 +150,14 @@ def _concerns(
         return False
     if kind in ("Service", "Endpoints", "Namespace"):
         return kind != "Namespace" and name_of(gap) == obj.metadata.name
-    if document is None or "spec" not in document.item.value:
+    if document is None or not (gap.newer_field or "spec" in document.item.value):
         return True
+    if gap.newer_field and kind == "Pod":
+        return any(document.name == each.metadata.name for each in pods)
+    if gap.newer_field and kind in DRA_KINDS:
+        return any("resourceClaims" in each.spec.rest for each in pods)
+    if gap.newer_field and kind.startswith(("CSI", "PersistentVolume", "StorageClass")):
+        return any(any(pod_claim_keys(each)) for each in pods)
     if kind in PROXY_KINDS:
         return obj.metadata.name in document.text or bool(
             MASK.search(str(document.get("spec", {})))

@@ -391,6 +391,11 @@ def split_kind_and_key(title: str) -> tuple[str, str, str]:
 
 
 def scales_from_zero(manifests: Manifests, scaler: Any) -> bool:
-    """Return whether the autoscaler stands for a ScaledObject that stops and starts all pods."""
+    """Return whether the autoscaler, or the ScaledObject behind it, stops and starts all pods."""
+    place = next(
+        (p for o, p in zip(manifests.objects, manifests.places, strict=False) if o is scaler), None
+    )
+    if place and place.tree and place.tree.get("spec.minReplicas", 1) == 0:
+        return True
     source = manifests.resource_for(kind_and_key_of(scaler))
     return source is not None and source.qualified_kind == SCALED_OBJECT and scales_to_zero(source)

@@ -9,17 +9,27 @@ import gzip
 import io
 import re
 import zlib
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 
 from wavetank.core.support.input_files import MAX_FILE_BYTES
+from wavetank.manifests.target_cluster import TargetCluster
 from wavetank.model.api.kind_table import KINDS
+from wavetank.model.api.next_release import NEW_KINDS, NEXT_RELEASE
 
 SERVED_KINDS = ",".join(sorted(f"{row.api_version}/{row.kind}" for row in KINDS.values()))
 """The value for ``--api-versions``."""
 
 _REMOVED_API_VERSIONS = {version for row in KINDS.values() for version in row.gone}
 _API_VERSIONS_HAS_CALL = re.compile(rb"""(APIVersions\.Has\s+["`])([\w./]+)(?=["`])""")
+
+
+def added_apis(cluster: TargetCluster) -> Iterator[str]:
+    """Yield the APIs that a cluster serves beside ``SERVED_KINDS``."""
+    yield from cluster.api_versions
+    if cluster.accepted_release == NEXT_RELEASE:
+        yield from NEW_KINDS
+        yield from (each.rpartition("/")[0] for each in NEW_KINDS)
 
 
 def without_removed_apis(name: str, content: bytes, stated: Collection[str] = ()) -> bytes:

@@ -22,6 +22,7 @@ from wavetank.manifests.located_yaml import (
     ReaderWarning,
     SourceLocation,
 )
+from wavetank.manifests.newer_fields import merge_field_notes
 from wavetank.manifests.read import Manifests, read_documents
 from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE, OPERATOR_PSEUDO_KIND
 from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
@@ -232,7 +233,7 @@ class Environment:
         """Yield a next step for each way in which the document may work after all."""
         document = next(each for each in owner.documents if each.title == invalid.title)
         if invalid.defect is InputErrorType.FEATURE_GATE:
-            yield "if your cluster has the gate on, pass --feature-gates NAME=true"
+            yield "if your cluster has it, pass --kube-version, or --feature-gates NAME=true"
         is_incomplete = invalid.defect is InputErrorType.INCOMPLETE
         is_patch = (
             owner.owner
@@ -301,12 +302,14 @@ class Environment:
             lambda kept, _: read_documents(kept, keep_going=True),
         )
         given = set(_unread_inputs_of(self.releases))
-        own = [each for each in found.unread if each not in given]
+        own = [each for each in found.unread if each not in given and not each.newer_field]
         judged = (
             self.judge(e) if e in own and e.obstacle is UnreadReason.INVALID else e
             for e in found.unread
         )
-        invalid = (*judged, *encrypted.values())
+        invalid = [*judged, *encrypted.values()]
+        harmless = [e for e in invalid if e.newer_field and e.obstacle is UnreadReason.EXCLUDED]
+        merged = set(map(id, harmless))
         titles = {each.title for each in own}
         rejected = [each for each in documents if each.title in titles]
         nearby_documents = [document for each in self.neighbours for document in each.documents]
@@ -334,7 +337,7 @@ class Environment:
                 *(e for e in release_warnings if not MASK.search(e.key)),
                 *found.warnings,
             ),
-            unread=invalid,
+            unread=(*(e for e in invalid if id(e) not in merged), *merge_field_notes(harmless)),
             sized=found.sized
             - {
                 d.title

@@ -22,7 +22,11 @@ from wavetank.core.support.namespaces import current_namespace, is_namespace_giv
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
-from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
+from wavetank.manifests.repository.capabilities import (
+    SERVED_KINDS,
+    added_apis,
+    without_removed_apis,
+)
 from wavetank.manifests.repository.contents import VALUES_FIX_HINT
 from wavetank.manifests.repository.plain_files import parse_text
 from wavetank.manifests.repository.published_charts import (
@@ -288,7 +292,7 @@ def render_chart(
     command.append(f"--kube-version={cluster.kube_version or KUBE_VERSION}")
     command.append(f"--namespace={draft.namespace or current_namespace()}")
     command.append(f"--api-versions={SERVED_KINDS}")
-    command += (f"--api-versions={each}" for each in cluster.api_versions)
+    command += (f"--api-versions={each}" for each in added_apis(cluster))
     if any(has_remote_schema(*each) for each in files.items()):
         command.append("--skip-schema-validation")
     schema = files.get("chart/values.schema.json", b"")
