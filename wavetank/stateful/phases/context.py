@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from enum import Enum, auto
@@ -29,6 +29,7 @@ from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, Cluster
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.machine_setup import MachineSetup
+from wavetank.stateful.options.other_configs import for_own_clients
 from wavetank.stateful.options.placement_questions import watching_placements
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.options.setup import load_machine_setup, start_run
@@ -88,6 +89,7 @@ class MachineTest:
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
     - ``last_failure``: the latest failure on the whole cluster, to report after an interrupt.
     - ``shipped_failure``: the failure of a shipped trace, once it ``has_played_shipped_traces``.
+    - ``has_looked_for_own_clients``: whether ``own_clients.py`` has tried the rules.
     - ``walk_failure``: without the runner, the failure of a random walk, once it ``has_walked``.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
@@ -107,6 +109,8 @@ class MachineTest:
     - ``uses``: the parts of the cluster that its code uses. The set-up depends on them.
     - ``case_uses``: those that each random run is set up for, by the key of its case.
     - ``knows_uses``: whether stored cases get the present uses, without a trial of others.
+    - ``wants_sequences``: whether Hypothesis's present cases are sequences of the user's rules.
+    - ``skipped_checks``: the reference checks that have failed, and that it goes on without.
     """
 
     def __init__(
@@ -130,6 +134,7 @@ class MachineTest:
         self.determinism = DeterminismCheck()
         self.claim_state: ClaimState | None = None
         self.has_played_shipped_traces = False
+        self.has_looked_for_own_clients = False
         self.shipped_failure: MachineFailure | None = None
         self.random_share = 1.0
         self.random_slice = ""
@@ -143,11 +148,20 @@ class MachineTest:
         self.uses = Uses()
         self.case_uses: dict[bytes, Use] = {}
         self.knows_uses = False
+        self.wants_sequences = False
+        self.skipped_checks: frozenset[str] = frozenset()
+
+    def without_checks(self, names: Iterable[str]) -> MachineTest:
+        """Return a new test of the same machine, which also skips these built-in invariants."""
+        test = MachineTest(self.machine, self.defaults)
+        test.skipped_checks = self.skipped_checks.union(names)
+        return test
 
     def set_up_again(self, defaults: ClusterDefaults) -> None:
         """Give later instances a new set-up, with these defaults."""
         self.defaults = defaults
         self._setup = None
+        self._other_setups = {}
         self.setups = Setups(self._given_setup)
         self.case_steps = StepCache()
         self.determinism = DeterminismCheck()
@@ -179,8 +193,11 @@ class MachineTest:
         if config is None or not read_option(self.machine, "vary_config"):
             return setup
         if config not in self._other_setups:
-            start = start_run(self.machine, setup.start.checker, config)
-            self._other_setups[config] = evolve(setup.with_config(config), start=start)
+            used = config
+            if Use.ETCD_CLIENT in self.uses.allowed:
+                used = for_own_clients(config, is_stated=False)
+            start = start_run(self.machine, setup.start.checker, used)
+            self._other_setups[config] = evolve(setup.with_config(used), start=start)
         return self._other_setups[config]
 
     def slice_of(self, failure: MachineFailure) -> Reduction | None:
@@ -191,7 +208,9 @@ class MachineTest:
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(self.machine, self.defaults, self.uses)
+                self._setup = load_machine_setup(
+                    self.machine, self.defaults, self.uses, self.skipped_checks
+                )
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):
