@@ -17,5 +17,4 @@ CONTAINER_RULES = {name: True for name in LEGACY_FIELDS if name not in FORMAT_8_
 
 def is_gate_on_in_cluster(gate: str) -> bool:
     """Return whether the user's cluster has the gate on: by default, or as the user has said."""
-    state = gated_fields._current.get()
-    return gate not in state.disabled | state.assumed
+    return gate not in gated_fields.current_disabled_gates() | gated_fields._assumed_gates()

@@ -1,6 +1,7 @@
 """The stated cluster reaches Helm from the command line, the configuration file and a machine."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -168,32 +169,44 @@ def test_an_attribute_that_a_machine_reads_itself_is_no_option():
     class Own(KubeMachine):
         manifests = str(Path("node.yaml").absolute())
         kube_version = "stable"
-
-        def channel(self):
-            return self.kube_version
+        channel = kube_version.upper()
 
     assert any("your own attribute" in each for each in load_machine_setup(Own).notes)
 
 
 FAILING_TEST = """
-from wavetank.stateful import requests_succeed
+from wavetank.stateful import KubeMachine, requests_succeed
 
-def test_rollout(tank_simulation):
-    options = {"kube_version": "1.37", "api_versions": ["a.io/v1"]}
-    cluster = tank_simulation("chart", durations={"endpoints": 2}, **options)
-    cluster.claim(requests_succeed("shop"))
-    cluster.kubectl.set_image("chart-chart", "shop:2")
-    cluster.run_for(5)
+class Shop(KubeMachine):
+    manifests = "chart"
+    kube_version = "1.37"
+    api_versions = ["a.io/v1"]
+    start_converged = True
+    faults = {}
+    user_operations = ["rollout"]
+    margins = False
+    max_disturbances = 1
+    available = requests_succeed("shop")
+
+TestShop = Shop.TestCase
 """
 
 
 @pytest.mark.slow
-def test_a_failure_for_a_stated_cluster_has_a_patch_and_replays(helm, capsys):
+def test_a_failure_for_a_stated_cluster_has_a_patch_and_replays(helm, wavetank):
     scaler = json.dumps(autoscaler()).replace('"web"', '"chart-chart"')
     templates = {"chart/templates/front.yaml": SERVICE, "chart/templates/scaler.yaml": scaler}
+    hook = "lifecycle: {{ toJson .Values.lifecycle }}"
+    deployment = PICKY["chart/templates/shop.yaml"]
+    templates["chart/templates/shop.yaml"] = re.sub(
+        r"( +)image: .*", rf"\g<0>\n\1{hook}", deployment
+    )
+    templates["chart/values.yaml"] = "replicas: 2\nlifecycle: {}\n"
     write(PICKY | templates | {"test_app.py": FAILING_TEST})
-    run_pytest_in_fork(Path.cwd(), "--tank-fix-seconds=3600").assert_outcomes(failed=1)
+    result = run_pytest_in_fork(Path.cwd(), "--tank-fix-seconds=3600")
+    result.assert_outcomes(failed=1)
+    assert result.stdout.str().count("follows 1.36") == 1
     assert "preStop" in Path("traces/fixes.patch").read_text()
     (trace,) = Path("traces").rglob("*.json")
-    assert main(["replay", str(trace)]) == 1
-    assert "drift" not in capsys.readouterr().out
+    done = wavetank("replay", str(trace))
+    assert done.returncode == 1 and "drift" not in done.stdout
