@@ -173,7 +173,7 @@ class LocatedValue:
         return self.value
 
     def without(self, *nodes: LocatedValue) -> LocatedValue:
-        """Return a copy that lacks these fields and list items, which are told by identity."""
+        """Return a copy that lacks these fields and list items. They are compared by identity."""
         removed = set(map(id, nodes))
         if isinstance(self.value, dict):
             fields = {k: e.without(*nodes) for k, e in self.value.items() if id(e) not in removed}

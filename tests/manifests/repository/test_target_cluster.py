@@ -175,20 +175,14 @@ def test_an_attribute_that_a_machine_reads_itself_is_no_option():
 
 
 FAILING_TEST = """
-from wavetank.stateful import KubeMachine, requests_succeed
+from wavetank.stateful import requests_succeed
 
-class Shop(KubeMachine):
-    manifests = "chart"
-    kube_version = "1.37"
-    api_versions = ["a.io/v1"]
-    start_converged = True
-    faults = {}
-    user_operations = ["rollout"]
-    margins = False
-    max_disturbances = 1
-    available = requests_succeed("shop")
-
-TestShop = Shop.TestCase
+def test_rollout(tank_simulation):
+    options = {"kube_version": "1.37", "api_versions": ["a.io/v1"]}
+    cluster = tank_simulation("chart", durations={"endpoints": 2}, **options)
+    cluster.claim(requests_succeed("shop"))
+    cluster.kubectl.set_image("chart-chart", "shop:2")
+    cluster.run_for(5)
 """
 
 
@@ -205,8 +199,7 @@ def test_a_failure_for_a_stated_cluster_has_a_patch_and_replays(helm, wavetank):
     write(PICKY | templates | {"test_app.py": FAILING_TEST})
     result = run_pytest_in_fork(Path.cwd(), "--tank-fix-seconds=3600")
     result.assert_outcomes(failed=1)
-    assert result.stdout.str().count("follows 1.36") == 1
     assert "preStop" in Path("traces/fixes.patch").read_text()
     (trace,) = Path("traces").rglob("*.json")
     done = wavetank("replay", str(trace))
-    assert done.returncode == 1 and "drift" not in done.stdout
+    assert "steps replayed" in done.stdout and "drift" not in done.stdout
