@@ -120,6 +120,14 @@ def test_an_autoscaler_from_zero_to_one_is_not_fixed(tmp_path, capsys):
 
 
 @pytest.mark.slow
+def test_an_upgrade_may_lower_the_minimum_to_zero(tmp_path, capsys):
+    web = workload(container(cpu="100m"), replicas=1)
+    (old := tmp_path / "old.json").write_text(json.dumps(web) + json.dumps(autoscaler(2)))
+    flags = "--kube-version=1.37", f"--from={old}", "--no-timelines"
+    assert check(tmp_path, capsys, (web, autoscaler()), *flags)[0] == 0
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("version", "policy", "code"),
     [("1.37", "latest", 0), ("1.37", "v1.36", 1), ("1.36", "latest", 1)],

@@ -128,7 +128,7 @@ def read_object(
     cluster may have been edited since, so unless it is ``in_dump``, a typo stays an error.
     """
     name = item.get("metadata.name") or item.get("metadata.generateName")
-    place = evolve(place, path="", object=f"{row.kind} {name}".strip(), tree=item)
+    place = evolve(place, path="", object=f"{row.kind} {name}".strip(), tree=item, simulated=None)
     is_trusted = is_exported(item) or (in_dump and has_field(item, ("metadata", "uid")))
     newer: list[Cause] = []
 
@@ -163,7 +163,7 @@ def read_object(
         removed += disabled_field_errors(item.plain(), struct)
     for cause in {each.field: each for each in reversed(removed)}.values():
         on_newer(cause)
-    return obj, place
+    return obj, evolve(place, simulated=item) if removed else place
 
 
 def _without_remainder(

@@ -62,6 +62,7 @@ class SourceLocation:
     ``rendering`` is set on the objects of a chart, a kustomization, Flux or Argo CD.
     ``secrets`` are the values of the input's Secrets. ``unredacted`` is the object as it is
     written, if ``SecretValues.redact_document`` has put a placeholder into ``tree``.
+    ``simulated`` is the object without its newer fields (``newer_fields.py``), if it has any.
     """
 
     file: str
@@ -78,6 +79,7 @@ class SourceLocation:
     rendering: Rendering | None = field(default=None, eq=False, repr=False, kw_only=True)
     secrets: SecretValues | None = field(default=None, eq=False, repr=False, kw_only=True)
     unredacted: LocatedValue | None = field(default=None, eq=False, repr=False, kw_only=True)
+    simulated: LocatedValue | None = field(default=None, eq=False, repr=False, kw_only=True)
 
     def error(self, message: str) -> BadInput:
         """Return a ``BadInput`` with this location prefixed to ``message``."""

@@ -69,7 +69,7 @@ def compute_upgrade_patch(
 
 def patchable_manifest_of(entry: ManifestEntry) -> ManifestData:
     """Return the fields of a manifest that a patch can change."""
-    tree = entry.place.tree
+    tree = entry.place.simulated or entry.place.tree
     return _patchable_fields(tree.plain() if tree is not None else encode_object(entry.obj))
 
 
