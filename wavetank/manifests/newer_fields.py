@@ -15,7 +15,7 @@ from attrs import evolve
 
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests.data_paths import format_path, walk_values
-from wavetank.manifests.documents import Document
+from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.field_table import is_modelled
 from wavetank.manifests.gated_fields import (
     describe_newer_default,
@@ -159,6 +159,7 @@ def _note(document: Document, path: str, reason: str) -> UnreadInput:
         reason,
         evolve(document.place, path=path, line=document.item.line_of(path)),
         is_invalid=True,
+        digest=digest_of(document.title, name, document.item.find(path)[0].plain()),
         obstacle=UnreadReason.EXCLUDED,
         document=document,
         newer_field=name,
@@ -170,7 +171,11 @@ def merge_field_notes(unread: Iterable[UnreadInput]) -> Iterator[UnreadInput]:
     groups = group_by(unread, lambda e: (e.newer_field, e.reason) if e.newer_field else id(e))
     for first, *others in groups.values():
         titles = dict.fromkeys(each.title for each in (first, *others))
-        yield evolve(first, title=join_first(list(titles), 1))
+        if others:
+            digest = digest_of(*((each.title, each.digest) for each in (first, *others)))
+            yield evolve(first, title=join_first(list(titles), 1), digest=digest)
+        else:
+            yield first
 
 
 def without_new_safe_sysctls(
