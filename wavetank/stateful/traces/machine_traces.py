@@ -43,6 +43,7 @@ from wavetank.engine.metastability import RECOVERY_TITLE, describe_recovery
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import with_facts_of_error
+from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.report.explanation.failures import with_cause
 from wavetank.report.terminal import format_explanation
 from wavetank.search.assumptions.assumptions import Assumptions
@@ -168,6 +169,8 @@ def build_plain_test_trace(
 ) -> Trace:
     """Return the trace of a machine that the plain test with this pytest ID has driven."""
     trace = _build_trace(failure, defect, observe_plain_test(failure, reads), test)
+    if difference := current_target_cluster().describe_difference():  # a failure has no summary
+        trace = with_section(trace, "Cluster", [difference])
     run = failure.run
     has_users_actions = any(not type(a).__module__.startswith("wavetank.") for a in run.actions)
     has_users_defect = defect is not None and is_user_defect(defect_named(defect))
