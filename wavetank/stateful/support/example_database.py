@@ -111,7 +111,8 @@ def read_former_database_keys(base: type) -> None:
     def build(state_machine_factory: Any, **options: Any) -> Any:
         machine = state_machine_factory
         test = build_test(machine, **options)
-        if not (isinstance(machine, type) and issubclass(machine, base)):
+        is_ours = isinstance(machine, type) and issubclass(machine, base)
+        if not is_ours:
             return test
         wanted = for_machine(test._hypothesis_internal_use_settings)
         test._hypothesis_internal_use_settings = wanted
