@@ -159,7 +159,14 @@ def _check_pod_quota(
             blames=tuple(name if "." in name else f"requests.{name}" for name in missing),
             experiment=_quota_experiment(quota, workload),
         )
+    # A pod that has ended counts only towards count/pods, so the pods of Jobs can take turns.
+    can_wait = "count/pods" not in ledger.hard(quota)
+    jobs = [each for each in valid if can_wait and each[0].kind == "Job"]
+    valid = [each for each in valid if each not in jobs]
     for workload, pod in valid:
+        ledger.charge([pod], workload.active_replicas)
+    for workload, pod in [each for each in jobs if any(ledger.find_rejections([each[1]]))]:
+        valid.append((workload, pod))
         ledger.charge([pod], workload.active_replicas)
     for name in sorted({name for _, pod in valid for name in _exceeded_resources(ledger, pod)}):
         consumers = [w for w, pod in valid if (key_of(quota), name) in ledger.usage_of(pod)]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from copy import copy
+from itertools import filterfalse
 
 from attrs import evolve
 
@@ -30,6 +31,7 @@ from wavetank.invariants.feasibility import (
     Undecided,
 )
 from wavetank.invariants.feasibility.deadline import TimeLeft
+from wavetank.invariants.feasibility.grouping import with_running_pods
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.invariants.feasibility.problem import PlacementProblem, hard_spread_constraints
@@ -67,6 +69,9 @@ def check_placement(
     """
     demand = PodDemand(_without_blocked_workloads(manifests), config.nodes)
     answer = _solve_placement(demand, left)
+    if isinstance(answer, Infeasible) and manifests.of_kind("Job"):
+        demand = _without_jobs_that_can_wait(demand, left)
+        answer = _solve_placement(demand, left)
     if isinstance(answer, Infeasible) and possible_victims(demand.problem, demand.problem.groups):
         answer = _solve_placement(demand, left, Question(preempt=True))
         if isinstance(answer, Feasible):
@@ -108,6 +113,29 @@ def _without_blocked_workloads(manifests: Manifests) -> Manifests:
     if not blocked:
         return manifests
     return manifests.only(lambda obj: kind_and_key_of(obj) not in blocked)
+
+
+def _without_jobs_that_can_wait(wanted: PodDemand, left: TimeLeft) -> PodDemand:
+    """Drop the pending pods of each Job for which there is room once the other Jobs have ended.
+
+    One pod at a time is enough. Pods that can preempt others do not wait.
+    """
+    problem = wanted.problem
+    jobs = {each.title for each in wanted.workloads if each.kind == "Job"}
+    if isinstance(_solve_placement(wanted, left, Question(preempt=True)), Feasible):
+        return wanted
+    lasting = tuple(each for each in problem.groups if each.name not in jobs)
+    nodes = tuple(
+        with_running_pods(node, (pod for pod in node.running if pod.group.name not in jobs))
+        for node in problem.nodes
+    )
+
+    def has_room(pod: PodGroup) -> bool:
+        alone = _with_problem(wanted, evolve(problem, groups=(*lasting, pod), nodes=nodes))
+        return isinstance(_solve_placement(alone, left), Feasible)
+
+    pods = (evolve(each, count=1) for each in problem.groups if each.name in jobs)
+    return _with_problem(wanted, evolve(problem, groups=(*lasting, *filterfalse(has_room, pods))))
 
 
 def _with_victims_pending(wanted: PodDemand, steps: Sequence[PlacementStep]) -> PodDemand:
