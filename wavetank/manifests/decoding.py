@@ -28,6 +28,7 @@ from wavetank.manifests.located_yaml import (
     ReaderWarning,
     SourceLocation,
 )
+from wavetank.manifests.misplaced_fields import with_place_of_field
 from wavetank.model.api.causes import (
     INVALID,
     REQUIRED,
@@ -136,7 +137,7 @@ def read_object(
             if is_dumped and isinstance(cause, UnknownFieldCause) and not cause.near:
                 continue  # written by a different Kubernetes release
             if excused is None or not excused(cause):
-                raise _located_error(cause, item, place)
+                raise _located_error(with_place_of_field(cause, item, struct), item, place)
     for cause in (
         disabled_field_errors(data, struct) if struct is not None and not is_dumped else ()
     ):
