@@ -117,3 +117,14 @@ def test_an_interrupted_check_does_not_blame_a_limit(check, monkeypatch):
     write_files(shop() + SERVICE)
     code, _, after = check("--steps=2000")
     assert code == 130 and "the check was interrupted" in after and "raise --steps" not in after
+
+
+@pytest.mark.parametrize(("flags", "lines"), [((), 2), (("--verbose",), 31)])
+def test_one_mistake_in_many_documents_is_one_message(tmp_path, capsys, flags, lines):
+    head = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a%d}\n"
+    texts = [head % n + "dat: {}\n" for n in range(30)] + [head % 30 + "data: []\n"]
+    (tmp_path / "a.yaml").write_text("---\n".join(texts))
+    assert main(["check", str(tmp_path), *flags]) == 2
+    err = capsys.readouterr().err
+    assert len(err.splitlines()) == lines
+    assert ("(30 documents have this mistake: also " in err) != bool(flags)

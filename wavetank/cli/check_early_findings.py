@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from attrs import define
 
@@ -10,14 +11,18 @@ from wavetank.checks.acceptance import Acceptance, accept_findings, annotated_ac
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.result import CheckResult
 from wavetank.cli.check_report import (
+    MAX_LISTED_FINDINGS,
     format_unread,
     print_findings,
     print_next_command,
     report_width,
 )
 from wavetank.cli.options import warn_each
-from wavetank.cli.terminal import print_line, print_lines, wrap_line
+from wavetank.cli.terminal import is_verbose, print_line, print_lines, wrap_line
 from wavetank.core.support.status_line import without_live_line
+from wavetank.invariants.plurals import abbreviate_names, format_count
+from wavetank.manifests.unread import UnreadInput
+from wavetank.model.grouping import group_by
 
 
 @define
@@ -56,10 +61,23 @@ class EarlyFindingsPrinter:
             print_next_command(checked)
 
     def warn_of_invalid(self, checked: CheckResult) -> None:
-        """Print each invalid document once."""
-        messages = list(dict.fromkeys(each.message for each in checked.invalid))
-        warn_each(each for each in messages if each not in self.invalid)
-        self.invalid = messages
+        """Print each mistake once, with the number of further documents that have it."""
+        new = {each.message: each for each in checked.invalid if each.message not in self.invalid}
+        self.invalid = [*self.invalid, *new]
+        warn_each(new if is_verbose() else _format_mistakes(new.values()))
+
+
+def _format_mistakes(invalid: Iterable[UnreadInput]) -> Iterator[str]:
+    # The same field of another list item is the same mistake.
+    groups = list(group_by(invalid, lambda each: re.sub(r"\[\d+]", "", each.reason)).values())
+    for first, *others in groups[:MAX_LISTED_FINDINGS]:
+        if others:
+            places = abbreviate_names((f"{e.place.file}:{e.place.line}" for e in others), 2)
+            yield f"{first.message} ({len(others) + 1:,} documents have this mistake: also {places})"
+        else:
+            yield first.message
+    if omitted := groups[MAX_LISTED_FINDINGS:]:
+        yield f"{format_count(len(omitted), 'more mistake')}; --verbose lists every document"
 
 
 def unapplied_annotations(checked: CheckResult) -> list[Acceptance]:

@@ -62,7 +62,7 @@ def test_only_a_broken_manifest_is_invalid(text, status):
 
 @pytest.mark.parametrize(
     ("folder", "marker", "status"),
-    [("pkg/test_data", "a", "failed"), ("test", "go.mod", "failed"), ("test", "a", "invalid")],
+    [("pkg/test_data", "a", "excluded"), ("test", "go.mod", "excluded"), ("test", "a", "invalid")],
 )
 def test_test_data_may_be_wrong_on_purpose(folder, marker, status):
     assert unread_statuses({f"{folder}/a.yaml": HEAD + "[", marker: ""}) == status
@@ -165,7 +165,7 @@ def test_an_application_may_merge_a_fragment(is_merged, status):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "status"), [("test", "failed"), ("staging", "invalid")])
+@pytest.mark.parametrize(("name", "status"), [("test", "excluded"), ("staging", "invalid")])
 def test_values_for_a_test_need_not_be_valid(helm, name, status):
     files = {"c/templates/a.yaml": HEAD + "a{{ .Values.b }}", f"c/{name}-values.yaml": "b: _b"}
     assert unread_statuses(CHART | files) == status

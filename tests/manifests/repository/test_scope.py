@@ -182,7 +182,7 @@ def test_a_chart_is_checked_if_only_a_config_map_takes_its_values(helm, kustomiz
 
 
 def test_a_plain_tree_is_one_input_unless_it_is_the_whole_project():
-    files = {"k8s/shop.yaml": shop(), "k8s/tests/budget.yaml": budget("minAvailable: 2")}
+    files = {"k8s/shop.yaml": shop(), "k8s/examples/budget.yaml": budget("minAvailable: 2")}
     assert [len(read(files, path).environments) for path in ("k8s", ".")] == [1, 2]
 
 
@@ -197,7 +197,8 @@ def test_a_taken_node_port_does_not_end_the_check(check):
     spec = "spec: {type: NodePort, ports: [{port: 80, nodePort: 30000}]}"
     services = "".join(config_object("Service", spec, name) for name in "abc")
     code, out, err = check({"a.yaml": services + shop("paused: true")})
-    assert code == 2 and err.count("already allocated") == 2 and "[deployment-paused]" in out
+    assert code == 2 and "already allocated" in err and "[deployment-paused]" in out
+    assert "2 documents have this mistake" in err
 
 
 @pytest.mark.parametrize(

@@ -78,7 +78,8 @@ def _new_samples(old: Repository, new: Repository) -> Iterator[str]:
     def sample_files(repository: Repository) -> set[str]:
         found = [each for each in _releases_of(repository) if release_directory(each)]
         samples = (each for each in found if each.is_unapplied or each.may_be_partial)
-        return {d.place.file for each in samples for d in (*each.documents, *each.deployers)}
+        documents = (d for each in samples for d in (*each.documents, *each.deployers))
+        return {*repository.test_data, *(each.place.file for each in documents)}
 
     for file in sorted(sample_files(new) - sample_files(old)):
         yield f"{file} is a sample, test data or a patch"

@@ -365,10 +365,14 @@ def _encrypted_object_record(document: Document) -> UnreadInput:
 
 @frozen
 class Repository:
-    """All environments of the input. ``passed_over`` lists the files that are not manifests."""
+    """All environments of the input.
+
+    ``passed_over`` lists the files that are not manifests, and ``test_data`` those left out as such.
+    """
 
     environments: tuple[Environment, ...]
     passed_over: tuple[str, ...] = ()
+    test_data: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def releases(self) -> list[Release]:

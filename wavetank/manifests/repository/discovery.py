@@ -96,6 +96,7 @@ def read_repository(
             files.texts += read_manifest_texts(name)
         elif tree.is_file(path):
             files.texts.append((name, workspace.text(path)))
+    files.set_aside_test_data()
     created, texts = files.created_outside(), files.other_texts()
     finder = _RootFinder(files, tries_ci_values=not (only_given or tree or base))
     roots = finder.roots()
@@ -118,7 +119,8 @@ def read_repository(
     for secret in (each for each in documents if each.kind == "Secret"):
         hide_variables(workspace.renderer.options.variables, config_or_secret_data(secret))
     share_secrets(documents)
-    return Repository(environments, tuple(dict.fromkeys(workspace.passed_over)))
+    passed_over = tuple(dict.fromkeys(workspace.passed_over))
+    return Repository(environments, passed_over, test_data=tuple(files.test_data))
 
 
 def _needs_values(chart: RootRelease) -> bool:
@@ -209,6 +211,7 @@ class _RootFinder:
         found = sorted((r for _, roots, _ in done.values() for r in roots), key=lambda r: r.path)
         found = self._without_copies(found)
         used = self.used_by_builds.union(*(used for _, _, used in done.values()))
+        self.input.leave_out_test_data(used | self.dependencies)
         rest = merge_into_release("other files", list(self.input.foreign_files(used)))
         unused = (e for e in self.input.unread if e.message or self.real(e.place.file) not in used)
         # Nothing says where these would be installed, so they excuse no missing object.
@@ -313,20 +316,25 @@ class _RootFinder:
                 if self.input.includes(path)
             ]
             variants = [each for each in variants if not is_manifest_file(workspace, each)]
+            for_tests = list(filter(self.input.is_test_data, variants))
+            self.input.test_data += for_tests
+            variants = [each for each in variants if each not in for_tests]
             for each in variants:
                 yield _RootCandidate(each, (each,), partial(self._install, marker, [each]), deploys)
             # With values for production, the defaults are only a base.
             own = (each for each in variants if self.real(each) not in self.used_by_builds)
             if not any(map(is_production_values_file, own)):
-                install = partial(self._install_defaults, variants)
+                install = partial(self._install_defaults, variants, for_tests)
                 if given:
                     install = partial(self._install, marker, given)
                 yield _RootCandidate(folder, (marker,), install, deploys)
             elif workspace.base and f"chart {folder}" in workspace.base.releases:
                 yield _RootCandidate(folder, (marker,), self._install_former_defaults, deploys)
 
-    def _install_defaults(self, variants: list[str], markers: Sequence[str]) -> list[RootRelease]:
-        """Render a chart. If it requires values, take the first file in ci/ that supplies them.
+    def _install_defaults(
+        self, variants: list[str], for_tests: list[str], markers: Sequence[str]
+    ) -> list[RootRelease]:
+        """Render a chart. If it requires values, take the first file for tests that supplies them.
 
         Without such a file, the defaults are left out if one of the ``variants`` supplies them.
         """
@@ -335,13 +343,12 @@ class _RootFinder:
             return roots
         defaults = roots[0].releases[0]
         unread = defaults.unread
-        for file in ci_values_files(self.space.tree, roots[0].path):
+        for file in (*ci_values_files(self.space.tree, roots[0].path), *for_tests):
             (root,) = self._install(markers[0], [file], [file])
             (release,) = root.releases
             if release.documents and not _needs_values(root):
-                # A name such as test-values.yaml does not make the chart test data.
-                release = evolve(release, is_unapplied=defaults.is_unapplied)
-                return [evolve(root, releases=(release,))]
+                self.used_by_builds.add(self.real(file))
+                return [root]
             first, *others = defaults.unread
             why = release.unread[0].reason
             remark = "it fails too" if why == first.reason else why
@@ -386,12 +393,14 @@ class _RootFinder:
                 raise NotRendered(
                     "it renders no objects", VALUES_FIX_HINT, UnreadReason.UNAVAILABLE
                 )
-        return [RootRelease(path, self._finish(draft, path), not self.input.is_input_dir(folder))]
+        # A name such as test-values.yaml does not make the chart test data.
+        release = self._finish(draft, folder if self.input.is_test_data(path) else path)
+        return [RootRelease(path, release, not self.input.is_input_dir(folder))]
 
     def _directories(self) -> Iterator[_RootCandidate]:
         folders: dict[str, list[str]] = {}
         built = {self.real(os.path.dirname(each) or ".") for each in self.input.kustomizations}
-        for path in self.space.files:
+        for path in self.input.manifests:
             folder = os.path.dirname(path) or "."
             if self.real(path) in self.used_by_builds:
                 continue

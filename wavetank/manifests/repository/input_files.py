@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
+from wavetank.invariants.plurals import format_count
 from wavetank.manifests.confinement import LINK_LEAVES_REPOSITORY, OutsideRepository
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.located_yaml import SourceLocation
@@ -39,8 +41,9 @@ from wavetank.manifests.repository.setup_steps import (
 from wavetank.manifests.repository.workspace import Workspace
 from wavetank.manifests.unread import RepairOrExclude, UnreadInput, UnreadReason
 
+_TESTS_PATH = re.compile(r"(^|/)(tests|testdata|e2e|fixtures)(/|$)")
 _UNAPPLIED_PATH = re.compile(
-    r"(^|/)(tests|testdata|e2e|fixtures|[._]templates?"
+    rf"{_TESTS_PATH.pattern}|(^|/)([._]templates?"
     r"|[._]?(archived?|obsolete|deprecated|old|unused|retired|attic|graveyard))(/|$)"
 )
 _EXAMPLE_OR_DOCS_PATH = re.compile(
@@ -48,7 +51,8 @@ _EXAMPLE_OR_DOCS_PATH = re.compile(
 )
 _TEST_DATA_PATH = re.compile(
     r"(^|/)(_*test[-_]?(data|cases|files|assets|resources)|[\w-]*fixtures_*|__tests__|golden"
-    r"|src/test/resources|(invalid|broken|malformed)[\w-]*)(/|$)"
+    r"|src/test|(invalid|broken|malformed)([-_][\w-]*)?)(/|$)"
+    rf"|{_TESTS_PATH.pattern}"
     r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
 )
 _VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
@@ -74,6 +78,8 @@ class InputFiles:
         self.setup_files: list[str] = []
         self.unread: list[UnreadInput] = []
         self.visited: set[str] = set()
+        self.manifests: list[str] = []
+        self.test_data: list[str] = []
 
     def add_marker(self, path: str) -> bool:
         """Add a file if it marks a chart or a kustomization, and return whether it does."""
@@ -132,6 +138,46 @@ class InputFiles:
             self.unread.append(
                 UnreadInput.of_path("submodule", path, "it is not checked out").with_fix(fix)
             )
+
+    def set_aside_test_data(self) -> None:
+        """Move the files that only tests use to ``test_data``, once all the input is added.
+
+        A release can still deploy them.
+        """
+        with_values = [self.real(chart) for chart, _ in self.space.renderer.options.values if chart]
+
+        def keep(path: str) -> bool:
+            if self.real(os.path.dirname(path)) in with_values or not self.is_test_data(path):
+                return True
+            self.test_data.append(path)
+            return False
+
+        self.charts = list(filter(keep, self.charts))
+        self.kustomizations = list(filter(keep, self.kustomizations))
+        self.other_tool_files = list(filter(keep, self.other_tool_files))
+        self.manifests = list(filter(keep, self.space.files))
+        self.unread = [
+            each
+            for each in self.unread
+            if each.obstacle is UnreadReason.EXCLUDED or keep(each.place.file)
+        ]
+
+    def leave_out_test_data(self, used: set[str]) -> None:
+        """List each directory of test data, with the number of manifests that nothing deploys."""
+        plain = set(self.space.files)
+        self.test_data = [
+            each
+            for each in self.test_data
+            if self.real(each) not in used
+            if each not in plain or b"apiVersion" in self.content(each)
+        ]
+        for top, count in Counter(map(self._top_of_test_data, self.test_data)).items():
+            reason = f"it is test data ({format_count(count, 'file')}); name it to have it checked"
+            self.leave_out(top, reason, "path")
+
+    def _top_of_test_data(self, path: str) -> str:
+        parent = os.path.dirname(path)
+        return self._top_of_test_data(parent) if parent and self.is_test_data(parent) else path
 
     def _add_archive(self, path: str, charts: Sequence[str]) -> None:
         name = packaged_chart_name(self.content(path))
@@ -216,19 +262,19 @@ class InputFiles:
         """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
         if not (self.is_project or self.charts or self.kustomizations):
             return False
-        return self._is_in(_EXAMPLE_OR_DOCS_PATH, folder) or self._is_test_data(folder)
+        return self._is_in(_EXAMPLE_OR_DOCS_PATH, folder) or self.is_test_data(folder)
 
     def _is_in(self, pattern: re.Pattern[str], folder: str) -> bool:
         return all(pattern.search(os.path.relpath(folder, top)) for top in self.input_dirs)
 
-    def _is_test_data(self, folder: str) -> bool:
+    def is_test_data(self, folder: str) -> bool:
         """Return whether it may be wrong on purpose. Beside code, ``test`` is no environment."""
         has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.input_dirs)
         is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
         return self.is_project and (is_test or self._is_in(_TEST_DATA_PATH, folder))
 
     def is_unapplied(self, folder: str) -> bool:
-        return self._is_test_data(folder) or (
+        return self.is_test_data(folder) or (
             self.is_project and self._is_in(_UNAPPLIED_PATH, folder)
         )
 
