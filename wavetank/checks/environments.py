@@ -89,6 +89,7 @@ def check_environments(
 
         def check_each(options: CheckOptions) -> CheckResult:
             checked = _check_each_environment(prepared, digests, caches, options, renderer)
+            checked = evolve(checked, unchecked_charts=repository.unchecked_charts)
             return _with_deployers_checked(checked, repository.environments, options.paths)
 
         return options.with_rules_first(check_each, environments)

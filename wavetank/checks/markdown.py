@@ -14,9 +14,11 @@ from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import (
     describe_acceptances,
     describe_missing_rows,
+    describe_next_steps,
     describe_unmodelled_input,
     format_not_read,
     format_scope,
+    format_unchecked_charts,
     format_workloads,
     has_no_errors_in_what_was_read,
     pass_verdict_caveats,
@@ -49,7 +51,9 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
     lowest = Severity.NOTE if fail_on is Severity.NOTE else Severity.WARNING
     groups = group_by(entries, lambda each: (each.name, each.weight))
     shown = [group for group in groups.values() if group[0].weight.rank <= lowest.rank][:MAX_TYPES]
-    lines = [f"### wavetank: {_format_verdict(checked, entries, fail_on)}", ""]
+    charts = _escape_markdown(format_unchecked_charts(checked))
+    verdict = "; ".join(filter(None, (_format_verdict(checked, entries, fail_on), charts)))
+    lines = [f"### wavetank: {verdict}", ""]
     for group in shown:
         lines += (*_format_group(group), "")
     for group in list(groups.values())[len(shown) :]:
@@ -58,8 +62,8 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
         lines.append("")
     if checked.table.rows:
         lines += (*_format_table(checked.table), "")
-    if checked.next_command:
-        lines += (f"To get a verdict, run: {_code_span(checked.next_command)}", "")
+    for purpose, commands in describe_next_steps(checked):
+        lines += (f"{purpose.capitalize()}, run: {', '.join(map(_code_span, commands))}", "")
     rows = list(_coverage_rows(checked))
     if to_review := [each for each in rows if each[0] in _UNFOLDED_LABELS]:
         lines += (*_format_list(to_review), "")

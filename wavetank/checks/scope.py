@@ -21,6 +21,8 @@ from wavetank.manifests.resource import Resource
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.grouping import group_by
 
+MAX_CHART_COMMANDS = 5
+
 
 def format_unread_counts(unread: Iterable[UnreadInput]) -> str:
     """Return numbers such as ``2 releases and 1 file``, or ""."""
@@ -110,6 +112,24 @@ def format_not_read(checked: CheckResult) -> str:
     return f"{_count_nouns(nouns)} {verb} not read" if nouns else ""
 
 
+def format_unchecked_charts(checked: CheckResult) -> str:
+    """Return a clause such as ``the chart charts/web was not checked``, or ""."""
+    names = abbreviate_names(checked.unchecked_charts, 3)
+    if len(checked.unchecked_charts) > 1:
+        return f"the charts {names} were not checked"
+    return names and f"the chart {names} was not checked"
+
+
+def describe_next_steps(checked: CheckResult) -> Iterator[tuple[str, Sequence[str]]]:
+    """Yield each purpose with its command lines. What leaves out a chart comes last."""
+    if checked.next_command:
+        yield "to get a verdict", [checked.next_command]
+    if checked.chart_commands:
+        yield "to check a skipped chart", checked.chart_commands[:MAX_CHART_COMMANDS]
+    if checked.partial_command:
+        yield "to leave out a chart and check only the rest", [checked.partial_command]
+
+
 def describe_limits(checked: CheckResult) -> Iterator[str]:
     """Yield a clause for each limit of the check that does not make it undecided."""
     manifests = checked.manifests
@@ -177,6 +197,7 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
         "environments": list(checked.environments),
         "pods_not_simulated": _custom_resources_with_pods(checked),
         "next_command": checked.next_command or None,
+        "unchecked_charts": list(checked.unchecked_charts),
         "unmodelled": [
             {"type": each.topic.name.lower(), "name": each.name, "object": each.owner}
             for each in _unmodelled(checked)

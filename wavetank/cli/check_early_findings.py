@@ -73,7 +73,8 @@ def _format_mistakes(invalid: Iterable[UnreadInput]) -> Iterator[str]:
     for first, *others in groups[:MAX_LISTED_FINDINGS]:
         if others:
             places = abbreviate_names((f"{e.place.file}:{e.place.line}" for e in others), 2)
-            yield f"{first.message} ({len(others) + 1:,} documents have this mistake: also {places})"
+            count = len(others) + 1
+            yield f"{first.message} ({count:,} documents have this mistake: also {places})"
         else:
             yield first.message
     if omitted := groups[MAX_LISTED_FINDINGS:]:

@@ -1,9 +1,12 @@
 """Finds one command line that can give a verdict, after ``check`` has skipped input.
 
-A chart gets the values that it requires, and whatever else is local and unreadable is excluded.
-Remote input is skipped if a server remains to be checked, and otherwise downloaded. The input is
-read again with these options, since an exclusion can leave nothing, or reveal another failure.
-No exclusion may remove a workload that was checked.
+A chart gets the cluster and the values that it requires, and whatever else is local and unreadable
+is excluded. Remote input is skipped if a server remains to be checked, and otherwise downloaded.
+The input is read again with these options, since an exclusion can leave nothing, or reveal another
+failure. No exclusion may remove a workload that was checked.
+
+A command that leaves out a deployable chart gives no verdict on what is shipped. It is offered
+last, after a command for each such chart.
 
 There is no command if Helm or kustomize is missing.
 """
@@ -43,6 +46,7 @@ from wavetank.manifests.repository.helm import ci_values_files
 from wavetank.manifests.repository.required_values import find_placeholders
 from wavetank.manifests.repository.workspace import is_within
 from wavetank.manifests.secret_values import may_be_credential
+from wavetank.manifests.target_cluster import TargetCluster
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 MAX_READINGS = 5
@@ -64,11 +68,16 @@ def with_next_command(
     manifests = checked.manifests
     can_read_again = not (arguments.base or arguments.upgrade_from or "-" in checked.paths)
     search = _OptionSearch(checked, renderer, folder, can_read_again, given, [manifests])
+    command = ""
     with suppress(BadInput, OSError):
         if search.run() and search.options != given:
             typed = getattr(arguments, "command_line", ("check", *checked.paths))
             command = _format_command(typed, given, search.options, manifests)
-            checked = evolve(checked, next_command=command)
+    if command and not search.loses_chart():
+        checked = evolve(checked, next_command=command)
+    else:
+        commands = tuple(dict.fromkeys(search.chart_commands()))
+        checked = evolve(checked, chart_commands=commands, partial_command=command)
     renderer.options = given  # the check may go on
     unread = list(map(search.with_safe_fix, manifests.unread))
     if not _has_servers([manifests]):
@@ -78,7 +87,10 @@ def with_next_command(
 
 @define(slots=False)
 class _OptionSearch:
-    """Adds to the ``options`` until nothing is skipped. ``found`` is what they have last read."""
+    """Adds to the ``options`` until nothing is skipped.
+
+    ``found`` is what they have last read, and ``charts`` are those that they leave unchecked.
+    """
 
     checked: CheckResult
     renderer: Renderer
@@ -86,6 +98,7 @@ class _OptionSearch:
     can_read_again: bool
     options: ReadOptions
     found: list[Manifests]
+    charts: Sequence[str] = ()
 
     def run(self) -> bool:
         """Return whether it has found options with which something is checked."""
@@ -101,22 +114,45 @@ class _OptionSearch:
                 self._exclude(finding.about)
         for _ in range(MAX_READINGS):
             for each in self._unsettled():
-                if self._supply_values(each):
+                if self._state_cluster(each) or self._supply_values(each):
                     continue
                 if not (patterns := self._safe_patterns_for(each)):
                     return False
                 self._exclude(*patterns)
+                self.charts = (*self.charts, each.chart)
             if not self.can_read_again:
                 return self._settle_remote_input()
             self.renderer.options = self.options  # its cache spares most of the rendering
             repository = read_repository(self.checked.paths, self.renderer)
-            self.found = list(map(prepare_without_templates, repository.environments))
+            self.charts = repository.unchecked_charts
+            with self.options.in_effect():
+                self.found = list(map(prepare_without_templates, repository.environments))
             if not self._unsettled():
                 # A release may have needed an excluded source, or its values.
                 kept = {title for title, _ in _workloads_in(self.found)}
                 is_whole = all(title in kept for title, _ in self._workloads)
                 return is_whole and self._settle_remote_input()
         return False
+
+    def loses_chart(self) -> bool:
+        """Return whether the options leave out a deployable chart that is now skipped."""
+        skipped = (e for e in self.checked.skipped if not (e.is_remote and self.options.download))
+        return any(each.chart and each.chart in self.charts for each in skipped)
+
+    def chart_commands(self) -> Iterator[str]:
+        """Yield a command for each skipped chart that nothing deploys, if an option can help."""
+        for each in self.checked.skipped:
+            cluster = self.options.target_cluster.extended_by(each.needs or TargetCluster())
+            words = cluster.as_arguments()
+            if each.is_remote:
+                words.append("--download")
+            elif each.fix.endswith(VALUES_FIX_HINT):
+                words.append("--values FILE")
+            elif not each.needs:
+                continue
+            if each.title == f"chart {each.chart}":
+                quick = ["--quick"] if self.checked.is_quick else []
+                yield " ".join(("wavetank check", _quote(each.chart), *quick, *words))
 
     def with_safe_fix(self, unread: UnreadInput) -> UnreadInput:
         """Return it without the advice to exclude it, if a workload would go with it."""
@@ -170,6 +206,17 @@ class _OptionSearch:
             self.options = evolve(self.options, download=True)
         return True
 
+    def _state_cluster(self, unread: UnreadInput) -> bool:
+        """Add what a chart needs of the cluster, unless that has another version already."""
+        needs, version = unread.needs, self.options.kube_version
+        if needs is None or (version and needs.kube_version not in ("", version)):
+            return False
+        cluster = self.options.target_cluster.extended_by(needs)
+        self.options = evolve(
+            self.options, kube_version=cluster.kube_version, api_versions=cluster.api_versions
+        )
+        return True
+
     def _supply_values(self, unread: UnreadInput) -> bool:
         """Give a chart that nothing deploys the values that it requires, if they can be found."""
         chart = str(Path(unread.place.file).parent)
@@ -187,7 +234,8 @@ class _OptionSearch:
 
     def _save_placeholders(self, chart: str) -> str:
         """Return a file with the values that a chart lacks, or "". An edited file is kept."""
-        values = find_placeholders(chart, self.options.values)
+        with self.options.in_effect():
+            values = find_placeholders(chart, self.options.values)
         if not values or self.folder is None:
             return ""
         path = self.folder / f"placeholders-{digest_of(chart, values)[:8]}.yaml"
@@ -247,7 +295,9 @@ def _format_command(
     typed: Sequence[str], given: ReadOptions, wanted: ReadOptions, manifests: Manifests
 ) -> str:
     """Return the user's command line, with the options that turn ``given`` into ``wanted``."""
-    added = [f"--values={_quote('='.join(each))}" for each in wanted.values[len(given.values) :]]
+    stated = given.target_cluster.as_arguments()
+    added = [each for each in wanted.target_cluster.as_arguments() if each not in stated]
+    added += (f"--values={_quote('='.join(each))}" for each in wanted.values[len(given.values) :])
     added += (f"--exclude={_quote(each)}" for each in wanted.exclude if each not in given.exclude)
     if wanted.skip_remote and not given.skip_remote:
         added.append(_SKIP_REMOTE)

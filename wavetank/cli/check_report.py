@@ -24,8 +24,10 @@ from wavetank.checks.scope import (
     describe_limits,
     describe_missing_rows,
     describe_model_differences,
+    describe_next_steps,
     describe_unmodelled_input,
     format_not_read,
+    format_unchecked_charts,
     format_unread_counts,
     format_workloads,
     has_no_errors_in_what_was_read,
@@ -221,9 +223,10 @@ def print_summary(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> N
 
 def print_next_command(checked: CheckResult) -> None:
     """Print how to get a verdict, if input was not read."""
-    if checked.next_command:
-        print_line(f"to get a verdict, run:\n  {checked.next_command}")
-    elif checked.is_undecided and not checked.workloads:
+    steps = list(describe_next_steps(checked))
+    for purpose, commands in steps:
+        print_line("\n  ".join((f"{purpose}, run:", *commands)))
+    if not steps and checked.is_undecided and not checked.workloads:
         fixes = (each.fix for each in checked.manifests.unread if each.fix)
         print_lines([*dict.fromkeys(fixes)][:MAX_PRINTED_UNREAD], "to get a verdict: ")
 
@@ -466,5 +469,6 @@ def format_summary(checked: CheckResult) -> str:
     where = f" on {nodes}" if len(checked.environments) < 2 else ""
     scope = f"simulated {' and '.join(done)}{where}" if done else "nothing was simulated"
     suffix = ", interrupted" if result.interrupted else ""
-    parts = ", ".join(counts), format_not_read(checked), ", ".join(coverage), scope
+    gaps = format_not_read(checked), format_unchecked_charts(checked)
+    parts = ", ".join(counts), *gaps, ", ".join(coverage), scope
     return f"{'; '.join(filter(None, parts))}, seed {result.seed}{suffix}"

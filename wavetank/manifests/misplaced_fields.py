@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from functools import cache
-from os.path import commonprefix
 
 from attrs import evolve
 
@@ -31,7 +30,7 @@ def with_place_of_field(cause: Cause, item: LocatedValue, struct: str) -> Cause:
     field = {name: item.find(cause.field)[0].plain()}
     structs = dict(_structs_in(struct))
     distances = {
-        path: len(parent) + len(path) - 2 * len(commonprefix([parent, list(path)]))
+        path: _distance(tuple(parent), path)
         for path, each in structs.items()
         if not any(openapi.validate_against_openapi(field, each, strict=False))
     }
@@ -43,6 +42,13 @@ def with_place_of_field(cause: Cause, item: LocatedValue, struct: str) -> Cause:
     if any(name.lower() in each.lower() for each in cause.near):  # configMap for configMapRef
         return evolve(cause, message=f"{cause.message} If not, it {hint}")
     return evolve(cause, message=f"unknown field; it {hint}")
+
+
+def _distance(start: FieldPath, end: FieldPath) -> int:
+    """Count the levels up from one struct, and then down to another."""
+    if start and start[:1] == end[:1]:
+        return _distance(start[1:], end[1:])
+    return len(start) + len(end)
 
 
 @cache

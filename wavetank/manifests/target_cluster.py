@@ -37,6 +37,16 @@ class TargetCluster:
             other.kube_version or self.kube_version, other.api_versions or self.api_versions
         )
 
+    def as_arguments(self) -> list[str]:
+        """Return the options that state it, which are the same for Helm and for wavetank."""
+        version = [f"--kube-version={self.kube_version}"] if self.kube_version else []
+        return [*version, *(f"--api-versions={each}" for each in self.api_versions)]
+
+    def extended_by(self, other: TargetCluster) -> TargetCluster:
+        """Return this cluster with the version of ``other`` if it has one, and also its APIs."""
+        apis = dict.fromkeys((*self.api_versions, *other.api_versions))
+        return TargetCluster(other.kube_version or self.kube_version, tuple(apis))
+
     @property
     def accepted_release(self) -> str:
         """The release whose defaults decide which objects are accepted."""

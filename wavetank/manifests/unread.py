@@ -16,6 +16,7 @@ from wavetank.manifests.confinement import (
 )
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.located_yaml import InputErrorType, LocatedError, SourceLocation
+from wavetank.manifests.target_cluster import TargetCluster
 
 
 class UnreadReason(Enum):
@@ -62,6 +63,8 @@ class UnreadInput:
     - ``part``: the file of a release that can be excluded alone, if that is what was not read.
     - ``absent_file``: a file of an external Secret, without which Flux or Argo CD cannot build.
     - ``advice``: the parts of ``fix``, if that offers an exclusion. ``with_fix`` sets both.
+    - ``chart``: the directory of the local chart that the release renders, if it has one.
+    - ``needs``: what must be stated about the cluster for that chart to get past ``reason``.
     """
 
     title: str
@@ -80,6 +83,8 @@ class UnreadInput:
     part: str = field(default="", kw_only=True, repr=False)
     absent_file: str = field(default="", kw_only=True, repr=False)
     advice: RepairOrExclude | None = field(default=None, kw_only=True, eq=False, repr=False)
+    chart: str = field(default="", kw_only=True, repr=False)
+    needs: TargetCluster | None = field(default=None, kw_only=True, repr=False)
 
     @classmethod
     def of_path(cls, noun: str, path: str, reason: str, fix: str = "", **more: Any) -> UnreadInput:

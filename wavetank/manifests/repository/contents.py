@@ -367,12 +367,15 @@ def _encrypted_object_record(document: Document) -> UnreadInput:
 class Repository:
     """All environments of the input.
 
-    ``passed_over`` lists the files that are not manifests, and ``test_data`` those left out as such.
+    - ``passed_over``: the files that are not manifests.
+    - ``test_data``: the files that are left out as test data.
+    - ``unchecked_charts``: the directories of the deployable charts of which nothing was rendered.
     """
 
     environments: tuple[Environment, ...]
     passed_over: tuple[str, ...] = ()
     test_data: tuple[str, ...] = field(default=(), kw_only=True)
+    unchecked_charts: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def releases(self) -> list[Release]:

@@ -50,6 +50,7 @@ from wavetank.manifests.repository.renderer import NotRendered, Renderer
 from wavetank.manifests.repository.samples import with_samples_unapplied
 from wavetank.manifests.repository.sources import config_or_secret_data
 from wavetank.manifests.repository.substitution import substitute_known_variables
+from wavetank.manifests.repository.unchecked_charts import find_unchecked_charts
 from wavetank.manifests.repository.workspace import BaseEvidence, ReleaseDraft, Workspace
 from wavetank.manifests.secret_values import hide_variables, share_secrets
 from wavetank.manifests.unread import UnreadInput, UnreadReason
@@ -120,11 +121,19 @@ def read_repository(
         hide_variables(workspace.renderer.options.variables, config_or_secret_data(secret))
     share_secrets(documents)
     passed_over = tuple(dict.fromkeys(workspace.passed_over))
-    return Repository(environments, passed_over, test_data=tuple(files.test_data))
+    charts = find_unchecked_charts(files, roots)
+    return Repository(
+        environments, passed_over, test_data=tuple(files.test_data), unchecked_charts=charts
+    )
+
+
+def _values_may_help(unread: UnreadInput) -> bool:
+    """Values may also turn off the part of a chart that needs an API."""
+    return unread.fix == VALUES_FIX_HINT or unread.needs is not None
 
 
 def _needs_values(chart: RootRelease) -> bool:
-    return any(each.fix == VALUES_FIX_HINT for each in chart.releases[0].unread)
+    return any(map(_values_may_help, chart.releases[0].unread))
 
 
 def _lacks_flux_source(document: Document) -> bool:
@@ -135,7 +144,7 @@ def _lacks_flux_source(document: Document) -> bool:
 
 def _left_out_for(values: str, unread: UnreadInput) -> UnreadInput:
     """Return a chart's failure for lack of values as left out, since that cannot be deployed."""
-    if unread.fix != VALUES_FIX_HINT or unread.obstacle is not UnreadReason.FAILED:
+    if not _values_may_help(unread) or unread.obstacle is not UnreadReason.FAILED:
         return unread
     reason = f"{unread.reason}; the chart is checked with {values} instead"
     return evolve(unread, reason=reason, obstacle=UnreadReason.EXCLUDED)

@@ -23,7 +23,9 @@ from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
 from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
+from wavetank.manifests.repository.chart_versions import satisfies
 from wavetank.manifests.repository.contents import VALUES_FIX_HINT
+from wavetank.manifests.repository.needed_cluster import find_needed_cluster
 from wavetank.manifests.repository.plain_files import parse_text
 from wavetank.manifests.repository.published_charts import (
     ASSUMED_DEPENDENCY_ID,
@@ -32,6 +34,7 @@ from wavetank.manifests.repository.published_charts import (
 )
 from wavetank.manifests.repository.renderer import REMOTE_FIX_HINT, NotRendered, Renderer
 from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, parse_mapping
+from wavetank.manifests.target_cluster import TargetCluster
 from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.schema.tables import RELEASE
 
@@ -277,7 +280,8 @@ def render_chart(
     """
     workspace, renderer = draft.space, draft.space.renderer
     stubs: list[str] = []
-    cluster = renderer.options.target_cluster.overridden_by(draft.own_target)
+    stated = TargetCluster(KUBE_VERSION).overridden_by(renderer.options.target_cluster)
+    cluster = stated.overridden_by(draft.own_target)
     files = {
         f"chart/{n}": without_removed_apis(n, content, cluster.api_versions)
         for n, content in chart_files(draft, folder, stubs).items()
@@ -285,10 +289,8 @@ def render_chart(
     files |= {"chart/values.yaml": defaults} if defaults else {}
     draft.require_included(folder)
     command = ["helm", "template", "--include-crds"]
-    command.append(f"--kube-version={cluster.kube_version or KUBE_VERSION}")
     command.append(f"--namespace={draft.namespace or current_namespace()}")
     command.append(f"--api-versions={SERVED_KINDS}")
-    command += (f"--api-versions={each}" for each in cluster.api_versions)
     if any(has_remote_schema(*each) for each in files.items()):
         command.append("--skip-schema-validation")
     schema = files.get("chart/values.schema.json", b"")
@@ -299,8 +301,21 @@ def render_chart(
     for number, content in enumerate(values):
         files[f"values-{number}.yaml"] = content
         command.append(f"--values=values-{number}.yaml")
+
+    def render(additions: TargetCluster) -> str:
+        target = stated.extended_by(additions).overridden_by(draft.own_target).as_arguments()
+        return renderer.render(files, (*command, *target, *flags, "--", release, "./chart"))
+
+    def error_with(additions: TargetCluster) -> str:
+        try:
+            render(additions)
+        except NotRendered as why:
+            # Helm lists the violations of a schema in any order.
+            return " ".join(sorted((why.stderr or why.reason).split("Error: ", 1)[-1].split()))
+        return ""
+
     try:
-        output = renderer.render(files, (*command, *flags, "--", release, "./chart"))
+        output = render(TargetCluster())
     except NotRendered as why:
         if stubs and re.search(r"no template|not defined|nil pointer|of nil|untyped nil", str(why)):
             raise _remote_dependencies(renderer, list(dict.fromkeys(stubs))) from None
@@ -311,7 +326,16 @@ def render_chart(
             if f"parse values-{number}.yaml" in str(why):
                 raise _values_error(name, content, why) from None
         fix = VALUES_FIX_HINT if draft.may_lack_values else ""
-        raise NotRendered(why.reason, why.advice or fix, why.obstacle) from None
+        needs = None
+        if why.stderr:  # Helm has refused the chart
+            constraint = workspace.settings(f"{folder}/Chart.yaml").get("kubeVersion")
+            unmet = "" if satisfies(cluster.kube_version, constraint) else constraint
+            needs = find_needed_cluster(files, unmet, error_with)
+        if needs:
+            options = " ".join(needs.as_arguments())
+            also = f"; {fix}" if fix and error_with(needs) else ""
+            fix = f"if your cluster has what the chart asks for, pass {options}{also}"
+        raise NotRendered(why.reason, why.advice or fix, why.obstacle, needs=needs) from None
     parsed = renderer.once(("output", output), lambda: parse_text("helm", output))
     for error in parsed.unread:
         draft.skip(NotRendered(f"an object does not parse once rendered: {error.reason}"))

@@ -80,6 +80,7 @@ class InputFiles:
         self.visited: set[str] = set()
         self.manifests: list[str] = []
         self.test_data: list[str] = []
+        self.excluded_charts: list[str] = []
 
     def add_marker(self, path: str) -> bool:
         """Add a file if it marks a chart or a kustomization, and return whether it does."""
@@ -237,6 +238,8 @@ class InputFiles:
             return False
         if is_excluded := self.space.excludes(path):
             self.leave_out(os.path.normpath(path), "it is excluded", "path")
+            below = self.space.listing(path) if self.space.tree.is_dir(path) else ()
+            self.excluded_charts += (e for e, _ in below if os.path.basename(e) == "Chart.yaml")
         return not is_excluded
 
     def leave_out(self, path: str, reason: str, noun: str = "unused file") -> None:

@@ -169,7 +169,7 @@ class NotRendered(Exception):
     """A release, or a part of it, cannot be rendered.
 
     ``stderr`` is the whole output of a tool that failed. It may hold secrets, and is never shown.
-    ``part`` is as in ``UnreadInput``. ``fix`` is the text of ``advice``.
+    ``part`` and ``needs`` are as in ``UnreadInput``. ``fix`` is the text of ``advice``.
     """
 
     stderr = ""
@@ -180,6 +180,8 @@ class NotRendered(Exception):
         fix: str | RepairOrExclude = "",
         obstacle: UnreadReason = UnreadReason.FAILED,
         part: str = "",
+        *,
+        needs: TargetCluster | None = None,
     ) -> None:
         reason = _CREDENTIALS.sub("***", reason)
         super().__init__(reason)
@@ -188,6 +190,7 @@ class NotRendered(Exception):
         self.advice = fix
         self.obstacle = obstacle
         self.part = part
+        self.needs = needs
 
 
 class Renderer:

@@ -213,7 +213,11 @@ class ReleaseDraft:
             namespace=self.namespace,
             obstacle=why.obstacle,
             part=why.part,
+            needs=why.needs,
         )
+        source = self.rendering
+        if source and source.is_chart and not self.space.is_download(source.folder):
+            found = evolve(found, chart=self.space.shown(source.folder))
         self.unread.append(found.with_fix(fix))
 
     def assume_external(self, title: str, reason: str, definition: str, **fields: Any) -> None:
