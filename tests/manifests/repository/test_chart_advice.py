@@ -1,4 +1,4 @@
-"""The advice for a chart that does not render names the option that helps, and an exclusion last."""
+"""The advice for a chart that does not render names the option that helps."""
 
 import json
 from pathlib import Path
