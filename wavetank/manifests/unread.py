@@ -65,6 +65,8 @@ class UnreadInput:
     - ``advice``: the parts of ``fix``, if that offers an exclusion. ``with_fix`` sets both.
     - ``chart``: the directory of the local chart that the release renders, if it has one.
     - ``needs``: what must be stated about the cluster for that chart to get past ``reason``.
+    - ``newer_field``: the path of a field, if the rest of its object was read (``newer_fields``).
+    - ``affects_placement``: that field may decide where pods run.
     """
 
     title: str
@@ -85,6 +87,8 @@ class UnreadInput:
     advice: RepairOrExclude | None = field(default=None, kw_only=True, eq=False, repr=False)
     chart: str = field(default="", kw_only=True, repr=False)
     needs: TargetCluster | None = field(default=None, kw_only=True, repr=False)
+    newer_field: str = field(default="", kw_only=True, repr=False)
+    affects_placement: bool = field(default=False, kw_only=True, repr=False)
 
     @classmethod
     def of_path(cls, noun: str, path: str, reason: str, fix: str = "", **more: Any) -> UnreadInput:
@@ -144,7 +148,7 @@ class UnreadInput:
 
     def may_supply(self, kind: str, namespace: str, name: str = "") -> bool:
         """Return whether it may contain such an object. Cluster-scoped ones have no namespace."""
-        if self.namespace and namespace and self.namespace != namespace:
+        if self.newer_field or (self.namespace and namespace and self.namespace != namespace):
             return False
         if self.kinds:
             return kind in self.kinds

@@ -111,3 +111,15 @@ def test_examples_libraries_and_charts_with_other_values_are_not_missed():
     files = chart("examples/web") | chart("lib", "type: library") | chart(replicas=REQUIRED)
     repository = read(files | {"chart/values-eu.yaml": "size: 1"}, exclude=("examples", "lib"))
     assert repository.unchecked_charts == ()
+
+
+def test_each_value_that_a_schema_requires_is_named_and_gets_a_placeholder(check, follow):
+    names = [f"replicasOfService{n}" for n in range(12)]
+    part = {"required": ["count"], "properties": {"count": {"type": ["integer", "null"]}}}
+    files = chart() | {
+        "chart/values.schema.json": json.dumps({"properties": dict.fromkeys(names, part)}),
+        "chart/values.yaml": json.dumps({"replicas": 2} | {name: {"a": 1} for name in names}),
+    }
+    code, out = check(files)
+    assert code == 3 and all(f"/{name}'" in out for name in names)
+    assert follow(out)[0] == 0

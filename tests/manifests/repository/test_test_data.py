@@ -72,4 +72,6 @@ def test_values_for_tests_are_used_only_if_the_chart_needs_them(helm):
     values = {"chart/ci-values.yaml": "{replicas: 7, size: 7}"}
     assert replicas(read(chart() | values)) == [{"default/chart-chart": 2}]
     repository = read(chart(replicas='required "set it" .Values.size'))
-    assert replicas(repository) == [{"default/chart-chart": 7}] and not repository.unread
+    assert replicas(repository) == [{"default/chart-chart": 7}]
+    assert unread(repository) == {"chart chart": "excluded"}
+    assert "checked with chart/ci-values.yaml" in repository.unread[0].reason

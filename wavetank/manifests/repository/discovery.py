@@ -356,8 +356,11 @@ class _RootFinder:
             (root,) = self._install(markers[0], [file], [file])
             (release,) = root.releases
             if release.documents and not _needs_values(root):
-                self.used_by_builds.add(self.real(file))
-                return [root]
+                if file in for_tests:  # the summary names only the files in ci/
+                    self.used_by_builds.add(self.real(file))
+                    left_out = (_left_out_for(file, each) for each in defaults.unread)
+                    release = evolve(release, unread=(*release.unread, *left_out))
+                return [evolve(root, releases=(release,))]
             first, *others = defaults.unread
             why = release.unread[0].reason
             remark = "it fails too" if why == first.reason else why

@@ -22,7 +22,11 @@ from wavetank.core.support.namespaces import current_namespace, is_namespace_giv
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
-from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
+from wavetank.manifests.repository.capabilities import (
+    SERVED_KINDS,
+    added_apis,
+    without_removed_apis,
+)
 from wavetank.manifests.repository.chart_versions import satisfies
 from wavetank.manifests.repository.contents import VALUES_FIX_HINT
 from wavetank.manifests.repository.needed_cluster import find_needed_cluster
@@ -303,8 +307,9 @@ def render_chart(
         command.append(f"--values=values-{number}.yaml")
 
     def render(additions: TargetCluster) -> str:
-        target = stated.extended_by(additions).overridden_by(draft.own_target).as_arguments()
-        return renderer.render(files, (*command, *target, *flags, "--", release, "./chart"))
+        target = stated.extended_by(additions).overridden_by(draft.own_target)
+        options = evolve(target, api_versions=tuple(added_apis(target))).as_arguments()
+        return renderer.render(files, (*command, *options, *flags, "--", release, "./chart"))
 
     def error_with(additions: TargetCluster) -> str:
         try:

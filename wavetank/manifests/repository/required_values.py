@@ -132,5 +132,7 @@ def _unset_values(
         )
     rejects_empty = schema.keys() & {"minLength", "pattern", "format"}
     if path and not required and (not given or (given[-1] == "" and rejects_empty)):
-        value = _VALUE_BY_TYPE.get(str(schema.get("type")), placeholder_value(path[-1]))
+        types = str(schema.get("type"))  # one name, or a list such as ["integer", "null"]
+        typed = (value for name, value in _VALUE_BY_TYPE.items() if name in types)
+        value = next(typed, placeholder_value(path[-1]))
         yield path, schema.get("enum", [schema.get("minimum", value)])[0]
