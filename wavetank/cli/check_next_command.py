@@ -208,7 +208,8 @@ class _OptionSearch:
 
     def _state_cluster(self, unread: UnreadInput) -> bool:
         """Add what a chart needs of the cluster, unless that has another version already."""
-        needs, version = unread.needs, self.options.kube_version
+        needs = unread.needs
+        version = self.options.kube_version
         if needs is None or (version and needs.kube_version not in ("", version)):
             return False
         cluster = self.options.target_cluster.extended_by(needs)

@@ -9,7 +9,8 @@ import re
 from collections.abc import Callable, Mapping
 
 from wavetank.manifests.repository.chart_versions import satisfies
-from wavetank.manifests.target_cluster import NEWEST_RELEASE, TargetCluster
+from wavetank.manifests.target_cluster import TargetCluster
+from wavetank.model.api.next_release import NEXT_RELEASE
 
 MAX_TRIED_APIS = 12
 
@@ -30,10 +31,10 @@ def find_needed_cluster(
     error = error_with(TargetCluster())
     version = ""
     if "KubeVersion" in text:
-        guesses = (*_KUBERNETES_VERSION.findall(error), NEWEST_RELEASE)
+        guesses = (*_KUBERNETES_VERSION.findall(error), NEXT_RELEASE)
         version = next((each for each in guesses if not error_with(TargetCluster(each))), "")
     if constraint and not version:
-        releases = (f"1.{minor}" for minor in range(int(NEWEST_RELEASE[2:]), 9, -1))
+        releases = (f"1.{minor}" for minor in range(int(NEXT_RELEASE[2:]), 9, -1))
         guesses = (*releases, *_KUBERNETES_VERSION.findall(constraint))
         allowed = next((each for each in guesses if satisfies(each, constraint)), "")
         version = allowed if error_with(TargetCluster(allowed)) != error else ""
