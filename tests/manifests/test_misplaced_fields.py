@@ -1,4 +1,4 @@
-"""A field in the wrong place is told where it belongs."""
+"""The error for a field in the wrong place says where it belongs."""
 
 import pytest
 
