@@ -29,6 +29,7 @@ from wavetank.manifests.located_yaml import (
     ReaderWarning,
     SourceLocation,
 )
+from wavetank.manifests.misplaced_fields import with_place_of_field
 from wavetank.manifests.newer_fields import (
     corrected_path,
     is_in_stated_cluster,
@@ -202,7 +203,7 @@ def _decode(
     if struct is not None and not is_event:
         for cause in openapi.validate_against_openapi(data, struct, strict=is_dumped):
             if not excused(cause):
-                raise _located_error(cause, item, place)
+                raise _located_error(with_place_of_field(cause, item, struct), item, place)
     for cause in (
         disabled_field_errors(data, struct) if struct is not None and not is_trusted else ()
     ):

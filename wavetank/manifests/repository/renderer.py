@@ -32,6 +32,8 @@ from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 
 TOOL_TIMEOUT_SECONDS = 300
 MAX_REASON_LENGTH = 300
+MAX_HELM_REASON_LENGTH = 1200
+"""A chart's message or schema may list all the values that the user must supply."""
 
 REMOTE_FIX_HINT = "pass --download to fetch it, or --skip-remote to check only what is local"
 
@@ -169,7 +171,7 @@ class NotRendered(Exception):
     """A release, or a part of it, cannot be rendered.
 
     ``stderr`` is the whole output of a tool that failed. It may hold secrets, and is never shown.
-    ``part`` is as in ``UnreadInput``. ``fix`` is the text of ``advice``.
+    ``part`` and ``needs`` are as in ``UnreadInput``. ``fix`` is the text of ``advice``.
     """
 
     stderr = ""
@@ -180,6 +182,8 @@ class NotRendered(Exception):
         fix: str | RepairOrExclude = "",
         obstacle: UnreadReason = UnreadReason.FAILED,
         part: str = "",
+        *,
+        needs: TargetCluster | None = None,
     ) -> None:
         reason = _CREDENTIALS.sub("***", reason)
         super().__init__(reason)
@@ -188,6 +192,7 @@ class NotRendered(Exception):
         self.advice = fix
         self.obstacle = obstacle
         self.part = part
+        self.needs = needs
 
 
 class Renderer:
@@ -320,7 +325,8 @@ class Renderer:
             raise NotRendered("it names a local Git repository, which is outside this one", fix)
         if process.returncode:
             stderr = _unquote_logged_error(process.stderr.decode(errors="replace"))
-            failure = NotRendered(f"{tool} failed: {_summarize_stderr(stderr, folder)}")
+            limit = MAX_HELM_REASON_LENGTH if tool == "helm" else MAX_REASON_LENGTH
+            failure = NotRendered(f"{tool} failed: {_summarize_stderr(stderr, folder, limit)}")
             failure.stderr = stderr
             raise failure
         return process.stdout.decode(errors="replace")
@@ -335,7 +341,7 @@ def _unquote_logged_error(stderr: str) -> str:
     return re.sub(r'(?m)^E\d{4} .*?\] "command failed" err="(.*)"$', unquote, stderr)
 
 
-def _summarize_stderr(stderr: str, temp_dir: str) -> str:
+def _summarize_stderr(stderr: str, temp_dir: str, limit: int) -> str:
     """Return a tool's error on one line. Both tools put the cause last."""
     text = stderr.replace(temp_dir, "").replace(os.getcwd() + "/", "")
     for pattern, problem in _ENV_FILE_ERRORS.items():
@@ -343,8 +349,4 @@ def _summarize_stderr(stderr: str, temp_dir: str) -> str:
     text = re.sub(r"(?m)^# Warning: .*", "", text)  # about deprecated fields of a kustomization
     text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
     text = _CREDENTIALS.sub("***", " ".join(text.split()))
-    return (
-        text
-        if len(text) <= MAX_REASON_LENGTH
-        else f"{text[:100]} ... {text[100 - MAX_REASON_LENGTH :]}"
-    )
+    return text if len(text) <= limit else f"{text[:100]} ... {text[100 - limit :]}"
