@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import cache
 from typing import Any
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import errors_at
+from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, current_target_cluster
 from wavetank.model.api.causes import Cause, FeatureGateCause
 from wavetank.model.api.feature_gates import (
+    FEATURE_GATES,
     GATES_ENABLED_IN_MODEL,
     disabled_gate_cause,
     disabled_gates,
@@ -18,63 +21,76 @@ from wavetank.model.api.feature_gates import (
     is_on_by_default,
     parse_gate_settings,
 )
+from wavetank.model.api.next_release import NEXT_RELEASE, new_fields
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.values import frozen
 
-
-@frozen
-class _FeatureGateState:
-    """The ``disabled`` gates, and those that only the model has on (``assumed``)."""
-
-    disabled: frozenset[str]
-    assumed: frozenset[str]
-
-
-def _gate_state_from_settings(settings: dict[str, bool]) -> _FeatureGateState:
-    assumed = (
-        gate
-        for gate in GATES_ENABLED_IN_MODEL
-        if gate not in settings and not is_on_by_default(gate)
-    )
-    return _FeatureGateState(disabled_gates(settings), frozenset(assumed))
-
-
-_DEFAULT_GATE_STATE = _gate_state_from_settings({})
-_current = ContextVar("feature_gates", default=_DEFAULT_GATE_STATE)
+_NO_SETTINGS: FrozenMap[str, bool] = FrozenMap()
+_settings = ContextVar("feature_gates", default=_NO_SETTINGS)
 
 
 @contextmanager
 def override_feature_gates(text: str) -> Iterator[None]:
     """Within the block, read manifests with these gates, such as ``A=true,B=false``."""
+    accepted_only = {"HPAScaleToZero", *(each.gate for each in new_fields().values() if each.gate)}
     with errors_at("--feature-gates", ValueError):
-        state = _gate_state_from_settings(parse_gate_settings(text))
-    with setting(_current, state):
+        settings = FrozenMap(parse_gate_settings(text, accepted_only))
+    with setting(_settings, settings):
         yield
 
 
 def current_disabled_gates() -> frozenset[str]:
     """Return the gates that are off for the manifests being read."""
-    return _current.get().disabled
+    return _disabled_gates(_settings.get(), current_target_cluster().accepted_release)
+
+
+@cache
+def _disabled_gates(settings: FrozenMap[str, bool], release: str) -> frozenset[str]:
+    return disabled_gates(settings, release).intersection(FEATURE_GATES)
+
+
+def is_gate_enabled(gate: str) -> bool:
+    """Return whether a gate is on for the manifests being read. It may be of the next release."""
+    if gate in FEATURE_GATES:
+        return gate not in current_disabled_gates()
+    return _settings.get().get(gate, False)
+
+
+def _assumed_gates() -> frozenset[str]:
+    """Return the gates that the model has on, although the cluster may have them off."""
+    release = current_target_cluster().accepted_release
+    unset = GATES_ENABLED_IN_MODEL.difference(_settings.get())
+    return frozenset(gate for gate in unset if not is_on_by_default(gate, release))
 
 
 def enabled_controller_gates() -> FrozenMap[str, bool]:
-    """Return the gates that the user has turned on, and that change what a controller does."""
-    state = _current.get()
-    return FrozenMap(dict.fromkeys(GATES_ENABLED_IN_MODEL - state.disabled - state.assumed, True))
+    """Return the gates that are known to be on, and that change what a controller does."""
+    enabled = GATES_ENABLED_IN_MODEL - current_disabled_gates() - _assumed_gates()
+    return FrozenMap(dict.fromkeys(enabled, True))
 
 
 def disabled_field_errors(data: Any, struct: str) -> Iterator[Cause]:
     """Yield an error for each field of an object whose gate is off."""
-    for path, gate in gated_fields(data, struct, _current.get().disabled):
-        cause = disabled_gate_cause(path, gate)
-        fix = f"remove the field, or pass --feature-gates {gate}=true if your cluster has it on"
-        yield FeatureGateCause(path, cause.reason, f"{cause.message}; {fix}")
+    for path, gate in gated_fields(data, struct, current_disabled_gates()):
+        yield disabled_field_error(path, gate)
+
+
+def disabled_field_error(path: str, gate: str) -> Cause:
+    """Return the error for a field whose gate is off."""
+    cause = disabled_gate_cause(path, gate)
+    fix = f"remove the field, or pass --feature-gates {gate}=true if your cluster has it on"
+    return FeatureGateCause(path, cause.reason, f"{cause.message}; {fix}", gate)
+
+
+def describe_newer_default(gate: str) -> str:
+    """Return the end of an error about a gate that only the next release has on, or ""."""
+    is_new = gate in current_disabled_gates() and is_on_by_default(gate, NEXT_RELEASE)
+    return f"; {NEXT_RELEASE_HINT}" if is_new and gate not in _settings.get() else ""
 
 
 def off_by_default_field_warnings(data: Any, struct: str) -> Iterator[tuple[str, str]]:
     """Yield (path, warning) for each field that the model honours and a default cluster drops."""
-    for path, gate in gated_fields(data, struct, _current.get().assumed):
+    for path, gate in gated_fields(data, struct, _assumed_gates()):
         yield (
             path,
             f"simulated with the feature gate {gate} on; Kubernetes {RELEASE} has it off by "

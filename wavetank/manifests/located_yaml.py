@@ -62,6 +62,7 @@ class SourceLocation:
     ``rendering`` is set on the objects of a chart, a kustomization, Flux or Argo CD.
     ``secrets`` are the values of the input's Secrets. ``unredacted`` is the object as it is
     written, if ``SecretValues.redact_document`` has put a placeholder into ``tree``.
+    ``simulated`` is the object without its newer fields (``newer_fields.py``), if it has any.
     """
 
     file: str
@@ -78,6 +79,7 @@ class SourceLocation:
     rendering: Rendering | None = field(default=None, eq=False, repr=False, kw_only=True)
     secrets: SecretValues | None = field(default=None, eq=False, repr=False, kw_only=True)
     unredacted: LocatedValue | None = field(default=None, eq=False, repr=False, kw_only=True)
+    simulated: LocatedValue | None = field(default=None, eq=False, repr=False, kw_only=True)
 
     def error(self, message: str) -> BadInput:
         """Return a ``BadInput`` with this location prefixed to ``message``."""
@@ -171,6 +173,17 @@ class LocatedValue:
         if isinstance(self.value, list):
             return [item.plain() for item in self.value]
         return self.value
+
+    def without(self, *nodes: LocatedValue) -> LocatedValue:
+        """Return a copy that lacks these fields and list items. They are compared by identity."""
+        removed = set(map(id, nodes))
+        if isinstance(self.value, dict):
+            fields = {k: e.without(*nodes) for k, e in self.value.items() if id(e) not in removed}
+            return LocatedValue(fields, self.line)
+        if isinstance(self.value, list):
+            items = [each.without(*nodes) for each in self.value if id(each) not in removed]
+            return LocatedValue(items, self.line)
+        return self
 
     def at(self, path: str, of_type: type = object) -> LocatedValue | None:
         """Return the field at a dotted path, or None if it is unset or of another type."""
