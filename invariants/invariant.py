@@ -44,6 +44,7 @@ from typing import Any, TypeVar
 from attrs import evolve, field, frozen
 
 from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.query_cache import with_query_cache
 from wavetank.invariants.renamed import (
     builtin_name,
     in_released_order,
@@ -459,6 +460,9 @@ def _register_invariant(
         check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
     elif is_users:
         check = noting_misleading_truth(function)
+    reads_cluster = kind is Kind.ALWAYS and component in _COMPONENTS_WITH_CLOCK
+    if is_users and reads_cluster and not any(map(options.get, ("reads", "each", "ghosts"))):
+        check = with_query_cache(check)
     _declared[name] = Invariant(name, component, kind, source, check, doc, **options)
     return function
 

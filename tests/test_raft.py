@@ -1,22 +1,32 @@
 """Raft alone: ``pytest tests/test_raft.py``.
 
-Hypothesis crashes members, and drops, duplicates and reorders their messages. A random walk does so
-in groups of other sizes too, with features such as PreVote and asynchronous writes. One invariant
-is spelled out, and every built-in one is checked beside it.
+In a few runs, Hypothesis mixes the rule below with the inherited ones, which deliver, drop and
+reorder messages. Most steps come from wavetank's own random walk, which also tries groups of other
+sizes, and features such as PreVote. One invariant is spelled out, and every built-in one is checked
+beside it.
 """
 
-from hypothesis.stateful import invariant
+from hypothesis import strategies as st
+from hypothesis.stateful import invariant, rule
 
 from wavetank.stateful import RaftMachine
 
 
 class Raft(RaftMachine):
-    hunt_steps = 20_000
-    default_examples = 3
+    hunt_steps = 20_000  # the length of the walk
+    default_examples = 3  # the number of Hypothesis's runs
 
     def __init__(self):
         super().__init__()
         self.leader_of_term = {}
+
+    @rule(member=st.sampled_from([1, 2, 3]))
+    def crash_and_restart(self, member):
+        """A member forgets what it has not synced, but never a term that is on its disk."""
+        synced_term = self.state.members[member].disk.synced.term
+        if self.inject("crash", member):
+            self.heal("crash", member)
+            assert self.state.running(member).term >= synced_term
 
     @invariant()
     def one_leader_per_term(self):

@@ -9,9 +9,8 @@ from wavetank.stateful import KubeMachine
 
 class Scheduler(KubeMachine):
     only_invariants = []  # z3 is the only judge
-    take_steps = run_fair_round = let_time_pass = None  # only the two rules below
-    default_examples = 10
-    default_rules = 10
+    built_in_rules = False  # Hypothesis draws only the two rules below
+    default_examples = default_rules = 10
 
     @rule(target=Bundle("names"), pod=strategies.pending_pods())
     def create(self, pod):
@@ -30,24 +29,48 @@ class Scheduler(KubeMachine):
 
     def schedule(self):
         while (waiting := self.pending()) and self.run_until(lambda: self.pending() != waiting, 11):
-            for name in waiting - self.pending():
-                pod = self.state.get("Pod", name)
-                verdict = f"z3: {name} does not fit on {pod.spec.node_name}"
-                assert pod_fits(self.state, pod), self.with_nodes(verdict)
+            bound = [self.state.get("Pod", name) for name in waiting - self.pending()]
+            bound.sort(key=lambda pod: int(pod.metadata.resource_version))
+            for index, pod in enumerate(bound):  # each is judged without those that came later
+                why = f"{pod.metadata.name} does not fit on {pod.spec.node_name}"
+                assert pod_fits(self.state, pod, without=bound[index + 1 :]), self.z3_says(why)
         fitting = [name for name in waiting if pod_fits(self.state, self.state.get("Pod", name))]
-        assert not fitting, self.with_nodes(f"z3: {min(fitting)} fits, but stays Pending")
+        assert not fitting, self.z3_says(f"{min(fitting)} fits, but stays Pending")
 
-    def with_nodes(self, verdict):
-        return "\n".join([verdict, *map(describe, self.state.objects("Node"))])
+    def z3_says(self, verdict):
+        return "\n".join([f"z3: {verdict}", *map(describe, self.state.objects("Node"))])
 
 
 def describe(node):
     facts = ["cordoned"] if node.spec.unschedulable else []
     facts += [f"taint {each.key}={each.value}:{each.effect}" for each in node.spec.taints]
-    for name, amount in node.status.allocatable.items():
-        facts.append(f"{name} {format_resource_quantity(name, amount)}")
+    facts += [f"{k} {format_resource_quantity(k, v)}" for k, v in node.status.allocatable.items()]
     facts += [f"{key}={value}" for key, value in node.metadata.labels.items()]
     return f"node {node.metadata.name}: {', '.join(facts)}"
+
+
+class Requests(Scheduler):
+    clusters = strategies.empty_clusters("requests")
+
+
+class Taints(Scheduler):
+    clusters = strategies.empty_clusters("taints")
+
+
+class Selectors(Scheduler):
+    clusters = strategies.empty_clusters("selectors")
+
+
+class Affinities(Scheduler):
+    clusters = strategies.empty_clusters("affinities")
+
+
+class Spreads(Scheduler):
+    clusters = strategies.empty_clusters("spreads")
+
+
+class Ports(Scheduler):
+    clusters = strategies.empty_clusters("ports")
 
 
 class ScoresAndPreemption(KubeMachine):
@@ -57,7 +80,7 @@ class ScoresAndPreemption(KubeMachine):
     default_examples = 2
 
 
-for topic in ("requests", "taints", "selectors", "affinities", "spreads", "ports"):
-    machine = type(topic.title(), (Scheduler,), {"clusters": strategies.empty_clusters(topic)})
-    globals()[f"TestZ3{topic.title()}"] = machine.TestCase
+TestZ3Requests, TestZ3Taints = Requests.TestCase, Taints.TestCase
+TestZ3Selectors, TestZ3Affinities = Selectors.TestCase, Affinities.TestCase
+TestZ3Spreads, TestZ3Ports = Spreads.TestCase, Ports.TestCase
 TestScoresAndPreemption = ScoresAndPreemption.TestCase

@@ -52,8 +52,8 @@ from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import describe_recovery_phase, format_rule_calls, truncate_line
 from wavetank.report.terminal import (
     STALE_TRACE_ADVICE,
-    VERDICT_TEXT,
     brief_trace,
+    describe_verdict,
     explanation_to_json,
     format_explanation,
     format_failed_check,
@@ -253,11 +253,11 @@ def _print_violation(trace: Trace, outcome: ReplayResult) -> None:
     level = f" (level: {found[0].invariant.level.value})" if found else ""
     if found or trace.verdict == "held":
         print_line(
-            f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}{level}",
+            f"{trace.invariant} {describe_verdict(trace)}{level}",
             style="bold red" if found else "bold",
         )
     else:
-        print_line(f"when the trace was saved: {trace.invariant} {VERDICT_TEXT[trace.verdict]}")
+        print_line(f"when the trace was saved: {trace.invariant} {describe_verdict(trace)}")
     print_lines(found[0].evidence if found else trace.evidence, prefix="    ")
 
 

@@ -51,6 +51,7 @@ from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.hunt_summary import format_hunt_coverage, format_hunt_summary
 from wavetank.report.terminal import (
     STALE_TRACE_ADVICE,
+    describe_verdict,
     format_brief_counterexample,
     format_counterexample,
     replay_command,
@@ -339,7 +340,8 @@ class HuntItem(_Item):
 
 def format_with_headline(trace: Trace, config: pytest.Config | None = None) -> list[str]:
     """Return a counterexample's lines, under one that gives its invariant and length."""
-    title = f"{trace.invariant} is violated"
+    verb = describe_verdict(trace) if trace.is_own_check else "is violated"
+    title = f"{trace.invariant} {verb}"
     lines = (each for each in _format_trace(trace, config) if each != f"  {title}:")
     return [f"{title} in {format_count(len(trace.actions), 'step')}:", *lines]
 

@@ -10,7 +10,7 @@ from wavetank.core.scene import Arrow, Event, Fate, MessageKind
 from wavetank.core.traces.trace import Trace
 from wavetank.report.focus import EventRanker, current_evidence
 from wavetank.report.output_file import MERMAID_TAG
-from wavetank.report.terminal import VERDICT_TEXT
+from wavetank.report.terminal import describe_verdict
 from wavetank.report.timeline import DELIVERY_STATUS_TEXT, event_lanes
 
 MAX_LINES = 80
@@ -51,7 +51,7 @@ def render_mermaid(trace: Trace) -> str:
     verdict = (
         "no violation"
         if trace.verdict == "held"
-        else f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}"
+        else f"{trace.invariant} {describe_verdict(trace)}"
     )
     if trace.verdict != "held" and not timeline.findings:
         verdict = f"the saved violation of {trace.invariant} does not reproduce"

@@ -36,7 +36,7 @@ from wavetank.report.relevance import EvidenceMatcher, order_lanes
 from wavetank.report.row_table import RowTable
 from wavetank.report.settings import describe_config, summarize_config
 from wavetank.report.step_text import describe_recovery_phase
-from wavetank.report.terminal import VERDICT_TEXT as VERDICT_TEXT
+from wavetank.report.terminal import describe_verdict as describe_verdict
 from wavetank.report.terminal import evidence_with_claim
 from wavetank.report.timeline import DELIVERY_STATUS_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
@@ -74,7 +74,7 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
         "says": own_check or ("" if invariant is None else invariant.doc),
         "finalCalls": list(timeline.final_calls),
         "source": "" if invariant is None else invariant.source,
-        "verdict": VERDICT_TEXT[trace.verdict],
+        "verdict": describe_verdict(trace),
         "held": trace.verdict == "held",
         "length": describe_length(timeline),
         "evidence": list(evidence),
@@ -158,7 +158,7 @@ def current_replay_result(trace: Trace, timeline: Timeline) -> ReplayResult | No
 
 def describe_current_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
     """Return what to say after the invariant's name. It agrees with ``wavetank replay``."""
-    saved = VERDICT_TEXT[trace.verdict]
+    saved = describe_verdict(trace)
     if outcome is None:
         return "was violated when the trace was saved" if needs_users_code(trace) else saved
     if outcome.outcome == "same" or trace.verdict == "held":

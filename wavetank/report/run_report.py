@@ -17,7 +17,7 @@ from wavetank.report.focus import EventRanker
 from wavetank.report.output_file import write_atomically
 from wavetank.report.page import render_html
 from wavetank.report.page_data import StepEncoder, build_page_data, describe_outcome
-from wavetank.report.terminal import VERDICT_TEXT, begins_with_evidence, format_explanation
+from wavetank.report.terminal import begins_with_evidence, describe_verdict, format_explanation
 
 
 @frozen
@@ -33,7 +33,7 @@ class ReportedFinding:
     @classmethod
     def of_trace(cls, trace: Trace) -> ReportedFinding:
         """Return the entry for a counterexample."""
-        title = f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}"
+        title = f"{trace.invariant} {describe_verdict(trace)}"
         sections, evidence = format_explanation(trace), trace.evidence
         lines = (*evidence, *sections) if begins_with_evidence(trace) else (*sections, *evidence)
         return cls("violation", title, lines, trace)

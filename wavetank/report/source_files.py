@@ -27,6 +27,8 @@ _FILE_BY_ACTION_MODULE = {
 }
 """These modules only pass an action on to a component. The first matching prefix counts."""
 
+_RAFT_APPLICATION = "model/etcd/server.py, with its store in model/etcd/mvcc.py"
+
 
 def describe_source_files(trace: Trace, actions: list[Action]) -> Iterator[str]:
     """Yield the file of a built-in invariant, and that of the last component to act.
@@ -41,7 +43,10 @@ def describe_source_files(trace: Trace, actions: list[Action]) -> Iterator[str]:
         return
     model = model_named(trace.model)
     files = (_component_file(each) for each in reversed(actions) if not is_disturbance(model, each))
-    if file := next(files, ""):
+    file = next(files, "")
+    if file.startswith("model/raft/") and invariant.component != "raft":
+        file = _RAFT_APPLICATION  # only its callbacks change what such an invariant reads
+    if file:
         yield f"acted last: {file}"
 
 

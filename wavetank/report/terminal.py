@@ -86,6 +86,17 @@ _PLAIN_PHRASES = {
 MAX_UNFOLDED_LINES = 24
 """A user's own trace whose steps take more lines than this has its routine steps folded."""
 
+CONSENSUS_MODELS = ("raft", "etcd")
+
+
+def describe_verdict(trace: Trace) -> str:
+    """Return what follows the name of a trace's check. A rule or a test is not a property."""
+    calls = trace.machine.calls if trace.machine else ()
+    test = trace.plain_test.partition("[")[0].rpartition("::")[2]
+    if trace.is_own_check and trace.invariant in ("teardown", test, *(e.rule for e in calls)):
+        return "fails"
+    return VERDICT_TEXT[trace.verdict]
+
 
 def format_counterexample(
     trace: Trace, *, with_loop: bool = False, shared_steps: int = 0
@@ -272,32 +283,41 @@ def _format_all_steps(
     trace: Trace, skipped: int, *, with_loop: bool
 ) -> tuple[list[str], list[Action]]:
     """Return the lines of the steps after the first ``skipped``, and all small steps."""
-    lines: list[str] = []
-    small_actions: list[Action] = []
-    width = len(str(len(trace.actions)))
-    scene = scene_for_model(trace.model)
     with put_back(defect_of(trace)):
-        for replayed in replay_steps(trace):
-            if isinstance(replayed, ReplayStep):
-                small_actions += (action for action, _ in replayed.small)
-                if replayed.number <= skipped:
-                    continue
-                lines += format_rule_calls(trace, replayed.number - 1)
-                description = scene.describe_action(replayed.before, replayed.action)
-                lines.append(truncate_line(f"  {replayed.number:>{width}}. {description}"))
-                observations = filter(None, map(scene.said, replayed.transition.observed))
-                lines.extend(
-                    truncate_line(f"  {'':>{width}}  > {each}")
-                    for each in collapse_repeats(observations)
-                )
-                if not trace.is_own_check and (
-                    violating := describe_violating_step(replayed, scene)
-                ):
-                    lines.append(truncate_line(f"  {'':>{width}}  {violating}"))
-            else:
-                lines.append(f"  then recovery without faults: {describe_recovery_phase(replayed)}")
-                lines.extend(format_loop(replayed) if with_loop or trace.loop else ())
+        replayed = list(replay_steps(trace))
+        steps = [each for each in replayed if isinstance(each, ReplayStep)]
+        lines = list(_format_groups(trace, ([each] for each in steps[skipped:])))
+        if trace.model in CONSENSUS_MODELS and len(lines) > MAX_UNFOLDED_LINES:
+            from wavetank.report.consensus_steps import group_steps  # Raft is slow to import
+
+            lines = list(_format_groups(trace, group_steps(trace, steps[skipped:])))
+        for recovery in replayed[len(steps) :]:
+            assert isinstance(recovery, RecoveryResult)
+            lines.append(f"  then recovery without faults: {describe_recovery_phase(recovery)}")
+            lines.extend(format_loop(recovery) if with_loop or trace.loop else ())
+    small_actions = [action for step in steps for action, _ in step.small]
     return lines + format_rule_calls(trace, len(trace.actions)), small_actions
+
+
+def _format_groups(trace: Trace, groups: Iterable[list[ReplayStep]]) -> Iterator[str]:
+    """Yield a line for each group of steps, and below it what they have caused."""
+    width = len(str(len(trace.actions)))
+    indent = " " * (width + 4)
+    scene = scene_for_model(trace.model)
+    for group in groups:
+        step = group[0]
+        yield from format_rule_calls(trace, step.number - 1)
+        if len(group) > 1:
+            from wavetank.report.consensus_steps import describe_group
+
+            yield from (truncate_line(indent + each) for each in describe_group(group, scene))
+            continue
+        description = scene.describe_action(step.before, step.action)
+        yield truncate_line(f"  {step.number:>{width}}. {description}")
+        observations = filter(None, map(scene.said, step.transition.observed))
+        yield from (truncate_line(f"{indent}> {each}") for each in collapse_repeats(observations))
+        if not trace.is_own_check and (violating := describe_violating_step(step, scene)):
+            yield truncate_line(indent + violating)
 
 
 def describe_violating_step(step: ReplayStep, scene: Scene) -> str:

@@ -46,7 +46,13 @@ from wavetank.stateful.hypothesis_hooks import (
     guarded_rule,
 )
 from wavetank.stateful.options.claims import install_claims
-from wavetank.stateful.options.definitions import MachineDefinitions, MachineKind, definitions_of
+from wavetank.stateful.options.definitions import (
+    MachineDefinitions,
+    MachineKind,
+    definitions_of,
+    is_built_in_rule,
+)
+from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, current_test, running
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
@@ -134,6 +140,12 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     in the Kubernetes machines.
     """
 
+    built_in_rules: ClassVar[bool] = True
+    """Whether Hypothesis also draws the built-in rules, such as ``take_steps``. With False, a
+    random run calls only your rules, and Raft and etcd get no walk and no shipped traces.
+    ``faults`` and ``user_operations`` still apply to timelines, and ``faults`` inside your rules.
+    """
+
     hunt_steps: ClassVar[int | None] = None
     """The steps of a hunt's search that the test takes besides its random runs: the random walks of
     Raft and etcd, or the scenarios on generated clusters. None for a number that grows with
@@ -195,7 +207,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
             cls._wavetank_definitions = MachineDefinitions.read(cls, table)
             cls._wavetank_rule_table = dataclasses.replace(
                 table,
-                rules=list(map(guarded_rule, table.rules)),
+                rules=list(map(guarded_rule, _drawn_rules(cls, table.rules))),
                 initializers=list(map(guarded_rule, table.initializers)),
             )
         return cls._wavetank_rule_table
@@ -391,6 +403,17 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
 
 read_former_database_keys(ModelMachine)
 register_yaml_strings()
+
+
+def _drawn_rules(machine: type[Any], rules: list[Any]) -> list[Any]:
+    """Apply the option ``built_in_rules`` to Hypothesis's rules of a class."""
+    wanted = read_option(machine, "built_in_rules")
+    if type(wanted) is not bool:
+        raise BadInput(f"built_in_rules: expected True or False, found {wanted!r:.60}")
+    drawn = [each for each in rules if wanted or not is_built_in_rule(each.function)]
+    if not wanted and not drawn:
+        raise BadInput(f"built_in_rules = False leaves {machine.__name__} no rule; add a @rule()")
+    return drawn
 
 
 def _validate_seconds(method: str, seconds: Any) -> int:

@@ -50,6 +50,16 @@ def first_drifted_step(trace: Trace) -> int | None:
     return None
 
 
+def may_lose_steps_to_repair(trace: Trace) -> bool:
+    """Return whether a repair of the model can explain why a saved step is impossible now.
+
+    The digests show that each step was possible when the trace was saved. An injected bug cannot
+    have been repaired, and a real program would have sent other requests in other states.
+    """
+    has_recorded_requests = trace.has_real_components or trace.model.startswith("served")
+    return bool(trace.digests) and trace.defect is None and not has_recorded_requests
+
+
 def are_extensions_unchanged(trace: Trace) -> bool:
     """Return whether each of the user's files that a trace needs is known to be as it was."""
     loaded = {each.content for each in loaded_extensions()}

@@ -52,6 +52,7 @@ from wavetank.core.traces.drift import (
     SkippedStep,
     first_drifted_step,
     is_users_code_unchanged,
+    may_lose_steps_to_repair,
 )
 from wavetank.core.traces.machines import (
     describe_candidates,
@@ -335,9 +336,9 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
         run.settle(trace.loop)
     result = _classify_findings(trace, run.findings, len(run.actions) + len(skipped), drifted)
     if skipped and not run.findings:
-        # Within one release, no correction explains a skipped step.
         step, why = min(skipped.items())
-        if not trace.earlier_release or why_nothing_is_tested(model, trace.actions, run.actions):
+        is_explained = trace.earlier_release or may_lose_steps_to_repair(trace)
+        if not is_explained or why_nothing_is_tested(model, trace.actions, run.actions):
             result = ReplayResult("not_enabled", step, why, drifted=drifted)
     return attrs.evolve(result, skipped=tuple(skipped))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import lru_cache
 
 from attrs import evolve
@@ -22,13 +23,16 @@ WORK_SECONDS = 20
 """The work that z3 may spend on one pod."""
 
 
-def pod_fits(state: ClusterQueries, pod: Pod) -> bool:
+def pod_fits(state: ClusterQueries, pod: Pod, *, without: Iterable[Pod] = ()) -> bool:
     """Return whether z3 can place a pod beside the other bound pods, without preemption.
 
     A bound pod must fit on its own node, and any other pod on some node. Raises ``BadInput`` if the
     answer depends on volume claims, devices or a ``namespaceSelector``, which ``place`` evaluates.
+
+    ``without`` are pods to leave out, such as those that were bound after this one.
     """
-    others = [e for e in state.objects(Pod) if e.spec.node_name and key_of(e) != key_of(pod)]
+    left_out = set(map(key_of, (pod, *without)))
+    others = [e for e in state.objects(Pod) if e.spec.node_name and key_of(e) not in left_out]
     if _depends_on_other_kinds(pod, others):
         raise BadInput(
             f"pod_fits: pod {key_of(pod)} depends on volume claims, devices or a "

@@ -57,6 +57,7 @@ def _is_like_values(value: Any) -> bool:
 _IS_LIKE_OPTION: dict[str, Callable[[Any], bool]] = {
     "accepted_findings": lambda value: type(value) is bool or _is_like_values([value]),
     "behaviours": _has_entry(lambda _, value: isinstance(value, Behaviour)),
+    "built_in_rules": lambda value: type(value) is bool,
     "check_model": lambda value: value is None or type(value) is bool,
     "confirm_with_z3": lambda value: type(value) is bool,
     "control_plane": lambda value: isinstance(value, ControlPlaneConfig | None),

@@ -19,6 +19,7 @@ from wavetank.stateful.execution.script_replay import (
 from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.other_configs import describe_features_off
+from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.statistics import count_timeline, totals_of
 from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
 
@@ -46,9 +47,10 @@ def is_consensus_test(machine: type[ModelMachine[Any]]) -> bool:
 
 
 def replaced_stepping_rule(machine: type[Any]) -> str:
-    """Return the name of a built-in rule for steps that the class replaces, or ""."""
+    """Return the name of a built-in rule for steps that the class replaces or drops, or ""."""
     for name in _STEPPING_RULES:
-        if sum(name in vars(each) for each in machine.__mro__) > 1:
+        is_overridden = sum(name in vars(each) for each in machine.__mro__) > 1
+        if is_overridden or not read_option(machine, "built_in_rules"):
             return name
     return ""
 
@@ -58,8 +60,9 @@ def _play_all(machine: ModelMachine[Any]) -> MachineFailure | None:
     totals = totals_of(type(machine), setup)
     totals.notes += tuple(describe_features_off(machine))
     if name := replaced_stepping_rule(type(machine)):
-        note = f"shipped traces: none played, and no walk, because the machine replaces {name}"
-        totals.notes += (note,)
+        has_built_ins = read_option(type(machine), "built_in_rules")
+        why = f"the machine replaces {name}" if has_built_ins else "built_in_rules is False"
+        totals.notes += (f"shipped traces: none played, and no walk, because {why}",)
         return None
     own = machine._wavetank.definitions
     if any(own.rules[each].arguments for each in own.initializers):

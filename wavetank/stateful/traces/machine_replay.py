@@ -26,6 +26,7 @@ from wavetank.core.traces.disturbances import (
     is_disturbance,
     why_nothing_is_tested,
 )
+from wavetank.core.traces.drift import may_lose_steps_to_repair
 from wavetank.core.traces.machines import needs_no_method, placeholder_invariant
 from wavetank.core.traces.replay import ReplayResult, as_corrected
 from wavetank.core.traces.secret_originals import with_original_steps
@@ -140,14 +141,17 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
             run = run if failure is None else failure.run
         numbers = skipped_numbers(trace, skipped)
         is_corrected = failure is None and is_due_to_correction(machine, trace, run, numbers)
-        if is_corrected:
+        is_extended = is_corrected or (
+            failure is None and _lacks_steps_of_model(trace, run, numbers)
+        )
+        if is_extended:
             failure = _on_slice_or_whole(partial(play_out, machine), script)
             run = run if failure is None else failure.run
     except InvalidScript as error:
         return ReplayResult("not_enabled", 0, str(error))
     if failure is not None:
         result = evolve(
-            _verdict_for_failure(trace, failure), skipped=numbers, is_extended=is_corrected
+            _verdict_for_failure(trace, failure), skipped=numbers, is_extended=is_extended
         )
         if result.outcome == "other":
             return result
@@ -165,6 +169,16 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     if result.outcome != "holds" or trace.defect is not None:
         return result
     return _verdict_in_other_corners(machine, trace, script, result)
+
+
+def _lacks_steps_of_model(trace: Trace, run: Run[Any], skipped: tuple[int, ...]) -> bool:
+    """Return whether steps were skipped although the release, class and manifests are as saved."""
+    assert trace.machine is not None
+    if not skipped or trace.earlier_release:
+        return False
+    saved_code = trace.made_by.get("extension_contents", "")
+    same_code = not saved_code or Extension.of(trace.machine.file).content in saved_code.split(", ")
+    return same_code and has_saved_configuration(trace, run)
 
 
 def _verdict_for_failure(trace: Trace, failure: MachineFailure) -> ReplayResult:
@@ -222,7 +236,7 @@ def _on_slice_or_whole(run: Callable[[MachineScript], T], script: MachineScript)
 def _verdict_for_passing_replay(
     trace: Trace, script: MachineScript, run: Run[Any], skipped: list[Action | RuleInvocation]
 ) -> ReplayResult:
-    """Accept skipped steps only if a user's change explains them, and something is still tested."""
+    """Accept skipped steps only if a change explains them, and something is still tested."""
     record = trace.machine
     assert record is not None
 
@@ -236,12 +250,10 @@ def _verdict_for_passing_replay(
         untested = NO_STEP_POSSIBLE_MESSAGE
     if untested is not None:
         return ReplayResult("not_enabled", record.start + 1, untested)
-    saved_code = trace.made_by.get("extension_contents", "")
-    same_code = not saved_code or Extension.of(record.file).content in saved_code.split(", ")
-    is_unchanged = skipped and same_code and has_saved_configuration(trace, run)
-    if is_unchanged and not trace.earlier_release and isinstance(skipped[0], Action):
-        step = trace.actions.index(skipped[0]) + 1
-        return ReplayResult("not_enabled", step, f"{skipped[0].sentence()}: no longer possible")
+    numbers = skipped_numbers(trace, skipped)
+    if _lacks_steps_of_model(trace, run, numbers) and not may_lose_steps_to_repair(trace):
+        why = f"{trace.actions[numbers[0] - 1].sentence()}: no longer possible"
+        return ReplayResult("not_enabled", numbers[0], why)
     why = f"{trace.invariant} holds now"
     is_partial = len(taken) < len(saved)
     if skipped:
