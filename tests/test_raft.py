@@ -9,7 +9,7 @@ beside it.
 from hypothesis import strategies as st
 from hypothesis.stateful import invariant, rule
 
-from wavetank.stateful import RaftMachine
+from wavetank.stateful import RaftMachine, atomic
 
 
 class Raft(RaftMachine):
@@ -20,6 +20,7 @@ class Raft(RaftMachine):
         super().__init__()
         self.leader_of_term = {}
 
+    @atomic  # otherwise the search also injects faults between the rule's calls
     @rule(member=st.sampled_from([1, 2, 3]))
     def crash_and_restart(self, member):
         """A member forgets what it has not synced, but never a term that is on its disk."""

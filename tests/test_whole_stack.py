@@ -38,7 +38,9 @@ class WholeStack(FullMachine):
     @invariant()
     @within_seconds(90)
     def replicas_converge(self):
-        assert len(self.state.ready_pods("web")) == 3
+        etcd = self.state.etcd  # with one host cut off and one down, it may have no quorum
+        if not etcd.group.network.cut or len(list(etcd.servers())) == 3:
+            assert len(self.state.ready_pods("web")) == 3
 
     @invariant()
     def pods_can_be_scheduled_after_losing_a_node(self):

@@ -76,7 +76,7 @@ def test_outage(tank_simulation):
 def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys, monkeypatch):
     (tmp_path / "test_plain.py").write_text(OUTAGE)
     result = run_pytest_in_fork(tmp_path, "-q")
-    result.stdout.fnmatch_lines(["test_outage is violated in *", "*loses power*", "*80 s in all*"])
+    result.stdout.fnmatch_lines(["test_outage fails in *", "*loses power*", "*80 s in all*"])
     result.stdout.fnmatch_lines(["*> ReplicaSet web-1: spec.replicas: 3 → 1*"])
     with monkeypatch.context() as patch:
         patch.delenv("WAVETANK_FULL_REPORTS")

@@ -386,7 +386,7 @@ def test_a_report_without_a_fix_says_why(app, tmp_path):
     output = run_pytest_in_fork(tmp_path, "-q", "test_plain.py").stdout.str()
     assert "a PodDisruptionBudget: rejected, because the test's drain of n" in output
     assert "not tried, because it is outside the remedies: more or larger nodes" in output
-    start = output.partition("test_arithmetic is violated in")[2].splitlines()[1:7]
+    start = output.partition("test_arithmetic fails in")[2].splitlines()[1:7]
     assert start[0] == "  Failed check:" and start[2] == "    too few"
     assert "none tried" not in output and "  Fix:" not in start
     assert_documented(output)

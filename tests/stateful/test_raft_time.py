@@ -148,6 +148,6 @@ def test_a_plain_test_of_raft_is_summarized_and_its_failure_is_saved(tmp_path):
     output = run_pytest_in_fork(tmp_path).stdout.str()
     assert "1 failed, 1 passed" in output
     assert "assumed an election timeout of 1 s (3 ticks)" in output
-    assert "test_quorum is violated in" in output and "member 1 crashes" in output
+    assert "test_quorum fails in" in output and "member 1 crashes" in output
     assert "wavetank raised" not in output
     assert len(list((tmp_path / "traces").glob("*.json"))) == 1

@@ -51,6 +51,7 @@ from wavetank.report.drift import CORRECTED_TRACE_ADVICE, describe_drift
 from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import describe_recovery_phase, format_rule_calls, truncate_line
 from wavetank.report.terminal import (
+    CONSENSUS_MODELS,
     STALE_TRACE_ADVICE,
     brief_trace,
     describe_verdict,
@@ -58,6 +59,7 @@ from wavetank.report.terminal import (
     format_explanation,
     format_failed_check,
     format_loop,
+    format_steps,
     should_fold_steps,
 )
 
@@ -232,6 +234,10 @@ def _print_key_steps(trace: Trace, outcome: ReplayResult) -> None:
     from wavetank.report.folded_steps import format_folded_steps
     from wavetank.report.short_replay import format_key_steps
 
+    if trace.model in CONSENSUS_MODELS and trace.machine and trace.machine.calls:
+        print_lines(format_steps(trace))  # every request and response of its rules matters
+        _print_violation(trace, outcome)
+        return
     focus = EventRanker.of(trace)
     for line, is_title in (format_folded_steps if should_fold_steps(trace) else format_key_steps)(
         focus

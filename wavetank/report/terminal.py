@@ -279,6 +279,11 @@ def should_fold_steps(trace: Trace) -> bool:
     return is_users and scene_for_model(trace.model).cluster is not None
 
 
+def format_steps(trace: Trace) -> list[str]:
+    """Return the numbered steps of a trace. Long ones of Raft and etcd have their waits folded."""
+    return _format_all_steps(trace, 0, with_loop=False)[0]
+
+
 def _format_all_steps(
     trace: Trace, skipped: int, *, with_loop: bool
 ) -> tuple[list[str], list[Action]]:
@@ -286,11 +291,11 @@ def _format_all_steps(
     with put_back(defect_of(trace)):
         replayed = list(replay_steps(trace))
         steps = [each for each in replayed if isinstance(each, ReplayStep)]
-        lines = list(_format_groups(trace, ([each] for each in steps[skipped:])))
+        lines = [line for step in steps[skipped:] for line in _format_step(trace, step)]
         if trace.model in CONSENSUS_MODELS and len(lines) > MAX_UNFOLDED_LINES:
-            from wavetank.report.consensus_steps import group_steps  # Raft is slow to import
+            from wavetank.report.consensus_steps import fold_waits  # Raft is slow to import
 
-            lines = list(_format_groups(trace, group_steps(trace, steps[skipped:])))
+            lines = list(fold_waits(trace, steps[skipped:], _format_step))
         for recovery in replayed[len(steps) :]:
             assert isinstance(recovery, RecoveryResult)
             lines.append(f"  then recovery without faults: {describe_recovery_phase(recovery)}")
@@ -299,25 +304,17 @@ def _format_all_steps(
     return lines + format_rule_calls(trace, len(trace.actions)), small_actions
 
 
-def _format_groups(trace: Trace, groups: Iterable[list[ReplayStep]]) -> Iterator[str]:
-    """Yield a line for each group of steps, and below it what they have caused."""
+def _format_step(trace: Trace, step: ReplayStep) -> Iterator[str]:
+    """Yield the rule calls before a step, the step, and what it has caused."""
     width = len(str(len(trace.actions)))
-    indent = " " * (width + 4)
     scene = scene_for_model(trace.model)
-    for group in groups:
-        step = group[0]
-        yield from format_rule_calls(trace, step.number - 1)
-        if len(group) > 1:
-            from wavetank.report.consensus_steps import describe_group
-
-            yield from (truncate_line(indent + each) for each in describe_group(group, scene))
-            continue
-        description = scene.describe_action(step.before, step.action)
-        yield truncate_line(f"  {step.number:>{width}}. {description}")
-        observations = filter(None, map(scene.said, step.transition.observed))
-        yield from (truncate_line(f"{indent}> {each}") for each in collapse_repeats(observations))
-        if not trace.is_own_check and (violating := describe_violating_step(step, scene)):
-            yield truncate_line(indent + violating)
+    yield from format_rule_calls(trace, step.number - 1)
+    description = scene.describe_action(step.before, step.action)
+    yield truncate_line(f"  {step.number:>{width}}. {description}")
+    observations = filter(None, map(scene.said, step.transition.observed))
+    yield from (truncate_line(f"  {'':>{width}}  > {e}") for e in collapse_repeats(observations))
+    if not trace.is_own_check and (violating := describe_violating_step(step, scene)):
+        yield truncate_line(f"  {'':>{width}}  {violating}")
 
 
 def describe_violating_step(step: ReplayStep, scene: Scene) -> str:

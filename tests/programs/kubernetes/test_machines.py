@@ -89,7 +89,7 @@ def test_pass_reports_real_components_and_coverage(project):
 def test_a_failure_in_teardown_after_waits_replays_without_binaries(project, wavetank):
     (project / "test_shop.py").write_text(HELPERS.replace("LAST", "2"))
     output = run_pytest("-k", "Scaling", "--tank-real", require_control_plane())[1]
-    assert "teardown is violated" in output
+    assert "teardown fails" in output
     (trace,) = project.glob("traces/*.json")
     assert "still violated" in wavetank("replay", str(trace), "--with", "test_shop.py").stdout
 

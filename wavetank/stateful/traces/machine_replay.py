@@ -141,9 +141,8 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
             run = run if failure is None else failure.run
         numbers = skipped_numbers(trace, skipped)
         is_corrected = failure is None and is_due_to_correction(machine, trace, run, numbers)
-        is_extended = is_corrected or (
-            failure is None and _lacks_steps_of_model(trace, run, numbers)
-        )
+        may_be_repaired = failure is None and _lacks_steps_of_model(trace, run, numbers)
+        is_extended = is_corrected or may_be_repaired
         if is_extended:
             failure = _on_slice_or_whole(partial(play_out, machine), script)
             run = run if failure is None else failure.run
