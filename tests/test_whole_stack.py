@@ -38,8 +38,7 @@ class WholeStack(FullMachine):
     @invariant()
     @within_seconds(90)
     def replicas_converge(self):
-        etcd = self.state.etcd  # with one host cut off and one down, it may have no quorum
-        if not etcd.group.network.cut or len(list(etcd.servers())) == 3:
+        if len(self.state.plane.infrastructure.outages) < 2:  # or else etcd may have no quorum
             assert len(self.state.ready_pods("web")) == 3
 
     @invariant()

@@ -19,8 +19,9 @@ pytestmark = pytest.mark.slow
 
 def pod(name, rule, node=None, **fields):
     spec = {"containers": [{"name": "web", "image": "web:1"}], "nodeName": node, **fields}
-    spec = with_placement_rule(spec, PLACEMENT_RULES[rule])
-    return build_manifest("Pod", name, metadata={"labels": {"app": "web"}}, spec=spec)
+    spec = with_placement_rule(spec, PLACEMENT_RULES[rule]) if rule else spec
+    manifest = build_manifest("Pod", name, metadata={"labels": {"app": "web"}}, spec=spec)
+    return {"apiVersion": "v1", **manifest}
 
 
 def cluster(*pods):
@@ -32,6 +33,30 @@ def cluster(*pods):
 def test_a_bound_pod_must_fit_on_its_own_node(rule, node, fits):
     state = cluster(pod("first", rule, "n1"), pod("pending", rule), pod("asked", rule, node))
     assert pod_fits(state, state.get("Pod", "asked")) is fits
+
+
+def test_a_pod_is_judged_without_those_that_were_bound_later():
+    state = cluster(pod("first", "spread zone", "n1"), pod("later", "memory", "n1"))
+    first = state.get("Pod", "first")
+    assert not pod_fits(state, first)
+    assert pod_fits(state, first, without=[state.get("Pod", "later")])
+
+
+def test_two_pods_that_one_deletion_lets_bind_are_no_false_alarm(tank_simulation):
+    """The first is spread over zones, and the second then adds to its skew."""
+    nodes = numbered_nodes("ab")
+    nodes[0]["status"]["allocatable"]["pods"] = "1"
+    config = ClusterDraft(nodes=nodes, faults={}).to_config()
+    machine = tank_simulation(machine=type("Fixed", (Scheduler,), {"config": config}))
+    for name in ("web-1", "web-2", "web-3"):
+        machine.create(pod(name, ""))
+    outsider = pod("db", "spread 3 domains")
+    outsider["metadata"]["labels"] = {"app": "db"}
+    machine.create(outsider)
+    machine.create(pod("web-4", "spread zone"))
+    assert machine.pending() == {"db", "web-4"}
+    machine.delete("web-3")
+    assert not machine.pending()
 
 
 def test_a_pod_does_not_fit_on_full_nodes():

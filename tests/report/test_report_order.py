@@ -6,7 +6,8 @@ from tests.support.paths import ROOT
 from wavetank import read_trace
 from wavetank.core.traces.trace import with_section
 from wavetank.engine.coverage import SearchScope
-from wavetank.report.source_files import _FILE_BY_ACTION_MODULE
+from wavetank.model.raft.group.rules import Apply
+from wavetank.report.source_files import _FILE_BY_ACTION_MODULE, describe_source_files
 from wavetank.report.terminal import format_counterexample, format_explanation
 
 
@@ -30,6 +31,16 @@ def test_a_built_in_invariant_comes_first_with_its_files(name, component):
     assert f"def {trace.invariant}(" in (ROOT / defined.removeprefix("  defined in: ")).read_text()
     assert acted == f"  acted last: {component}"
     assert not [each for each in rest if "is violated" in each or "Allowed" in each]
+
+
+@pytest.mark.slow
+def test_raft_is_not_blamed_for_what_etcd_does_with_an_entry():
+    trace = shipped("etcd-E3")
+    actions = [Apply(1)]
+    *_, acted = describe_source_files(trace, actions)
+    assert acted.startswith("acted last: model/etcd/server.py")
+    *_, acted = describe_source_files(shipped("raft-R3"), actions)
+    assert acted == "acted last: model/raft/ready.py"
 
 
 def test_the_files_of_the_components_exist():

@@ -3,9 +3,10 @@
 import pytest
 from hypothesis import settings
 from hypothesis.database import InMemoryExampleDatabase
-from hypothesis.stateful import invariant, run_state_machine_as_test
+from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from wavetank import RaftConfig, transition
+from wavetank.core.support.errors import BadInput
 from wavetank.report.hunt_summary import format_hunt_coverage, hunt_coverage_to_json
 from wavetank.search import shipped_runs
 from wavetank.search.hunts.request import HuntRequest
@@ -93,6 +94,27 @@ def test_steps_that_the_options_exclude_are_skipped(base, options):
         type("Calm", (base,), {"faults": {}, "every_member_runs": every_member_runs, **options})
     ).runTest()
     assert "without the steps that are impossible here" in "".join(pop_totals()[-1].describe())
+
+
+def test_without_built_in_rules_only_the_own_ones_take_steps():
+    class OnlyOwn(RaftMachine):
+        built_in_rules = False
+        faults = {}
+
+        @rule()
+        def look(self):
+            assert not self.current_run.actions
+
+    case = short(OnlyOwn)
+    case.settings = settings(case.settings, max_examples=5, stateful_step_count=20)
+    case.runTest()
+    assert "no walk, because built_in_rules is False" in "".join(pop_totals()[-1].describe())
+
+
+@pytest.mark.parametrize(("value", "error"), [(False, "no rule; add"), ("no", "True or False")])
+def test_a_wrong_built_in_rules_is_reported(value, error):
+    with pytest.raises(BadInput, match=error):
+        short(type("Wrong", (RaftMachine,), {"built_in_rules": value})).runTest()
 
 
 def test_a_machine_that_replaces_the_built_in_rules_plays_none():

@@ -48,6 +48,27 @@ def test_replay_reports_a_step_that_is_no_longer_enabled(trace: Trace) -> None:
     assert "member 1 has no committed entries to apply" in now.why
 
 
+def with_lost_step(trace: Trace, **changes) -> Trace:
+    """Return a trace of the clean model whose second step was possible when it was saved."""
+    digests = (*trace.digests[:2], "0" * 16)
+    fields = {"actions": (trace.actions[0], Apply(1)), "digests": digests, "defect": None}
+    return evolve(trace, **fields | changes)
+
+
+def test_a_step_that_a_repair_has_removed_is_skipped(trace: Trace) -> None:
+    now = replay(with_lost_step(trace))
+    assert (now.outcome, now.skipped) == ("holds", (2,))
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [{"defect": "R3"}, {"digests": ()}, {"actions": (Apply(1), Apply(2))}],
+    ids=["injected bug", "never possible", "nothing left"],
+)
+def test_no_repair_explains_these_skipped_steps(trace: Trace, changes) -> None:
+    assert replay(with_lost_step(trace, **changes)).outcome == "not_enabled"
+
+
 @pytest.mark.parametrize("action", [Sync(99), Deliver(1, 0), Deliver(-1, 2)])
 def test_a_member_that_does_not_exist_is_not_enabled(trace: Trace, action: Sync | Deliver) -> None:
     now = replay(evolve(trace, actions=(action,), digests=()))

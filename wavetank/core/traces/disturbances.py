@@ -14,7 +14,11 @@ NO_STEP_POSSIBLE_MESSAGE = "it tests nothing, because none of its steps can be t
 def is_disturbance(model: Model[Any], action: Action) -> bool:
     """Return whether an action is a fault or a user operation."""
     rule = model.rule_of(action)
-    return (rule is not None and bool(rule.fault)) or type(action).kind() in OPERATION_NAMES
+    if rule is not None and rule.fault:
+        return True
+    if type(action).kind() not in OPERATION_NAMES:
+        return False
+    return not type(action).__module__.startswith("wavetank.model.raft.")  # it has an "apply" too
 
 
 def why_nothing_is_tested(
