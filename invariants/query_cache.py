@@ -1,4 +1,4 @@
-"""Skips a user's expensive invariant in states in which its queries return what they did before.
+"""Skips a user's z3 invariant in states in which its queries return what they did before.
 
 Most steps change a cache or a queue, and no object. An invariant that calls a solver for 15 ms
 would spend minutes on 15,000 such states, which have a few hundred distinct lists of pods.
@@ -14,17 +14,11 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from copy import copy
 from functools import wraps
-from time import process_time
+from inspect import getmodule, isclass, ismodule, isroutine
 from typing import Any
 
 FORWARDS_QUERIES = True
 """Makes ``query_hooks.py`` attribute a query to the caller of this module."""
-
-CHEAP_SECONDS = 0.001
-"""An evaluation that takes less gains little from the cache."""
-
-MAX_EXCESS_SECONDS = 0.2
-"""The cache is used once the evaluations have taken this much longer than cheap ones would."""
 
 MAX_CACHED_PASSES = 1024
 
@@ -101,19 +95,22 @@ class _PassCache:
         return True
 
 
+def imports_z3(function: Callable[..., Any]) -> bool:
+    """Return whether a function's file imports z3. Without a solver, the cache saves little."""
+    values = getattr(function, "__globals__", {}).values()
+    modules = (
+        getmodule(each) for each in values if ismodule(each) or isroutine(each) or isclass(each)
+    )
+    return any(each and each.__name__.partition(".")[0] == "z3" for each in modules)
+
+
 def with_query_cache(check: _Check) -> _Check:
     """Wrap the check of an ``always`` invariant on a whole cluster. Its verdicts stay the same."""
     cache = _PassCache(check)
-    excess_seconds = 0.0
 
     @wraps(check)
     def cached_check(state: Any) -> Iterator[str]:
-        nonlocal excess_seconds
-        if excess_seconds < MAX_EXCESS_SECONDS:
-            start = process_time()
-            yield from check(state)
-            excess_seconds = max(excess_seconds + process_time() - start - CHEAP_SECONDS, 0)
-        elif not (cache.is_usable and cache.holds(state)):
+        if not (cache.is_usable and cache.holds(state)):
             yield from check(state)
 
     return cached_check

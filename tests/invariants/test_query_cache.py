@@ -1,19 +1,14 @@
-"""A slow invariant is skipped only where its queries prove that it holds."""
+"""An invariant whose file imports z3 is skipped only where its queries prove that it holds."""
 
 import pytest
+import z3
 from attrs import evolve
 
 from wavetank import always
 from wavetank.core.extensions import lookup_invariant
-from wavetank.invariants import query_cache
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Cordon
-
-
-@pytest.fixture(autouse=True)
-def every_invariant_is_slow(monkeypatch):
-    monkeypatch.setattr(query_cache, "MAX_EXCESS_SECONDS", 0)
 
 
 @pytest.fixture(scope="module")
@@ -32,7 +27,8 @@ def test_it_runs_again_only_for_other_objects(start):
 
     def no_cordon(cluster):
         calls.append(1)
-        assert not any(node.spec.unschedulable for node in cluster.objects("Node")), "cordoned"
+        cordons = [node.spec.unschedulable for node in cluster.objects("Node")]
+        assert z3.is_false(z3.simplify(z3.Or(cordons))), "cordoned"
 
     assert messages(no_cordon, start, evolve(start, clock=5), start) == [[], [], []]
     assert len(calls) == 1
