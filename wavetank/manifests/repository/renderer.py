@@ -14,17 +14,26 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, TypeVar
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.manifests.confinement import git_variables
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.gated_fields import override_feature_gates
+from wavetank.manifests.target_cluster import (
+    TargetCluster,
+    current_target_cluster,
+    parse_api_versions,
+    parse_kube_version,
+    use_target_cluster,
+)
 from wavetank.manifests.unread import RepairOrExclude, UnreadReason
 
 TOOL_TIMEOUT_SECONDS = 300
 MAX_REASON_LENGTH = 300
+MAX_HELM_REASON_LENGTH = 1200
+"""A chart's message or schema may list all the values that the user must supply."""
 
 REMOTE_FIX_HINT = "pass --download to fetch it, or --skip-remote to check only what is local"
 
@@ -75,6 +84,8 @@ class ReadOptions:
     - ``base_values``: what replaces ``values`` in the base of a comparison, if they differ there.
     - ``namespace``: that of the objects that name none.
     - ``feature_gates``: the gates that differ from their defaults, such as ``A=true,B=false``.
+    - ``kube_version``, ``api_versions``: the cluster's version and the APIs that it adds, as for
+      ``helm template``.
     """
 
     exclude: tuple[str, ...] = ()
@@ -87,13 +98,29 @@ class ReadOptions:
     base_values: tuple[tuple[str, str], ...] | None = field(default=None, kw_only=True)
     namespace: str = field(default="", kw_only=True)
     feature_gates: str = field(default="", kw_only=True)
+    kube_version: str = field(default="", kw_only=True)
+    api_versions: tuple[str, ...] = field(default=(), kw_only=True)
+
+    @property
+    def target_cluster(self) -> TargetCluster:
+        """The cluster that these options state. Raises ``BadInput``."""
+        return TargetCluster(
+            parse_kube_version(self.kube_version, "kube_version"),
+            parse_api_versions(self.api_versions, "api_versions"),
+        )
 
     @contextmanager
     def in_effect(self) -> Iterator[None]:
-        """Within the block, read all manifests with this namespace and these feature gates."""
+        """Within the block, read all manifests with this namespace, cluster and feature gates."""
         gates = override_feature_gates(self.feature_gates) if self.feature_gates else nullcontext()
-        with use_default_namespace(self.namespace), gates:
+        with use_default_namespace(self.namespace), use_target_cluster(self.target_cluster), gates:
             yield
+
+
+def with_current_cluster(options: ReadOptions) -> ReadOptions:
+    """Return the options, with the cluster for which manifests are being read."""
+    cluster = current_target_cluster()
+    return evolve(options, kube_version=cluster.kube_version, api_versions=cluster.api_versions)
 
 
 @frozen(eq=False)
@@ -144,7 +171,7 @@ class NotRendered(Exception):
     """A release, or a part of it, cannot be rendered.
 
     ``stderr`` is the whole output of a tool that failed. It may hold secrets, and is never shown.
-    ``part`` is as in ``UnreadInput``. ``fix`` is the text of ``advice``.
+    ``part`` and ``needs`` are as in ``UnreadInput``. ``fix`` is the text of ``advice``.
     """
 
     stderr = ""
@@ -155,6 +182,8 @@ class NotRendered(Exception):
         fix: str | RepairOrExclude = "",
         obstacle: UnreadReason = UnreadReason.FAILED,
         part: str = "",
+        *,
+        needs: TargetCluster | None = None,
     ) -> None:
         reason = _CREDENTIALS.sub("***", reason)
         super().__init__(reason)
@@ -163,6 +192,7 @@ class NotRendered(Exception):
         self.advice = fix
         self.obstacle = obstacle
         self.part = part
+        self.needs = needs
 
 
 class Renderer:
@@ -177,7 +207,8 @@ class Renderer:
         on_progress: Callable[[str], None] = lambda text: None,
         on_environment: Callable[[str], None] | None = None,
     ) -> None:
-        self.options, self.on_progress = options or ReadOptions(), on_progress
+        self.options = options or with_current_cluster(ReadOptions())
+        self.on_progress = on_progress
         self.on_environment = on_environment or on_progress
         self._results: dict[str, Any] = {}
 
@@ -294,7 +325,8 @@ class Renderer:
             raise NotRendered("it names a local Git repository, which is outside this one", fix)
         if process.returncode:
             stderr = _unquote_logged_error(process.stderr.decode(errors="replace"))
-            failure = NotRendered(f"{tool} failed: {_summarize_stderr(stderr, folder)}")
+            limit = MAX_HELM_REASON_LENGTH if tool == "helm" else MAX_REASON_LENGTH
+            failure = NotRendered(f"{tool} failed: {_summarize_stderr(stderr, folder, limit)}")
             failure.stderr = stderr
             raise failure
         return process.stdout.decode(errors="replace")
@@ -309,7 +341,7 @@ def _unquote_logged_error(stderr: str) -> str:
     return re.sub(r'(?m)^E\d{4} .*?\] "command failed" err="(.*)"$', unquote, stderr)
 
 
-def _summarize_stderr(stderr: str, temp_dir: str) -> str:
+def _summarize_stderr(stderr: str, temp_dir: str, limit: int) -> str:
     """Return a tool's error on one line. Both tools put the cause last."""
     text = stderr.replace(temp_dir, "").replace(os.getcwd() + "/", "")
     for pattern, problem in _ENV_FILE_ERRORS.items():
@@ -317,8 +349,4 @@ def _summarize_stderr(stderr: str, temp_dir: str) -> str:
     text = re.sub(r"(?m)^# Warning: .*", "", text)  # about deprecated fields of a kustomization
     text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
     text = _CREDENTIALS.sub("***", " ".join(text.split()))
-    return (
-        text
-        if len(text) <= MAX_REASON_LENGTH
-        else f"{text[:100]} ... {text[100 - MAX_REASON_LENGTH :]}"
-    )
+    return text if len(text) <= limit else f"{text[:100]} ... {text[100 - limit :]}"
