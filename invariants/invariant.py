@@ -44,7 +44,6 @@ from typing import Any, TypeVar
 from attrs import evolve, field, frozen
 
 from wavetank.invariants.ghosts import Ghost
-from wavetank.invariants.query_cache import imports_z3, with_query_cache
 from wavetank.invariants.renamed import (
     builtin_name,
     in_released_order,
@@ -460,10 +459,6 @@ def _register_invariant(
         check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
     elif is_users:
         check = noting_misleading_truth(function)
-    reads_cluster = kind is Kind.ALWAYS and component in _COMPONENTS_WITH_CLOCK
-    has_other_arguments = any(map(options.get, ("reads", "each", "ghosts")))
-    if is_users and reads_cluster and not has_other_arguments and imports_z3(function):
-        check = with_query_cache(check)
     _declared[name] = Invariant(name, component, kind, source, check, doc, **options)
     return function
 
