@@ -87,7 +87,10 @@ def test_a_pass_counts_the_sequences_among_its_runs():
 
     totals = run(Counting, stateful_step_count=3, derandomize=True)
     assert totals.sequences == 3
-    assert "  among the random runs: 3 sequences of your rules without faults" in totals.describe()
+    assert (
+        "  among the random runs: 3 sequences of your rules with no added fault"
+        in totals.describe()
+    )
 
 
 def test_the_components_work_until_a_rule_is_possible():

@@ -146,7 +146,9 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
             f"timelines tried only some arguments of: {names}", f"sampled: the arguments of {names}"
         )
     if totals.sequences:
-        sequences = f"{format_count(totals.sequences, 'sequence')} of your rules without faults"
+        sequences = (
+            f"{format_count(totals.sequences, 'sequence')} of your rules with no added fault"
+        )
         yield with_brief(f"among the random runs: {sequences}", f"sampled: {sequences}")
     if only_random := [name for name in totals.unplayed if totals.calls[name]]:
         yield with_brief(
