@@ -38,7 +38,8 @@ class WholeStack(FullMachine):
     @invariant()
     @within_seconds(90)
     def replicas_converge(self):
-        assert len(self.state.ready_pods("web")) == 3
+        if len(self.state.plane.infrastructure.outages) < 2:  # or else etcd may have no quorum
+            assert len(self.state.ready_pods("web")) == 3
 
     @invariant()
     def pods_can_be_scheduled_after_losing_a_node(self):
