@@ -136,9 +136,15 @@ class SecretValues:
         self._credentials.update(text for key, text in values if _CREDENTIAL_NAME.search(key))
         self.add((*SECRET_VARIABLES, *(text for _, text in values)))
         self._register_copies("\0".join(others))
+        self._unregister_names()
+
+    def hide_copies_in(self, data: Any) -> None:
+        """Hide the values that JSON data repeats which is no manifest, such as a test's patch."""
+        values = (each for _, each in walk_values(data) if not isinstance(each, dict | list))
+        self._register_copies("\0".join(map(str, values)))
 
     def _register_copies(self, text: str) -> None:
-        """Hide the values in this text from all output, and no longer those that are names."""
+        """Hide the values in this text from all output."""
         copied: set[str] = set()
         replace_values(text, self._spellings, copied.add)
         for spelling, value in self._spellings.items():
@@ -148,6 +154,8 @@ class SecretValues:
             is_word = value not in self._credentials and _ORDINARY_WORD.fullmatch(value)
             if not is_word:
                 HIDDEN_IN_MESSAGES[spelling] = value
+
+    def _unregister_names(self) -> None:
         public = set(filterfalse(self._is_private, set(HIDDEN_IN_TRACES.values())))
         for spelling in [each for each, value in HIDDEN_IN_TRACES.items() if value in public]:
             del HIDDEN_IN_TRACES[spelling]

@@ -25,6 +25,7 @@ from wavetank.manifests.repository.whole_input import require_whole_input
 from wavetank.manifests.secret_values import SecretValues, sharing_secrets
 from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.meta import with_annotation
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.apiserver.admission.simulated_webhooks import (
     BEHAVIOUR_ANNOTATION_PREFIX,
     IN_CLUSTER,
@@ -85,6 +86,8 @@ def load_applied_manifests(
         )
     if not hasattr(manifest, "metadata"):
         raise BadInput(f"apply: expected YAML, a path, a dict or an object, found {manifest!r:.60}")
+    if secrets:
+        secrets.hide_copies_in(encode_object(manifest))
     return (AppliedManifest(manifest, written_json(manifest)),)
 
 

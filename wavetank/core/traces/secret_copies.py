@@ -19,7 +19,13 @@ from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run, sampled_digests
 from wavetank.core.support.input_warnings import report_warning
 from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.secret_texts import HIDDEN_IN_TRACES, hide_in_message, replace_values
+from wavetank.core.support.secret_texts import (
+    HIDDEN_IN_MESSAGES,
+    HIDDEN_IN_TRACES,
+    hide_in_message,
+    replace_values,
+)
+from wavetank.core.traces.action_summaries import has_summary, summary_in, without_summary
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.trace import TRACE_VERSION, Section, Trace
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
@@ -50,8 +56,9 @@ def without_secret_copies(trace: Trace) -> Trace:
             for each in trace.explanation
         ),
     )
+    _warn_of_rule_arguments(trace)
     everything = _Redaction()
-    for each in (trace.config, *trace.actions):
+    for each in (trace.config, *map(without_summary, (*trace.actions, *trace.loop))):
         everything.in_data(to_json_data(each, terse=True))
     if not everything.found:
         return trace
@@ -65,6 +72,17 @@ def without_secret_copies(trace: Trace) -> Trace:
             return hidden
         digests = sampled_digests(model, hidden.config, hidden.actions)
     return evolve(hidden, digests=digests, version=TRACE_VERSION)
+
+
+def _warn_of_rule_arguments(trace: Trace) -> None:
+    """A replay calls a rule with the saved arguments, so they stay as they are."""
+    for call in trace.machine.calls if trace.machine else ():
+        arguments = call.arguments or ""
+        if replace_values(arguments, HIDDEN_IN_MESSAGES, lambda value: REDACTED) != arguments:
+            report_warning(
+                f"a trace keeps a Secret's value in an argument of the rule {call.rule}, "
+                "because a replay needs it; let the rule read the value from a variable"
+            )
 
 
 def _hide_most(trace: Trace, checked: tuple[Invariant, ...], copies: list[_Copy]) -> Trace:
@@ -154,8 +172,15 @@ class _Redaction:
         """Steps name pods, whose names have the hash of the real template. So that is kept."""
         hashes = _template_hashes(trace, workloads, self.in_data)
         config = with_cluster_config(self.in_value(trace.config), template_hashes=hashes)
-        actions = tuple(map(self.in_value, trace.actions))
-        return evolve(trace, config=config, actions=actions, read_inputs=None)
+        actions = tuple(self._in_action(each, config) for each in trace.actions)
+        loop = tuple(self._in_action(each, config) for each in trace.loop)
+        return evolve(trace, config=config, actions=actions, loop=loop, read_inputs=None)
+
+    def _in_action(self, action: Any, hidden_config: Any) -> Any:
+        hidden = self.in_value(without_summary(action))
+        if has_summary(action):
+            return evolve(hidden, summary=summary_in(hidden_config, action))
+        return hidden
 
     def in_value(self, value: Any) -> Any:
         data = to_json_data(value, terse=True)

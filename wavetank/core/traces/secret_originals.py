@@ -10,6 +10,7 @@ from attrs import evolve, fields
 from wavetank.core.runs.run import Run
 from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.support.secret_texts import may_stand_for, original_among
+from wavetank.core.traces.action_summaries import has_summary, summary_in
 from wavetank.core.traces.codec import to_json_data
 from wavetank.core.traces.trace import Trace
 
@@ -28,6 +29,8 @@ def with_original_steps(trace: Trace, run: Run[Any]) -> Trace:
     }
 
     def restore(action: Any) -> Any:
+        if has_summary(action):  # it may be cut before its placeholder, or within it
+            action = evolve(action, summary=summary_in(run.config, action))
         rule = run.model.rule_of(action)
         if rule is None or REDACTED not in repr(action):
             return action

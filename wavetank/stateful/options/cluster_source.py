@@ -10,12 +10,16 @@ from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.defects.bank import defect_named, is_user_defect
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.codec import to_json_data
 from wavetank.core.variants.restrictions import (
     cluster_config,
     with_cluster_config,
 )
+from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.placeholders import assumed_to_exist
+from wavetank.manifests.origins import origin_of
+from wavetank.manifests.secret_values import SecretValues
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.report.configuration import describe_cluster
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
@@ -122,6 +126,19 @@ def with_manifests(
         (*loaded.made_up, *_describe_granted(assumed_to_exist(loaded.config)), *loaded.left_out),
         loaded,
     )
+
+
+def secrets_of_cluster(machine: Any, read: Manifests) -> SecretValues | None:
+    """Return the values of the manifests' Secrets, and hide those that ``config`` repeats.
+
+    The objects of that option have a place in a manifest if ``load_manifest_model`` has read them.
+    """
+    given = cluster_config(machine.config) or KubeConfig()
+    places = (*read.places, *map(origin_of, given.objects))
+    secrets = next((each.secrets for each in places if each and each.secrets), None)
+    if secrets:
+        secrets.hide_copies_in(to_json_data((given.patches, given.requests, given.edits)))
+    return secrets
 
 
 def _describe_granted(names: tuple[str, ...]) -> list[str]:

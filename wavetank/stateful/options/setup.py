@@ -70,7 +70,11 @@ from wavetank.stateful.options.built_in_invariants import (
     is_control_plane_test,
 )
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
-from wavetank.stateful.options.cluster_source import generates_clusters, with_manifests
+from wavetank.stateful.options.cluster_source import (
+    generates_clusters,
+    secrets_of_cluster,
+    with_manifests,
+)
 from wavetank.stateful.options.cluster_start import (
     check_etcd_quota,
     describe_bootstrap,
@@ -154,6 +158,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         accepted = load_accepted_outages(machine, loaded.manifests)
         config = defaults.with_manifest_fields(config, machine.config, loaded)
     read = loaded.manifests
+    secrets = secrets_of_cluster(machine, read)
     has_generated_nodes = manifests is not None and not read.of_kind("Node")
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
     # A defect and a generated cluster come with the components that they are about.
@@ -252,7 +257,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         omissions=omissions,
         sources=loaded.sources,
         read_objects=read.objects,
-        secrets=next((each.secrets for each in read.places if each.secrets), None),
+        secrets=secrets,
         has_generated_nodes=has_generated_nodes,
         accepted=accepted,
         guard=guard,

@@ -33,8 +33,10 @@ from wavetank.core.traces.trace import (
     MachineRecord,
     Trace,
 )
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.plurals import format_count
+from wavetank.manifests.secret_values import has_placeholder
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.reduction.reads import OutsideSlice
@@ -81,7 +83,9 @@ FIRST_VERSION_WITH_CORNERS = 12
 
 def _with_secrets_of(machine: Any, trace: Trace) -> Trace:
     """Return the trace with the machine's real values for the placeholders in its steps."""
-    if REDACTED not in repr(trace.actions):
+    cluster = cluster_config(trace.config)
+    requests = (cluster.patches, cluster.requests) if cluster else ()
+    if REDACTED not in repr(trace.actions) and not has_placeholder(repr(requests)):
         return trace
     template = run_in_hypothesis_test(partial(new_template_machine, machine))
     return with_original_steps(trace, template._wavetank.run)
