@@ -89,7 +89,9 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
     if is_instant and _has_equal_pre_stop_hooks(pod):
         return None
     if durations.fits_probes:
-        startup = min((startup, *(n for each in containers for n in startup_limits(each))))
+        known = durations.known_startups.get(run.name, 0)
+        limits = (max(n, known) for each in containers for n in startup_limits(each))
+        startup = min((startup, *limits))
     return evolve(stopping, opens_after=startup)
 
 

@@ -132,6 +132,7 @@ class Durations:
     - ``run``: until the container of a Job's pod completes.
     - ``startup_from``: the time before which containers start at once, such as a warm-up's end.
     - ``fits_probes``: ``startup`` is shortened to what the startup and liveness probes allow.
+    - ``known_startups``: by a container's name, the seconds below which that does not shorten it.
     - ``obeys_probe_delays``: readiness waits for ``initialDelaySeconds`` even if ``startup`` is 0.
     - ``accepts_after_sigterm``: as in :class:`Behaviour`.
     - ``containers``: by name, the start-up and shutdown of containers that are quicker.
@@ -160,3 +161,4 @@ class Durations:
     overrides: tuple[str, ...] = ()
     slow_pod: str = ""
     of_peers: tuple[int, int, int, int] = (0, 0, 0, 0)
+    known_startups: FrozenMap[str, int] = FrozenMap()

@@ -8,13 +8,11 @@ from typing import NamedTuple
 from wavetank.checks.scripted_pods import declares_startup
 from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.manifests.inventory.startup_times import UNOBSERVED, startups_of
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.meta import key_of
 from wavetank.model.grouping import group_pairs
 from wavetank.search.assumptions.durations import (
-    DEFAULT_MAX_SECONDS,
-    STARTUP,
     longest_startup,
     short_name,
 )
@@ -35,16 +33,16 @@ def assumed_startups(
     manifests: Manifests, workloads: Iterable[Workload]
 ) -> Iterator[AssumedStartup]:
     """Yield the start-ups that a dump or a probe decides. A declared one is not assumed."""
-    observed = longest_startups(manifests.objects)
+    observed = startups_of(manifests)
     for workload in workloads:
         is_declared = all(declares_startup(workload, each) for each in workload.spec.containers)
         if is_declared or workload.spec.restart_policy != "Always":
             continue
         key = key_of(workload.template_of)
-        seconds = longest_startup(workload.spec, observed.get(key))
-        if seconds < observed.get(key, DEFAULT_MAX_SECONDS[STARTUP]):
+        seconds = longest_startup(workload.spec, observed.get(key, UNOBSERVED))
+        if seconds < observed.get(key, UNOBSERVED).seconds:
             yield AssumedStartup(SHORTENED, short_name(key), seconds)
-        elif key in observed:
+        elif observed.get(key, UNOBSERVED) != UNOBSERVED:
             yield AssumedStartup(OBSERVED, short_name(key), seconds)
 
 

@@ -61,10 +61,11 @@ def with_fix_to_try(
     container: Container,
     shortage: Shortage,
     probe: str = LIVENESS,
+    startup: int = 0,
 ) -> ManifestFinding:
     """Return the finding with the engine's remedy for the shortage, if that proposes an edit.
 
-    ``probe`` names the probe that times out.
+    ``probe`` names the probe that times out. ``startup`` is a measured start-up, if there is one.
     """
     allowed = shortage.allowed_to(container, probe)
     invariant: Callable[..., Iterator[str]] = healthy_container_does_not_restart_loop
@@ -74,6 +75,7 @@ def with_fix_to_try(
     elif shortage is Shortage.START_TIME:
         periods = (each.period_seconds for each in probes_by_name(container).values())
         seconds = max(allowed * 4 // 3 + max(periods) + 1, DEFAULT_MAX_SECONDS[STARTUP])
+        seconds = startup or seconds
         behaviour, remedy = Behaviour(opens_after=seconds), STARTUP_PROBE
         need = f"a start of {seconds:,} s"
     else:

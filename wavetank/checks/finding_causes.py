@@ -18,7 +18,7 @@ from wavetank.engine.fixes.placement_remedies import MIN_DOMAINS_CAVEAT
 from wavetank.engine.questions import annotated_behaviours
 from wavetank.invariants.statements import FailureReason
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.manifests.inventory.startup_times import startups_of
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.report.explanation.causes import CauseKind
@@ -62,7 +62,7 @@ MAPPED_FINDING_IDS = frozenset(_MAPPINGS)
 
 def remedy_targets(manifests: Manifests, config: KubeConfig) -> Workloads:
     """Return the workloads with the durations of a test that declares none."""
-    ranges = duration_ranges(config, {}, longest_startups(manifests.objects))
+    ranges = duration_ranges(config, {}, startups_of(manifests))
     return Workloads([manifests], annotated_behaviours(manifests), ranges)
 
 

@@ -24,7 +24,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import all_calls, pod_from_template
 from wavetank.manifests.inventory.nodes import describe_generated_nodes
 from wavetank.manifests.inventory.service_roles import unused_ports
-from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.manifests.inventory.startup_times import startups_of
 from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
@@ -220,7 +220,7 @@ def _cold_start_durations(checked: CheckResult, service: Service) -> dict[str, o
 
     A workload of the Service has its own if a dump shows it.
     """
-    observed = longest_startups(checked.manifests.objects)
+    observed = startups_of(checked.manifests)
     ranges = duration_ranges(checked.config, {}, observed)
     longest = {key: possible.most for key, name, possible in ranges if name == STARTUP}
     backends = {key_of(e.template_of) for e in selected_workloads(checked.manifests, service)}

@@ -19,6 +19,7 @@ from wavetank.engine.setup import Setup
 from wavetank.engine.setups import Setups
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
+from wavetank.manifests.inventory.startup_times import ObservedStartup
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
 from wavetank.search.assumptions.assumptions import LUCKIEST, VARIABLE, Assumptions, AssumptionSpace
@@ -46,7 +47,7 @@ def cluster_setup(
     config: Any,
     disturbances: Restrictions,
     claims: Iterable[Invariant] = (),
-    startups: Mapping[str, int] = FrozenMap(),
+    startups: Mapping[str, ObservedStartup] = FrozenMap(),
 ) -> Setup:
     """Return the set-up of a cluster with the default durations. Raises ``NotConverged``.
 

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
-from attrs import define, field
+from attrs import define, evolve, field, frozen
 
 from wavetank.core.support.brief import detail, labelled
 from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.engine.slices import Reduction
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
+from wavetank.model.grouping import group_by
+from wavetank.search.assumptions.durations import STARTUP, short_name
 from wavetank.search.timelines.search import TimelineCoverage
 
 OTHER_TIMINGS = "other timings"
@@ -57,6 +59,35 @@ class SearchScope:
             yield labelled("assumed", self.assumed)
 
 
+@frozen
+class Limit:
+    """The most ``seconds`` that a ``duration`` may take, and the ``reason`` why more fail.
+
+    - ``workload``: the workload's key, or "" for a duration of the cluster.
+    - ``is_exclusive``: the test fails at exactly these seconds too.
+    """
+
+    duration: str
+    workload: str
+    seconds: int
+    reason: str
+    is_exclusive: bool = False
+
+
+def describe_limits(limits: Iterable[Limit]) -> Iterator[str]:
+    """Yield one line if there are limits. Workloads with the same limit share a phrase."""
+    phrases = []
+    for limit, same in group_by(limits, lambda each: evolve(each, workload="")).items():
+        subject = "endpoint changes arrive"
+        if limit.duration == STARTUP:
+            names = join_first([short_name(each.workload) for each in same])
+            subject = f"{names} starts" if len(same) == 1 else f"each of {names} starts"
+        bound = "in under" if limit.is_exclusive else "within"
+        phrases.append(f"{subject} {bound} {limit.seconds} s (then {limit.reason})")
+    if phrases:
+        yield f"holds only if: {'; '.join(phrases)}"
+
+
 @define(kw_only=True)
 class Coverage:
     """What a search has covered, if no timeline has failed.
@@ -66,6 +97,7 @@ class Coverage:
     - ``assumptions``, ``reduction``, ``lineage``: the lines that say which of those were tried, on
       which part of the cluster, and with which sets of more than two disturbances.
     - ``margins``: the lines that say how near the larger sets were to a failure, on request.
+    - ``limits``: the durations beyond which a timeline fails.
     - ``climbed``: the number of variations of the timelines that came nearest to a failure.
     - ``reducible_pods``: the number of pods, if the cluster was large enough for a slice.
     - ``passed_slice``: the slice on which the search ended, if no other workload can affect it.
@@ -81,6 +113,7 @@ class Coverage:
     reduction: tuple[str, ...] = ()
     lineage: tuple[str, ...] = ()
     margins: tuple[str, ...] = ()
+    limits: tuple[Limit, ...] = ()
     reducible_pods: int = 0
     fails_if_closed: tuple[Any, list[str], list[str]] | None = None
     climbed: int = 0

@@ -28,7 +28,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import single_node_claims
 from wavetank.manifests.inventory.cascades import with_needed_workloads
 from wavetank.manifests.inventory.selections import selections_of
-from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.manifests.inventory.startup_times import startups_of
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -54,7 +54,7 @@ class QuestionClusters:
     def __init__(self, manifests: Manifests, config: KubeConfig) -> None:
         self._manifests = manifests
         self._config = config
-        self._startups = longest_startups(manifests.objects)
+        self._startups = startups_of(manifests)
 
     @cached_property
     def _whole(self) -> Setups[Setup] | None:

@@ -72,6 +72,7 @@ class Manifests:
     - ``other_texts``: by path, the repository's scripts, unrendered templates and main README.
     - ``roots``: by release, the path of the overlay, chart or directory that deploys it.
     - ``extent``: whether anything else may be installed with them.
+    - ``upgraded_objects``: those of the old version or the dump, if these manifests are an upgrade.
     """
 
     objects: tuple[KubeObject, ...]
@@ -96,6 +97,7 @@ class Manifests:
     other_texts: dict[str, str] = field(factory=dict, kw_only=True, repr=False)
     roots: dict[str, str] = field(factory=dict, kw_only=True, repr=False)
     extent: InputCompleteness = field(default=InputCompleteness.WHOLE, kw_only=True)
+    upgraded_objects: tuple[KubeObject, ...] = field(default=(), kw_only=True, repr=False)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:

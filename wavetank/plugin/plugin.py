@@ -44,7 +44,7 @@ from wavetank.plugin.patch_file import FIXES_ATTRIBUTE, PatchFile
 from wavetank.plugin.progress import log_seconds, progress_of
 from wavetank.plugin.safe_reports import SafeReports
 from wavetank.plugin.settings import get_setting, is_brief
-from wavetank.plugin.summary import add_brief_forms, print_summary
+from wavetank.plugin.summary import add_brief_forms, limits_property, print_summary
 from wavetank.plugin.trace_files import is_trace_file, trace_folder_of
 from wavetank.plugin.trace_origins import expects_failure, record_machine_inputs
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
@@ -404,6 +404,8 @@ def pytest_runtest_makereport(
                     lines.append("  no component was real: --tank-real runs KubeMachine.TestCase")
                 summary = with_brief("\n".join(lines), "\n".join(briefly(lines)))
                 item.user_properties.append(("wavetank hunt", summary))
+            if totals.limits:
+                item.user_properties.append(limits_property(totals.limits))
         report.user_properties = list(item.user_properties)
     if call.excinfo is not None and "wavetank.invariants.invariant" in sys.modules:
         from wavetank.plugin.violations import report_violations

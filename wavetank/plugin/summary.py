@@ -6,7 +6,8 @@ of each report, so that pytest-xdist passes it on too.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import json
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.core.support.brief import briefly
@@ -34,6 +35,21 @@ def add_brief_forms(report: Any) -> None:
         summaries += map(str.lstrip, replays)
     if summaries:
         setattr(report, BRIEF_ATTRIBUTE, summaries)
+
+
+def limits_property(limits: Iterable[Any]) -> tuple[str, str]:
+    """Return the property with the limits of a pass. JUnit has only text, so its value is JSON."""
+    values = [
+        {
+            "duration": each.duration,
+            "workload": each.workload or None,
+            "seconds": each.seconds,
+            "exclusive": each.is_exclusive,
+            "reason": each.reason,
+        }
+        for each in limits
+    ]
+    return "wavetank limits", json.dumps(values)
 
 
 def print_summary(reporter: Any) -> None:

@@ -6,7 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.manifests.inventory.assumed_storage import describe_unpinned_classes, ephemeral_claims
+from wavetank.manifests.inventory.assumed_storage import (
+    describe_shared_local_claims,
+    describe_unpinned_classes,
+    ephemeral_claims,
+)
 from wavetank.manifests.inventory.placeholders import (
     is_placeholder,
     namespaces_and_accounts_of,
@@ -46,6 +50,7 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
     assumed.update(_assumed_classes(plane, written))
     for cause in (
         *describe_unpinned_classes(written),
+        *describe_shared_local_claims(written, _given_storage(plane)),
         *_describe_shared_hashes(plane, written),
         *_describe_taken_names(plane, written),
     ):
@@ -72,6 +77,13 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
                 warn_of_assumption(execution, f"{title} is not enforced; install wavetank[cel]")
             elif not rules.understands(expression := validation.get("expression", "")):
                 warn_of_assumption(execution, f"{title}: {expression!r:.80} is not evaluated")
+
+
+def _given_storage(plane: ControlPlane) -> list[Any]:
+    """Return the StorageClasses, and the volumes that the manifests or the test define."""
+    given = (*plane.config.objects, *plane.config.edits)
+    volumes = (each for each in given if each.kind == "PersistentVolume")
+    return [*plane.stored_objects("StorageClass"), *volumes]
 
 
 def _assumed_classes(plane: ControlPlane, written: Sequence[Any]) -> Iterator[tuple[str, str]]:

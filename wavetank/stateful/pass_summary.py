@@ -10,6 +10,7 @@ from wavetank.core.proofs.refinement import (
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.support.brief import briefly, detail, joined, labelled, with_brief
+from wavetank.engine.coverage import describe_limits
 from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
@@ -139,6 +140,7 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
     yield from (text for key, text in totals.gaps.items() if text and key.startswith(PREVENTED))
     yield from describe_questions(totals.placement_questions)
     yield from totals.reduction
+    yield from describe_limits(totals.limits)
     yield from (joined("margin: ", each) for each in totals.margins)
     if totals.sampled:
         names = ", ".join(sorted(totals.sampled))

@@ -21,6 +21,7 @@ from wavetank.stateful.phases.assumptions import search_timelines_of_class
 from wavetank.stateful.phases.context import CaseFailure, MachineTest, case_conditions, set_up_test
 from wavetank.stateful.phases.failing_subjects import add_failing_subjects, add_packing_to_summary
 from wavetank.stateful.phases.hypothesis_runs import replay_stored_failures, run_random_cases
+from wavetank.stateful.phases.limits import add_limits
 from wavetank.stateful.phases.margins import add_failure_margins, add_pass_margins
 from wavetank.stateful.phases.report import attach_counterexample, error_to_report
 from wavetank.stateful.phases.shrinking import shrink_failure
@@ -130,6 +131,7 @@ def _walk_for_all_invariants(test: MachineTest, wanted: settings) -> BaseExcepti
 
 def _complete_summary(test: MachineTest, wanted: settings) -> None:
     add_packing_to_summary(test)
+    _run_phase(test, wanted, add_limits, test, wanted)
     if test.wants_margins:
         with showing_progress("the claims held; measuring their margins: "):
             _run_phase(test, wanted, add_pass_margins, test, wanted)

@@ -58,6 +58,7 @@ from wavetank.stateful.support.pass_warnings import (
     show_pass_warnings,
 )
 from wavetank.stateful.weak_passes import NAMED, note_gaps
+from wavetank.stateful.written_workloads import describe_written_durations
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
@@ -304,6 +305,9 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
     start, end = map(cluster_config, (execution.setup.start.config, execution.run.config))
     if start and end and end.assumed_objects != start.assumed_objects:
         totals.notes = tuple(dict.fromkeys((*totals.notes, *describe_assumed_storage(end))))
+    if space := execution.setup.assumptions:
+        plane = control_plane_of(execution.run.state)
+        totals.defaults.update(describe_written_durations(space, plane))
     totals.notes += tuple(e for e in describe_ended_checks(execution.run) if e not in totals.notes)
     if not totals.scripted_images <= totals.used_images:
         totals.used_images |= images_used_by(execution.run)

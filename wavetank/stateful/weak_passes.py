@@ -38,8 +38,11 @@ from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.memory_exhaustion import EXHAUST_MEMORY, ExhaustMemory
 from wavetank.model.cluster.rollout_restart import RolloutRestart
-from wavetank.model.cluster.users import RollOut
-from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
+from wavetank.model.cluster.users import DeletePod, RollOut
+from wavetank.model.controllers.autoscaling.metrics import (
+    LOAD_ANNOTATION_PREFIX,
+    external_metric_names,
+)
 from wavetank.model.faults import fault_label
 from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
@@ -49,6 +52,7 @@ from wavetank.stateful.early_recoveries import early_recoveries
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunMode, RunPhase
 from wavetank.stateful.model_differences import differences_met
+from wavetank.stateful.options.cluster_start import describe_bootstrap
 from wavetank.stateful.options.late_options import describe_late_options
 from wavetank.stateful.options.operation_claims import (
     Unfinished,
@@ -59,6 +63,7 @@ from wavetank.stateful.options.request_claims import is_request_claim, reached_c
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.support.assertions import only_records
 from wavetank.stateful.support.pass_warnings import Gaps, is_plain_test, note_gap
+from wavetank.stateful.written_workloads import describe_ignored_startups
 
 MAX_PLAY_OUTS = 8
 """How often a copy of a run plays on, while its operations make progress."""
@@ -97,6 +102,8 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         found += ((e, e) for e in api_differences_met(start, plane, execution.run.actions))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         found += _early_recovery_gaps(execution, plane)
+        found += _cold_start_gaps(execution, plane)
+        found += ((e, e) for e in describe_ignored_startups(setup.assumptions, plane))
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
         has_ended &= not execution.own_invariants.has_failed
         if has_ended and (setup.claims is not None or is_plain_test(execution.machine)):
@@ -308,6 +315,9 @@ def _load_gaps(plane: ControlPlane) -> Iterator[tuple[str, str]]:
         if (workload := plane.stored_object(patch.kind, patch.name)) is None:
             continue
         title = f"{patch.kind} {key_of(workload)}"
+        if patch.kind == "HorizontalPodAutoscaler":
+            yield from _external_load_gaps(workload, title)
+            continue
         scalers = [autoscaler_of(plane, title), *_autoscalers_selecting(plane, workload)]
         inactive = next((each.text for each in explain_inactive_autoscaler(plane, workload)), "")
         for name in workload.metadata.annotations:
@@ -320,6 +330,25 @@ def _load_gaps(plane: ControlPlane) -> Iterator[tuple[str, str]]:
                         "" if is_felt else f"{why}, and no CPU limit or given Node bounds its pods"
                     )
                 yield f"load {title} {metric}", why and f"set_load has no effect: {why}"
+
+
+def _external_load_gaps(scaler: Any, title: str) -> Iterator[tuple[str, str]]:
+    for name in scaler.metadata.annotations:
+        if (metric := name.removeprefix(LOAD_ANNOTATION_PREFIX)) != name:
+            cause = f"the annotation {name} has no effect: {title} has no such external metric"
+            yield f"load {title} {metric}", "" if metric in external_metric_names(scaler) else cause
+
+
+def _cold_start_gaps(execution: Execution[Any], plane: ControlPlane) -> Iterator[tuple[str, str]]:
+    """A run tries a cold start if it deletes every pod, or is left without a ready one."""
+    start = control_plane_of(execution.setup.start.state)
+    for note in describe_bootstrap(start.config):
+        deleted = {each.pod for each in execution.run.actions if isinstance(each, DeletePod)}
+        owned = (each for each in start.objects("Pod") if each.metadata.owner_references)
+        is_down = not any(each.status.ready for each in plane.objects("Pod"))
+        is_tried = is_down or deleted.issuperset(map(key_of, owned))
+        cause = f"{note}; this test tries no cold start: to see one, set start_converged = False"
+        yield "cold start", "" if is_tried else cause
 
 
 def _autoscalers_selecting(plane: ControlPlane, workload: Any) -> Iterator[Any]:

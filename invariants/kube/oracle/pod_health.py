@@ -37,7 +37,7 @@ from wavetank.model.cluster.behaviour_change import SetBehaviour
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.evolve import evolve
-from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.behaviour import Behaviour, Durations
 
 
 def can_be_ready(plane: ControlPlane, workload: Any) -> bool:
@@ -156,14 +156,23 @@ def required_readiness_gates(spec: PodSpec, granted: tuple[str, ...]) -> set[str
 
 def _passes_probes(config: KubeConfig, spec: PodSpec, obj: Any) -> bool:
     """Return whether each container that has a behaviour or durations stays healthy with them."""
-    durations = tuple(  # a start-up that is shortened to fit the probes counts as the shortest
-        evolve(each, startup=min(each.startup, 1)) if each.fits_probes else each
-        for each in durations_of(config, obj)
-    )
+    durations = durations_of(config, obj)
     return all(
         _container_stays_healthy(container, behaviour)
         for container in (*spec.init_containers, *spec.containers)
-        for behaviour in possible_behaviours(config, pod_like(spec, obj), container, durations)
+        for behaviour in possible_behaviours(
+            config, pod_like(spec, obj), container, _shortest_fits(durations, container)
+        )
+    )
+
+
+def _shortest_fits(durations: tuple[Durations, ...], container: Container) -> tuple[Durations, ...]:
+    """A start-up that is shortened to fit the probes counts as the shortest that it can become."""
+    return tuple(
+        evolve(each, startup=min(each.startup, each.known_startups.get(container.name, 1)))
+        if each.fits_probes
+        else each
+        for each in durations
     )
 
 

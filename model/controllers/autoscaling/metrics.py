@@ -14,10 +14,12 @@ A pod has no metric if it is not running yet or nothing is declared. Amounts are
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.quantity import try_parse_quantity
+from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.client.view import SharedPod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import containers_and_sidecars
@@ -28,6 +30,12 @@ LOAD_ANNOTATION_PREFIX = "load.wavetank.dev/"
 
 USAGE_ANNOTATION_PREFIX = "usage.wavetank.dev/"
 """Prefix of the annotations that declare a single pod's usage."""
+
+
+def external_metric_names(hpa: Any) -> list[str]:
+    """Return the metrics that an autoscaler reads from its own annotations."""
+    sources = (nested_object(each, "external") for each in hpa.spec.metrics)
+    return [string_field(nested_object(each, "metric"), "name") for each in sources if each]
 
 
 def annotated_metric_value(obj: KubeObject, prefix: str, metric: str) -> int | None:

@@ -3,6 +3,7 @@
 Many containers are given little time, and need less. One is therefore reported only if its manifest
 suggests a slow start. That is a note, unless the readiness probe's delay and another sign agree.
 A limit that is too short for most programs is a note without any such sign.
+One that is shorter than the start-up that a dump shows is an error.
 ``containers.py`` checks those whose start-up is declared.
 """
 
@@ -26,7 +27,9 @@ from wavetank.manifests.inventory.container_settings import (
     is_database,
     workload_containers,
 )
+from wavetank.manifests.inventory.startup_times import UNOBSERVED, ObservedStartup, startups_of
 from wavetank.manifests.inventory.workloads import Workload
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.kubelet.container_scripts import arguments_of
 from wavetank.model.kubelet.durations import startup_limits
@@ -54,6 +57,7 @@ _MIGRATION = re.compile(r"(?<![-/\w])(migrate|db:migrate|db upgrade|alembic upgr
 
 def check_slow_starts(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report each startup or liveness probe that allows little time for the start."""
+    observed = startups_of(manifests)
     for workload, path, container in workload_containers(manifests, concurrent_containers_of):
         startup = startup_probe(container)
         if not _needs_listening(startup or container.liveness_probe):
@@ -61,6 +65,10 @@ def check_slow_starts(manifests: Manifests) -> Iterator[ManifestFinding]:
         if declares_startup(workload, container):
             continue
         (limit,) = startup_limits(container)
+        in_dump = observed.get(key_of(workload.template_of), UNOBSERVED)
+        if in_dump.measured.get(container.name, 0) > limit:
+            yield _report_measured_start(manifests, workload, path, container, in_dump)
+            continue
         signs = list(_signs_of_slow_start(manifests, workload, container, limit))
         if startup or not signs:
             if limit < MIN_START_SECONDS:
@@ -87,6 +95,38 @@ def check_slow_starts(manifests: Manifests) -> Iterator[ManifestFinding]:
                 wait_seconds(slow.opens_after) * 8,
             ),
         )
+
+
+def _report_measured_start(
+    manifests: Manifests,
+    workload: Workload,
+    path: str,
+    container: Container,
+    observed: ObservedStartup,
+) -> ManifestFinding:
+    """It is an error unless the container may have been quicker than the dump can show."""
+    name = "startup" if startup_probe(container) else "liveness"
+    (limit,) = startup_limits(container)
+    seconds = observed.measured[container.name]
+    story = (
+        f"container {container.name} of {workload.title} was ready after {seconds:,} seconds in "
+        f"the dump, but its {name} probe restarts it if it needs over {limit:,} seconds to start"
+    )
+    if len(observed.measured) > 1:
+        story += "; the time is that of the pod, so another container may be the slow one"
+    is_certain = len(observed.measured) == 1 and seconds - observed.precision >= limit
+    finding = ManifestFinding(
+        PROBE_KILLS_SLOW_START,
+        (story,),
+        f"let a startupProbe allow more than {seconds:,} seconds",
+        Severity.WRONG if is_certain else Severity.WARNING,
+        about=workload.kind_and_key,
+        subject=f"container {container.name}",
+        field_path=f"{path}.{name}Probe",
+    )
+    return with_fix_to_try(
+        finding, manifests, workload, container, Shortage.START_TIME, startup=seconds
+    )
 
 
 def _report_short_limit(

@@ -359,7 +359,9 @@ def with_cluster_context(upgrade: Upgrade) -> Manifests:
     ]
     objects = (*new.objects, *(each.obj for each in context))
     places = (*new.places, *(each.place for each in context))
-    return in_canonical_order(evolve(new, objects=objects, places=places))
+    return in_canonical_order(
+        evolve(new, objects=objects, places=places, upgraded_objects=upgrade.old.objects)
+    )
 
 
 def step_before_recreate(tool: str) -> str:

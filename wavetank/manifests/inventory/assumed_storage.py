@@ -57,6 +57,7 @@ from wavetank.model.api.volume_binding import (
     provisions_local_volumes,
     requested_storage_bytes,
     storage_class_name_of,
+    storage_class_of,
     waits_for_first_consumer,
     with_claim_ref,
 )
@@ -66,6 +67,7 @@ from wavetank.model.controllers.ephemeral_volumes import (
     EPHEMERAL_VOLUME_CONTROLLER,
     build_ephemeral_pvc,
 )
+from wavetank.model.controllers.stateful_set.claims import build_pod_claims
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 
@@ -214,6 +216,30 @@ def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:
             names_by_note.setdefault(note, []).append(name)
     for note, names in names_by_note.items():
         yield f"not in the manifests, and assumed: {join_first(names, MAX_NAMED)} ({note})"
+
+
+def describe_shared_local_claims(objects: Sequence[Any], others: Sequence[Any]) -> Iterator[str]:
+    """Yield a warning for each claim that asks a class of local disks for a shared volume.
+
+    ``others`` are further objects of the cluster, which may have the class or a volume.
+    """
+    known = Manifests((*objects, *others))
+    volumes = known.of_kind(PersistentVolume.kind)
+    for obj in objects:
+        claims = build_pod_claims(obj, 0) if obj.kind == "StatefulSet" else ()
+        for claim in (obj,) if obj.kind == _CLAIM else (*claims, *ephemeral_claims([obj])):
+            modes = [each for each in access_modes_of(claim) if each.endswith("Many")]
+            if not modes or claim.spec.rest.get("volumeName"):
+                continue
+            of = storage_class_of(claim, known.of_kind(StorageClass.kind))
+            if of is None or not provisions_local_volumes(of):
+                continue
+            if not find_matching_volumes(claim, of, volumes, None):
+                yield (
+                    f"{kind_and_key_of(obj)} asks {kind_and_key_of(of)} for {modes[0]}, and is "
+                    "assumed to get it; that class seems to have local disks, whose provisioner "
+                    "may leave the claim Pending, as rancher.io/local-path does"
+                )
 
 
 def describe_unpinned_classes(objects: Sequence[Any]) -> Iterator[str]:

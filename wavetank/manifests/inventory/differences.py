@@ -9,7 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.manifests.inventory.assumed_storage import describe_unpinned_classes
+from wavetank.manifests.inventory.assumed_storage import (
+    describe_shared_local_claims,
+    describe_unpinned_classes,
+)
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import Service
@@ -34,6 +37,7 @@ def describe_differences(objects: Sequence[Any], config: KubeConfig) -> Iterator
         elif isinstance(each, Service):
             yield from describe_automatic_hints(each)
     yield from describe_unpinned_classes(objects)
+    yield from describe_shared_local_claims(objects, config.assumed_objects)
 
 
 def _describe_missed_requeue(owner: Deployment | StatefulSet) -> Iterator[str]:

@@ -17,7 +17,11 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests.inventory.cascades import with_scaled_loads
 from wavetank.manifests.inventory.node_sizes import nodes_for_all_replicas
-from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.manifests.inventory.startup_times import (
+    UNOBSERVED,
+    ObservedStartup,
+    observed_startups,
+)
 from wavetank.manifests.inventory.workloads import representative_pods
 from wavetank.model.api.node import Node
 from wavetank.model.frozen_map import FrozenMap
@@ -28,7 +32,6 @@ from wavetank.search.assumptions.durations import (
     ACCEPTS_AFTER_SIGTERM,
     BOOT,
     CLUSTER_DURATIONS,
-    DEFAULT_MAX_SECONDS,
     KUBELET_DURATIONS,
     MAX_SECONDS,
     RUN,
@@ -183,7 +186,7 @@ class AssumptionSpace:
         warm_ups: WarmUps | None = None,
         *,
         is_plain: bool = False,
-        startups: Mapping[str, int] = FrozenMap(),
+        startups: Mapping[str, ObservedStartup] = FrozenMap(),
         leaders: LeaderSpace | None = None,
         boots_hosts: bool = False,
     ) -> None:
@@ -197,11 +200,10 @@ class AssumptionSpace:
         cluster = cluster_config(config)
         assert cluster is not None
         self._cluster = cluster
-        longest = longest_startups(cluster.running) if cluster.running else startups
+        longest = observed_startups(cluster.running) if cluster.running else startups
         self.ranges = duration_ranges(
             cluster, durations, longest, is_plain=is_plain, boots_hosts=boots_hosts
         )
-        self._observed = longest
         self._times_faulty_scripts = True
         self.enlarges_nodes = False
         self.drawn_from: AssumptionSpace | None = None
@@ -455,12 +457,17 @@ class AssumptionSpace:
             short_name(key)
             for key, name, each in self.ranges
             if name == STARTUP and not each.is_declared and self._may_vary(name)
-            if each.most < self._observed.get(key, DEFAULT_MAX_SECONDS[name])
+            if each.most < self.ranges.observed.get(key, UNOBSERVED).seconds
             if key not in self.ranges.replaced.get(name, ())
         ]
         if cut:
             names = join_first(cut)
             yield f"the start-up of {names} is cut to what its liveness or startup probe allows"
+        untimed = [
+            short_name(key) for key, own in self.ranges.by_workload.items() if SHUTDOWN not in own
+        ]
+        if untimed and STARTUP in self.varying():
+            yield f"instant start-up and shutdown of {join_first(untimed)}, whose pods need peers"
         pods = representative_pods(self._cluster.objects)
         probes = (each.readiness_probe for pod in pods for each in pod.spec.containers)
         if any(each and "tcpSocket" in each.rest for each in probes):

@@ -14,6 +14,11 @@ from attrs import evolve, field, frozen
 from wavetank.core.support.brief import detail, with_brief
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.kube.oracle.pods import all_containers
+from wavetank.manifests.inventory.startup_times import (
+    DEFAULT_STARTUP_SECONDS,
+    UNOBSERVED,
+    ObservedStartup,
+)
 from wavetank.manifests.inventory.workloads import (
     POD_SOURCE_KINDS,
     job_spec_of,
@@ -69,7 +74,7 @@ CLUSTER_DURATIONS = (ENDPOINTS, LOAD_BALANCER, BOOT)
 """The durations that belong to no workload."""
 
 DEFAULT_MAX_SECONDS = {
-    STARTUP: 30,
+    STARTUP: DEFAULT_STARTUP_SECONDS,
     SHUTDOWN: 30,
     RUN: 900,
     ENDPOINTS: DEFAULT_ENDPOINT_LAG,
@@ -132,6 +137,7 @@ class DurationRanges:
     - ``overrides``: by workload, as in ``Durations``.
     - ``boot``: the range of a host's boot, or None if it is not declared and no host boots.
     - ``obeys_probe_delays``: probes' delays count in every run, as they do in a plain test.
+    - ``observed``: what a dump shows of each workload. No probe shortens a measured start-up.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
@@ -144,6 +150,7 @@ class DurationRanges:
     overrides: Mapping[str, tuple[str, ...]] = field(factory=dict, kw_only=True)
     boot: Range | None = field(default=None, kw_only=True)
     obeys_probe_delays: bool = field(default=False, kw_only=True)
+    observed: Mapping[str, ObservedStartup] = field(factory=dict, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -210,7 +217,7 @@ class DurationRanges:
                 **seconds_of(key),
                 containers=self._quicker_containers(key, pick),
                 probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
-                fits_probes=STARTUP in own and not own[STARTUP].is_declared,
+                **self._fit_to_probes(key, pick),
                 obeys_probe_delays=self.obeys_probe_delays
                 or (STARTUP in own and (is_varied or own[STARTUP].is_declared)),
                 accepts_after_sigterm=self.accepts_after_sigterm(key, accepts),
@@ -231,6 +238,16 @@ class DurationRanges:
         if self.boot is not None:
             fields["host_boot_seconds"] = pick(ANY_WORKLOAD, BOOT, self.boot)
         return fields | ({"endpoint_lag": lag} if lag else {})
+
+    def _fit_to_probes(self, key: str, pick: Callable[[str, str, Range], int]) -> dict[str, Any]:
+        """Let probes shorten only an assumed start-up. One beyond its range is meant exactly."""
+        possible = self.by_workload[key].get(STARTUP)
+        if possible is None or possible.is_declared or pick(key, STARTUP, possible) > possible.most:
+            return {}
+        picked = {part: pick(part, STARTUP, possible) for part in self.keys_of(key, STARTUP)}
+        known = self.observed.get(key, UNOBSERVED).measured if any(picked.values()) else FrozenMap()
+        beyond = {part.rpartition("/")[2]: n for part, n in picked.items() if n > possible.most}
+        return {"fits_probes": True, "known_startups": known.update(beyond)}
 
     def _quicker_containers(
         self, key: str, pick: Callable[[str, str, Range], int]
@@ -326,7 +343,7 @@ def short_name(key: str) -> str:
 def duration_ranges(
     config: KubeConfig,
     option: Any,
-    observed: Mapping[str, int] = FrozenMap(),
+    observed: Mapping[str, ObservedStartup] = FrozenMap(),
     *,
     is_plain: bool = False,
     boots_hosts: bool = False,
@@ -364,7 +381,8 @@ def duration_ranges(
     for key, by_kind in sorted(workloads.items()):
         own: dict[str, Range] = {}
         for workload in by_kind.values():
-            for name, possible in _default_ranges(config, workload, observed.get(key)).items():
+            startup = observed.get(key, UNOBSERVED)
+            for name, possible in _default_ranges(config, workload, startup).items():
                 own[name] = max(possible, own.get(name, possible))
         pods = list(representative_pods(by_kind.values()))
         if any(declarations_of(config.behaviours, e, *all_containers(e.spec)) for e in pods):
@@ -419,6 +437,7 @@ def duration_ranges(
         overrides=overrides,
         boot=boot,
         obeys_probe_delays=is_plain and not config.durations,
+        observed=observed,
     )
 
 
@@ -498,13 +517,16 @@ def _depends_on_peers(config: KubeConfig, workload: Any) -> bool:
     return bool(keys & config.quorums.keys()) or PODS_NEEDED_ANNOTATION in template.annotations
 
 
-def longest_startup(spec: PodSpec, observed: int | None) -> int:
-    """Return the ``observed`` or default start-up, shortened so that no probe restarts it."""
+def longest_startup(spec: PodSpec, observed: ObservedStartup) -> int:
+    """Return the longest measured start-up, or an assumed one that no probe restarts."""
     limits = (n for each in all_containers(spec) for n in startup_limits(each))
-    return min((DEFAULT_MAX_SECONDS[STARTUP] if observed is None else observed, *limits))
+    measured = (observed.measured.get(each.name, 0) for each in all_containers(spec))
+    return max((min((observed.seconds, *limits)), *measured))
 
 
-def _default_ranges(config: KubeConfig, workload: Any, observed: int | None) -> dict[str, Range]:
+def _default_ranges(
+    config: KubeConfig, workload: Any, observed: ObservedStartup
+) -> dict[str, Range]:
     """Return the default ranges that apply to a workload, narrowed by its manifest."""
     if _depends_on_peers(config, workload):
         return {}

@@ -15,7 +15,7 @@ from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.manifests import Manifests
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.inventory.cascades import has_load_or_need
-from wavetank.manifests.inventory.startup_times import longest_startups
+from wavetank.manifests.inventory.startup_times import startups_of
 from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
@@ -114,7 +114,7 @@ def service_shapes(
     with those of a Service for room.
     """
     shapes, found = shapes_of(Manifests(config.objects).of_kind), dict[str, Hashable]()
-    startups = longest_startups(manifests.objects)
+    startups = startups_of(manifests)
     has_quotas = bool(manifests.of_kind("ResourceQuota"))
     rooms = dict.fromkeys(each.status.allocatable for each in config.nodes)
     has_webhooks = any(each.kind.endswith("WebhookConfiguration") for each in config.objects)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import Counter
+from collections.abc import Iterable, Sequence
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -14,7 +15,7 @@ from wavetank.search.assumptions.durations import BOOT, RUN, SHUTDOWN, STARTUP
 
 
 def peers_in_run(first: ControlPlane, actions: Iterable[Action], last: ControlPlane) -> list[Peer]:
-    """Return the pods and hosts of each duration that several of them have gone through."""
+    """Return the pods and hosts of each duration that they have gone through."""
     hosts = dict.fromkeys(filter(None, map(_booted_by, actions)))
     names: dict[str, list[str]] = {BOOT: list(hosts), STARTUP: [], RUN: [], SHUTDOWN: []}
     for number, key in enumerate(last.pods):
@@ -26,7 +27,13 @@ def peers_in_run(first: ControlPlane, actions: Iterable[Action], last: ControlPl
             names[STARTUP if new.spec.restart_policy == "Always" else RUN].append(key)
         if old is not None and _is_gone(old, new):
             names[SHUTDOWN].append(key)
-    return [Peer(duration, name) for duration, own in names.items() if len(own) > 1 for name in own]
+    return [Peer(duration, name) for duration, own in names.items() for name in own]
+
+
+def among_several(peers: Sequence[Peer]) -> list[Peer]:
+    """Return those that share their duration with another one, and so can be the slower one."""
+    counts = Counter(each.duration for each in peers)
+    return [each for each in peers if counts[each.duration] > 1]
 
 
 def _booted_by(action: Action) -> str | None:

@@ -33,6 +33,7 @@ from wavetank.search.timelines.inside_rules import (
     Tier,
     kind_of,
 )
+from wavetank.search.timelines.peers import among_several
 from wavetank.search.timelines.playback import InjectionPriority
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
@@ -147,7 +148,8 @@ class TimelineCoverage:
     - ``injections``: those of the stage ``INSIDE``.
     - ``opened_rules``: the rules that got an injection in any stage.
     - ``injected_kinds``: each rule with each kind of event that it got.
-    - ``peers``: those of all visits, each with the timelines in which it started or stopped.
+    - ``singles_of``: for each pod and host, the timelines in which it started or stopped.
+    - ``peers``: the same without the timelines in which no other one did.
     - ``peers_of_rules``: those of the visits that called a rule, in order.
     """
 
@@ -164,6 +166,7 @@ class TimelineCoverage:
     injected_kinds: set[tuple[str, str]] = field(factory=set)
     peers: dict[Peer, list[Timeline]] = field(factory=dict)
     peers_of_rules: dict[Peer, None] = field(factory=dict)
+    singles_of: dict[Peer, list[Timeline]] = field(factory=dict)
 
     @property
     def is_complete(self) -> bool:
@@ -453,9 +456,12 @@ class TimelineSearch:
         coverage.has_left_job_running |= result.has_left_job_running
         last = disturbances[-1][1] if disturbances else None
         for peer in result.peers:
+            coverage.singles_of.setdefault(peer, []).append(result.timeline)
+        peers = among_several(result.peers)
+        for peer in peers:
             coverage.peers.setdefault(peer, []).append(result.timeline)
         if isinstance(last, RuleChoice):
-            coverage.peers_of_rules |= dict.fromkeys(result.peers)
+            coverage.peers_of_rules |= dict.fromkeys(peers)
         if isinstance(last, RuleChoice) and last.inside:
             if task.stage not in (SearchStage.REPAIRS, SearchStage.DELAYS):
                 coverage.opened_rules.add(last.rule)

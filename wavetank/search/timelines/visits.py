@@ -122,7 +122,7 @@ class VisitResult:
     - ``prefix_steps``, ``prefix_actions``: those that it has in common with the one it extends.
     - ``has_repeated``, ``has_left_job_running``: whether it ended because CronJobs repeated
       themselves, or at its limit while a Job was running.
-    - ``peers``: the pods and hosts that started or stopped with others, after a single disturbance.
+    - ``peers``: the pods and hosts that started or stopped after a single disturbance.
     """
 
     timeline: Timeline

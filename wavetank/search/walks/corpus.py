@@ -153,7 +153,7 @@ def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
             return {present_name(target): sequences for target, sequences in by_target.items()}
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
         pass
     raise BadInput(f"{path}: not a file of a corpus; without it a hunt makes a new one")
 

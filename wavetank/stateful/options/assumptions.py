@@ -14,7 +14,9 @@ from wavetank.core.variants.restrictions import (
 )
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.own.tracking import registered_controllers
+from wavetank.manifests.inventory.startup_times import ObservedStartup
 from wavetank.model.fault_impact import may_stop
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
 from wavetank.search.assumptions.assumptions import (
     DURATIONS,
@@ -58,8 +60,12 @@ def assumption_space(
     restrictions: Restrictions,
     defaults: ClusterDefaults,
     uses: Uses,
+    startups: Mapping[str, ObservedStartup] = FrozenMap(),
 ) -> AssumptionSpace | None:
-    """Return what a machine's runs may vary, or None if its cluster is not fixed and simulated."""
+    """Return what a machine's runs may vary, or None if its cluster is not fixed and simulated.
+
+    ``startups`` are those of a dump among its manifests, even if the runs do not start from it.
+    """
     cluster = cluster_config(config)
     durations = read_option(machine, "durations", {})
     if cluster is None or cluster.real_components or generates_clusters(machine):
@@ -89,9 +95,9 @@ def assumption_space(
     new_space = partial(
         AssumptionSpace, model, config, restrict, durations, warm_ups=warm_ups, leaders=leaders
     )
-    space = new_space(vary, is_plain=is_plain, boots_hosts=boots_hosts)
+    space = new_space(vary, is_plain=is_plain, boots_hosts=boots_hosts, startups=startups)
     if vary is not wanted and definitions_of(machine).has_assertions and not boots_hosts:
-        space.drawn_from = new_space(wanted)
+        space.drawn_from = new_space(wanted, startups=startups)
     return space
 
 

@@ -35,6 +35,7 @@ from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.manifests.behaviours import describe_invalid_annotations
 from wavetank.manifests.inventory.assumed_storage import (
     describe_assumed_storage,
+    describe_shared_local_claims,
     describe_unpinned_classes,
 )
 from wavetank.manifests.inventory.cascades import (
@@ -48,6 +49,7 @@ from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import resolve_quorums
 from wavetank.manifests.inventory.nodes import describe_node_size
 from wavetank.manifests.inventory.rejected_pods import describe_rejected_pods
+from wavetank.manifests.inventory.startup_times import startups_of
 from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
 from wavetank.manifests.inventory.zone_nodes import (
@@ -195,6 +197,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         for warning in (
             *describe_rejected_pods(cluster),
             *describe_unpinned_classes(cluster.objects),
+            *describe_shared_local_claims(cluster.objects, cluster.assumed_objects),
         ):
             warn_if_test_passes(machine, warning)
     topology = read_option(machine, "control_plane")
@@ -209,7 +212,9 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         getattr(machine, "user_operations", None),
         getattr(machine, "max_user_operations", None),
     )
-    space = assumption_space(machine, model, config, restrictions, defaults, uses)
+    space = assumption_space(
+        machine, model, config, restrictions, defaults, uses, startups_of(read)
+    )
     if space:
         defaults.adjust_timing(space)
         space.enlarges_nodes = has_generated_nodes and defaults.has_real_sizes()

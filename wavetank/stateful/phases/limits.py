@@ -1,0 +1,41 @@
+"""Adds to the summary of a pass the durations beyond which it would fail."""
+
+from __future__ import annotations
+
+import warnings
+from contextlib import suppress
+
+from hypothesis import settings
+
+from wavetank.engine.limits import LimitSearch
+from wavetank.invariants.feasibility.z3_checks import collect_questions
+from wavetank.search.assumptions.assumptions import DURATIONS
+from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.execution.script_replay import new_template_machine
+from wavetank.stateful.options.filters import collect_matches
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.timelines import MachineClient
+from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.pass_warnings import causes_of
+
+
+def add_limits(test: MachineTest, wanted: settings) -> None:
+    """Find the limits of a test that varies durations.
+
+    These runs are outside the test's assumptions, so they add no warning and no count.
+    """
+    setup = test.setup()
+    totals = totals_of(test.machine, setup)
+    if totals.timelines is None or totals.scope is None or setup.assumptions is None:
+        return
+    if DURATIONS not in setup.assumptions.vary:
+        return
+    causes = set(causes_of(test.machine))
+    with warnings.catch_warnings(action="ignore"), suppress(OutsideSlice):
+        client = MachineClient(new_template_machine(test.machine), wanted)
+        with client.setups.reduced(totals.passed_slice):
+            for limit in LimitSearch(client, totals.timelines).find(bisects=test.wants_margins):
+                totals.limits += (limit,)
+    causes_of(test.machine).intersection_update(causes)
+    collect_matches({})
+    collect_questions({})
