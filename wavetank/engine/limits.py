@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 from attrs import evolve
 
+from wavetank.core.runs.fair_schedule import StepOrder
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.round_robin import interleave
 from wavetank.core.variants.convergence import NotConverged
@@ -23,6 +24,7 @@ from wavetank.engine.client import Client
 from wavetank.engine.coverage import Limit
 from wavetank.engine.thresholds import passes_up_to, with_seconds
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.manifests.inventory.startup_times import UNOBSERVED
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.grouping import group_by, group_pairs
@@ -30,6 +32,7 @@ from wavetank.model.kubelet.durations import startup_limits
 from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.container import containers_and_sidecars
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.durations import ENDPOINTS, SHUTDOWN, STARTUP, Range
 from wavetank.search.timelines.playback import play_timeline
@@ -102,13 +105,15 @@ class LimitSearch:
         return max(keys, key=len, default="")
 
     def _startup_candidate(self, workload: str, pods: Iterable[Pod]) -> _Candidate | None:
-        """Return the tightest probe that allows the assumed start-up, or else no reason."""
+        """Return the tightest probe of a workload, or else a candidate without a reason."""
         ranges = self._space.ranges
         possible = ranges.by_workload.get(workload, {}).get(STARTUP)
         replaced = ranges.replaced.get(STARTUP, ())
         if possible is None or possible.is_declared or workload in replaced:
             return None
         generous = _generous(STARTUP, possible)
+        # Beside a measured container, a tighter probe belongs to a container that is quicker.
+        least = possible.most if ranges.observed.get(workload, UNOBSERVED).measured else 0
         found = []
         for container in {e: None for pod in pods for e in containers_and_sidecars(pod.spec)}:
             part = f"{workload}/{container.name}"
@@ -117,7 +122,7 @@ class LimitSearch:
             reason = f"its {probe} kills {f'container {container.name}' if is_separate else 'it'}"
             key = f"{STARTUP} {part if is_separate else workload}"
             for seconds in startup_limits(container):
-                if seconds <= generous and part not in replaced:
+                if least <= seconds <= generous and part not in replaced:
                     limit = Limit(STARTUP, workload, seconds, reason)
                     found.append(_Candidate(limit, possible.most, key))
         unexplained = Limit(STARTUP, workload, generous, "")
@@ -164,12 +169,18 @@ class LimitSearch:
             passes = partial(self._passes, run, candidate.key)
             if passes(limit.seconds + 1):
                 continue
-            if passes(limit.seconds):
+            closest = self._with_late_proxy(run) if limit.duration == ENDPOINTS else run
+            if self._passes(closest, candidate.key, limit.seconds):
                 return limit
-            # An endpoint change that arrives in the second in which the sleep ends is a race.
             is_tie = limit.seconds > candidate.assumed and passes(limit.seconds - 1)
             return evolve(limit, is_exclusive=True) if is_tie else None
         return None
+
+    def _with_late_proxy(self, run: Timeline) -> Timeline:
+        """An endpoint change that arrives in the second in which a sleep ends is a race."""
+        plane = control_plane_of(self._client.setups.under(run.assumptions).start.state)
+        proxy = next((each for each in plane.names if each.startswith(KUBE_PROXY_PREFIX)), "")
+        return evolve(run, order=StepOrder(last=proxy))
 
     def _bisect(self, candidate: _Candidate, runs: Iterable[Timeline]) -> Limit | None:
         limit = candidate.limit
@@ -183,6 +194,7 @@ class LimitSearch:
     def _passes(self, run: Timeline, key: str, seconds: int) -> bool:
         """A run that cannot be played confirms no limit."""
         assumptions = with_seconds(run.assumptions, key, seconds)
+        assumptions = evolve(assumptions, exact_startup=key.partition(" ")[2])
         play = partial(play_timeline, timeline=run)
         with suppress(NotConverged, *self._client.input_errors):
             return self._client.play(play, StepCache(), assumptions) is None
@@ -193,10 +205,8 @@ def _generous(duration: str, possible: Range) -> int:
     return max(GENEROUS_SECONDS[duration], 2 * possible.most)
 
 
-def _headroom(candidate: _Candidate) -> tuple[bool, int]:
-    """A probe that is tighter than the assumed time belongs to a quicker container."""
-    seconds = candidate.limit.seconds - candidate.assumed
-    return seconds < 0, seconds
+def _headroom(candidate: _Candidate) -> int:
+    return candidate.limit.seconds - candidate.assumed
 
 
 def _kind_of(timeline: Timeline) -> tuple[type, str]:

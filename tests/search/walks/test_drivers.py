@@ -128,6 +128,12 @@ def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path)
         read_corpus(tmp_path, "raft")
 
 
+def test_a_deeply_nested_corpus_file_is_bad_input(tmp_path) -> None:
+    (tmp_path / "raft-1.corpus").write_text("[" * 100_000)
+    with pytest.raises(BadInput, match=r"raft-1\.corpus: not a file of a corpus"):
+        read_corpus(tmp_path, "raft")
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("driver", ["explore", "machine"])
 def test_every_driver_finds_the_same_trace(driver: str) -> None:

@@ -75,6 +75,8 @@ class Assumptions:
     - ``leaders``: the hosts that lead etcd and hold the Leases, where they are not the usual ones.
     - ``slow_peer``: the one host, or the key of the one pod, that has these durations while the
       others have their shortest; "" if all have them.
+    - ``exact_startup``: the key of a workload or container whose start-up no probe shortens. It is
+      not stored, since only the runs that try a limit have it.
     """
 
     longest: tuple[str, ...] = ()
@@ -86,6 +88,7 @@ class Assumptions:
     slice: str = ""
     leaders: Leaders = FrozenMap()
     slow_peer: str = ""
+    exact_startup: str = ""
 
     def words(self) -> tuple[str, ...]:
         """Return the assumptions as stored text, such as ``startup=longest``."""
@@ -362,7 +365,9 @@ class AssumptionSpace:
         )
         pick = partial(self.seconds, assumptions)
         accepts = False if assumptions.closes_ports else None
-        fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
+        fields = self.ranges.config_fields(
+            pick, is_varied=is_varied, accepts=accepts, exact=assumptions.exact_startup
+        )
         if assumptions.slow_peer:
             fields |= self._with_quick_peers(assumptions, fields)
         cluster = cluster_config(config)

@@ -197,11 +197,13 @@ class DurationRanges:
         *,
         is_varied: bool,
         accepts: bool | None = None,
+        exact: str = "",
     ) -> dict[str, Any]:
         """Return the ``KubeConfig`` fields for the seconds of ``pick(key, name, range)``.
 
         In a machine, probes' delays count if this run varies durations, or a start-up is declared.
-        ``accepts`` stands in for an undeclared ``accepts_after_sigterm``.
+        ``accepts`` stands in for an undeclared ``accepts_after_sigterm``. ``exact`` is the key of a
+        workload or container whose start-up no probe shortens.
         """
 
         def seconds_of(key: str) -> dict[str, Any]:
@@ -217,7 +219,7 @@ class DurationRanges:
                 **seconds_of(key),
                 containers=self._quicker_containers(key, pick),
                 probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
-                **self._fit_to_probes(key, pick),
+                **self._fit_to_probes(key, pick, exact),
                 obeys_probe_delays=self.obeys_probe_delays
                 or (STARTUP in own and (is_varied or own[STARTUP].is_declared)),
                 accepts_after_sigterm=self.accepts_after_sigterm(key, accepts),
@@ -239,15 +241,18 @@ class DurationRanges:
             fields["host_boot_seconds"] = pick(ANY_WORKLOAD, BOOT, self.boot)
         return fields | ({"endpoint_lag": lag} if lag else {})
 
-    def _fit_to_probes(self, key: str, pick: Callable[[str, str, Range], int]) -> dict[str, Any]:
-        """Let probes shorten only an assumed start-up. One beyond its range is meant exactly."""
+    def _fit_to_probes(
+        self, key: str, pick: Callable[[str, str, Range], int], exact: str
+    ) -> dict[str, Any]:
+        """Let probes shorten a start-up only if it is neither declared, measured nor ``exact``."""
         possible = self.by_workload[key].get(STARTUP)
-        if possible is None or possible.is_declared or pick(key, STARTUP, possible) > possible.most:
+        if possible is None or possible.is_declared or key == exact:
             return {}
         picked = {part: pick(part, STARTUP, possible) for part in self.keys_of(key, STARTUP)}
         known = self.observed.get(key, UNOBSERVED).measured if any(picked.values()) else FrozenMap()
-        beyond = {part.rpartition("/")[2]: n for part, n in picked.items() if n > possible.most}
-        return {"fits_probes": True, "known_startups": known.update(beyond)}
+        if exact in picked:
+            known = known.set(exact.rpartition("/")[2], picked[exact])
+        return {"fits_probes": True, "known_startups": known}
 
     def _quicker_containers(
         self, key: str, pick: Callable[[str, str, Range], int]

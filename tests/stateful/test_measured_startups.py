@@ -1,0 +1,100 @@
+"""A start-up that a dump shows counts in tests and in ``check --from``, whatever a probe allows."""
+
+import pytest
+import yaml
+from hypothesis.stateful import rule
+
+from tests.manifests.inventory.test_startup_times import dumped_pod
+from tests.report.explanation.scenarios import node, service, workload
+from tests.stateful.apps import run_test, violated_claim
+from wavetank.cli import main
+from wavetank.stateful import KubeMachine, WeakPassWarning, operations_finish
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("whole_search", "only_singles")]
+
+HTTP = {"httpGet": {"path": "/", "port": 8080}}
+READY = {"readinessProbe": HTTP}
+DELAYED = {"readinessProbe": HTTP | {"initialDelaySeconds": 85}}
+LIVE = {"livenessProbe": HTTP}
+
+
+def web(probes, proxy=None):
+    found = workload("web", 1, probes)
+    if proxy is not None:
+        containers = found["spec"]["template"]["spec"]["containers"]
+        containers.append({"name": "proxy", "image": "proxy:1", **proxy})
+    return found
+
+
+def write_dump(folder, old, *others):
+    """The workload's pod was ready after 90 s."""
+    pod = dumped_pod("web-5d-a", 90, old["spec"]["template"]["spec"]["containers"])
+    pod["metadata"]["labels"]["app"] = "web"
+    pod["metadata"]["namespace"] = "default"
+    pod["spec"]["nodeName"] = "n1"
+    (folder / "dump.yaml").write_text(yaml.safe_dump_all([old, pod, service("web"), *others]))
+    return str(folder / "dump.yaml")
+
+
+def releasing(dump, new):
+    class Release(KubeMachine):
+        manifests = dump
+        start_converged = True
+        faults = {}
+        user_operations = []
+        vary = ["durations"]
+        durations = {"shutdown": 0}
+        max_disturbances = 1
+        ends = operations_finish()
+
+        @rule()
+        def release(self):
+            self.kubectl.apply(new)
+
+    return Release
+
+
+@pytest.mark.parametrize("nodes", [[node("n1")], []], ids=["nodes", "no nodes"])
+def test_a_new_probe_does_not_shorten_it(tmp_path, nodes):
+    dump = write_dump(tmp_path, web(READY), *nodes)
+    assert violated_claim(releasing(dump, web(READY | LIVE))) == "ends"
+
+
+def test_the_probe_of_another_container_does_not_shorten_it(tmp_path):
+    dump = write_dump(tmp_path, web(READY, proxy=LIVE), node("n1"))
+    assert violated_claim(releasing(dump, web(READY | LIVE, proxy=LIVE))) == "ends"
+
+
+def test_it_is_not_that_of_a_container_without_a_readiness_probe(tmp_path):
+    dump = write_dump(tmp_path, web(READY, proxy={}), node("n1"))
+    assert "start-up 0 to 90 s" in run_test(releasing(dump, web(READY, proxy=LIVE)))
+
+
+def test_an_initial_delay_is_no_start_up(tmp_path):
+    dump = write_dump(tmp_path, web(DELAYED), node("n1"))
+    assert "start-up 0 to 30 s" in run_test(releasing(dump, web(DELAYED | LIVE)))
+
+
+def test_a_test_with_instant_containers_warns_of_a_deadly_probe(tmp_path):
+    machine = releasing(write_dump(tmp_path, web(READY), node("n1")), web(READY | LIVE))
+    with pytest.warns(WeakPassWarning, match="the dump shows that web needs 90 s to start"):
+        run_test(type("Instant", (machine,), {"vary": ()}))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "code"),
+    [
+        (web(READY), web(READY | LIVE), 1),
+        (web(READY), web(READY | {"startupProbe": HTTP | {"failureThreshold": 5}}), 1),
+        (web(READY), web(READY | LIVE | {"startupProbe": HTTP | {"failureThreshold": 12}}), 0),
+        (web(DELAYED), web(DELAYED | LIVE), 0),
+        (web(READY, proxy={}), web(READY, proxy=LIVE), 0),
+    ],
+    ids=["liveness", "startup", "long enough", "initial delay", "other container"],
+)
+def test_check_from_a_dump_uses_it(tmp_path, monkeypatch, capsys, old, new, code):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "new.yaml").write_text(yaml.safe_dump_all([new, service("web")]))
+    dump = write_dump(tmp_path, old)
+    assert main(["check", "new.yaml", "--from", dump, "--quick"]) == code
+    assert ("was ready after 90 seconds" in capsys.readouterr().out) == bool(code)
