@@ -90,24 +90,30 @@ from wavetank.stateful.options.machine_setup import MachineSetup, setup_from_run
 from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.named_parts import describe_omitted_parts, names_in_code
 from wavetank.stateful.options.node_pools import describe_node_assumptions, with_node_pools
-from wavetank.stateful.options.other_configs import check_walk_options
+from wavetank.stateful.options.other_configs import check_walk_options, for_own_clients
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.options.watched_system_objects import omitted_parts
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
-from wavetank.stateful.support.uses import Uses
+from wavetank.stateful.support.uses import Use, Uses
 
 
 def load_machine_setup(
-    machine: Any, defaults: ClusterDefaults = PRESENT_DEFAULTS, uses: Uses | None = None
+    machine: Any,
+    defaults: ClusterDefaults = PRESENT_DEFAULTS,
+    uses: Uses | None = None,
+    skipped_checks: frozenset[str] = frozenset(),
 ) -> MachineSetup:
-    """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
+    """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
+
+    ``skipped_checks`` are left out like those in ``skip_invariants``.
+    """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine, defaults, uses or Uses())
+        return _build_machine_setup(machine, defaults, uses or Uses(), skipped_checks)
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -119,7 +125,9 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) -> MachineSetup:
+def _build_machine_setup(
+    machine: Any, defaults: ClusterDefaults, uses: Uses, skipped_checks: frozenset[str]
+) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
     reads_state = own.kind is MachineKind.CLUSTER and not is_plain_test(machine)
@@ -152,6 +160,9 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
     if not isinstance(most := getattr(machine, "max_disturbances", 0), int) or most < 0:
         raise BadInput(f"max_disturbances={most!r}: expected a whole number, 0 or more")
     notes: tuple[str, ...] = ()
+    if Use.ETCD_CLIENT in uses.allowed:
+        config = for_own_clients(config, is_stated=machine.config is not None)
+        notes += (detail("the machine calls etcd_client, so no built-in client shares its runs"),)
     loaded, accepted = ManifestModel(KubeConfig()), None
     if (manifests := getattr(machine, "manifests", None)) is not None:
         if not has_cluster:
@@ -229,7 +240,7 @@ def _build_machine_setup(machine: Any, defaults: ClusterDefaults, uses: Uses) ->
         check_etcd_quota(model, config)
     notes += (*describe_bootstrap(config), *describe_node_assumptions(config))
     notes += tuple(describe_control_plane(config))
-    selected = SelectedInvariants(machine, model, defect.id if defect else "")
+    selected = SelectedInvariants(machine, model, defect.id if defect else "", skipped_checks)
     is_fixed = space is not None and own.kind is MachineKind.CLUSTER
     defers = defers_built_in_invariants(machine, selected, has_fixed_simulated_cluster=is_fixed)
     invariants = list(selected.users if defers else selected.all)
