@@ -21,6 +21,7 @@ TRACE_VERSION = 14
 """The format of new traces.
 
 Format 13 lacks ``EtcdConfig.own_clients``, and the requests and watches of those clients.
+It also lacks ``Durations.known_startups``.
 Format 12 also lacks ``KubeConfig.long_hash_digits``, the action ``kubectl_read``, the delays
 between a procedure's calls, and the flag ``pvclaimbinder-sync-period``.
 Format 11 also lacks the pytest test that ran a machine (``saved_by``, ``needs_test``),
