@@ -35,6 +35,7 @@ from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.manifests.behaviours import describe_invalid_annotations
 from wavetank.manifests.inventory.assumed_storage import (
     describe_assumed_storage,
+    describe_shared_local_claims,
     describe_unpinned_classes,
 )
 from wavetank.manifests.inventory.cascades import (
@@ -48,6 +49,7 @@ from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import resolve_quorums
 from wavetank.manifests.inventory.nodes import describe_node_size
 from wavetank.manifests.inventory.rejected_pods import describe_rejected_pods
+from wavetank.manifests.inventory.startup_times import startups_of
 from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.manifests.inventory.unread_objects import relevant_gaps
 from wavetank.manifests.inventory.zone_nodes import (
@@ -70,7 +72,11 @@ from wavetank.stateful.options.built_in_invariants import (
     is_control_plane_test,
 )
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
-from wavetank.stateful.options.cluster_source import generates_clusters, with_manifests
+from wavetank.stateful.options.cluster_source import (
+    generates_clusters,
+    secrets_of_cluster,
+    with_manifests,
+)
 from wavetank.stateful.options.cluster_start import (
     check_etcd_quota,
     describe_bootstrap,
@@ -165,6 +171,7 @@ def _build_machine_setup(
         accepted = load_accepted_outages(machine, loaded.manifests)
         config = defaults.with_manifest_fields(config, machine.config, loaded)
     read = loaded.manifests
+    secrets = secrets_of_cluster(machine, read)
     has_generated_nodes = manifests is not None and not read.of_kind("Node")
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
     # A defect and a generated cluster come with the components that they are about.
@@ -201,6 +208,7 @@ def _build_machine_setup(
         for warning in (
             *describe_rejected_pods(cluster),
             *describe_unpinned_classes(cluster.objects),
+            *describe_shared_local_claims(cluster.objects, cluster.assumed_objects),
         ):
             warn_if_test_passes(machine, warning)
     topology = read_option(machine, "control_plane")
@@ -215,7 +223,9 @@ def _build_machine_setup(
         getattr(machine, "user_operations", None),
         getattr(machine, "max_user_operations", None),
     )
-    space = assumption_space(machine, model, config, restrictions, defaults, uses)
+    space = assumption_space(
+        machine, model, config, restrictions, defaults, uses, startups_of(read)
+    )
     if space:
         defaults.adjust_timing(space)
         space.enlarges_nodes = has_generated_nodes and defaults.has_real_sizes()
@@ -263,7 +273,7 @@ def _build_machine_setup(
         omissions=omissions,
         sources=loaded.sources,
         read_objects=read.objects,
-        secrets=next((each.secrets for each in read.places if each.secrets), None),
+        secrets=secrets,
         has_generated_nodes=has_generated_nodes,
         accepted=accepted,
         guard=guard,
