@@ -21,6 +21,7 @@ QUEUE = {"metric": {"name": "queue"}, "target": {"type": "AverageValue", "averag
 CONDITION = {"type": "AbleToScale", "status": "True", "observedGeneration": 1}
 EXPORTED = {"name": "web", "uid": "u", "resourceVersion": "7"}
 TEMPLATE = "spec.template.spec"
+MISSPELT = {"fieldPath": "metadata.nam"}
 
 
 def for_cluster(version="1.37", gates=""):
@@ -266,3 +267,22 @@ def test_an_export_without_its_cluster_is_trusted_apart_from_typos():
     exported["spec"]["minReadySecond"] = 3
     with pytest.raises(BadInput, match="did you mean 'minReadySeconds'"):
         read(exported)
+
+
+@pytest.mark.parametrize(
+    "pod",
+    [
+        {"dnsPolicy": "ClusterFrist"},
+        {"restartPolicy": "Never"},
+        {"containers": [container(imagePullPolicy="always")]},
+        {"containers": [container(env=[{"name": "A", "valueFrom": {"fieldRef": MISSPELT}}])]},
+    ],
+)
+def test_a_wrong_value_in_an_edited_export_stays_an_error(pod):
+    with pytest.raises(BadInput, match=next(iter(pod))):
+        read(workload(container(), pod=pod) | {"metadata": EXPORTED})
+
+
+def test_an_export_may_have_a_value_that_is_like_no_known_one():
+    exported = workload(container(), pod={"dnsPolicy": "Mesh"}) | {"metadata": EXPORTED}
+    assert [each.newer_field for each in read(exported).unread] == ["spec.dnsPolicy"]

@@ -31,9 +31,9 @@ from wavetank.manifests.located_yaml import (
 )
 from wavetank.manifests.misplaced_fields import with_place_of_field
 from wavetank.manifests.newer_fields import (
-    corrected_path,
     is_in_stated_cluster,
     may_be_in_another_cluster,
+    may_be_typo,
     with_release_or_gate,
 )
 from wavetank.model.api.causes import (
@@ -137,7 +137,7 @@ def read_object(
         if is_trusted and may_be_in_another_cluster(cause):
             is_masked = MASK.search(f'"{item.find(cause.field)[0].value}"')
             is_newer = not (is_masked and cause.reason == NOT_SUPPORTED)
-            is_newer = is_newer and (in_dump or not corrected_path(cause))
+            is_newer = is_newer and (in_dump or not may_be_typo(cause, item))
         else:
             is_newer = is_in_stated_cluster(cause, item)
         if is_newer and not item.find(cause.field)[1]:

@@ -57,14 +57,20 @@ _PLACEMENT_KINDS = ("PodDisruptionBudget", "ResourceQuota", "LimitRange", *DRA_K
 """The kinds whose whole spec decides where pods run, or whether they may leave."""
 
 
-def find_new_field(item: LocatedValue, path: str) -> NewField | None:
-    """Return what is known about a field of an object, if the next release adds it."""
+def _struct_and_name(item: LocatedValue, path: str) -> tuple[str, str]:
+    """Return the struct that holds a field of an object, or "" if it is unknown, and its name."""
     struct = struct_name_of(item.get("apiVersion"), item.get("kind")) or ""
     *parents, name = _LIST_INDEX.sub("", path).split(".")
     for parent in parents:
         if "/" not in struct or parent not in struct_fields(struct):
-            return None
+            return "", name
         struct = struct_fields(struct)[parent].type.removeprefix("[]").removeprefix("{}")
+    return (struct if "/" in struct else ""), name
+
+
+def find_new_field(item: LocatedValue, path: str) -> NewField | None:
+    """Return what is known about a field of an object, if the next release adds it."""
+    struct, name = _struct_and_name(item, path)
     return new_fields().get(f"{struct.rpartition('/')[2]}.{name}")
 
 
@@ -101,7 +107,21 @@ def may_be_in_another_cluster(cause: Cause) -> bool:
     return isinstance(cause, UnknownFieldCause | FeatureGateCause) or cause.reason == NOT_SUPPORTED
 
 
-def corrected_path(cause: Cause) -> str:
+def may_be_typo(cause: Cause, item: LocatedValue) -> bool:
+    """Return whether a slip in an edit can explain an error as well as another release can.
+
+    A value is taken as new only if the schema lists the field's values, and none is like it.
+    """
+    if isinstance(cause, UnknownFieldCause | FeatureGateCause):
+        return bool(_corrected_path(cause))
+    struct, name = _struct_and_name(item, cause.field)
+    field = struct_fields(struct).get(name) if struct else None
+    known = [each.lower() for each in field.values] if field else []
+    value = str(item.find(cause.field)[0].value)[:100].lower()
+    return not known or bool(get_close_matches(value, known, 1, MIN_TYPO_RATIO))
+
+
+def _corrected_path(cause: Cause) -> str:
     """Return the path of the field that an unknown one most likely misspells, or ""."""
     parent, dot, name = cause.field.rpartition(".")
     near = cause.near if isinstance(cause, UnknownFieldCause) else ()
@@ -135,7 +155,7 @@ def note_newer_field(document: Document, cause: Cause) -> UnreadInput:
             "has it behind a feature gate" if isinstance(cause, FeatureGateCause) else "lacks it"
         )
         reason = f"Kubernetes {RELEASE} {lacks}"
-        paths = cause.field, corrected_path(cause)
+        paths = cause.field, _corrected_path(cause)
         affects_placement = any(may_affect_placement(kind, each) for each in paths)
     value = document.item.find(cause.field)[0].value
     if is_value:
