@@ -5,7 +5,7 @@ import pytest
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.known_findings import KnownFindings, write_acceptances
 from wavetank.core.support.errors import BadInput
-from wavetank.engine.acceptance.config_file import CONFIG_VERSION, read_config
+from wavetank.engine.acceptance.config_file import read_config
 
 LEAK = Acceptance("operator/leaks/Service[0]", reason="left: 'behind' # yes")
 DRAIN = Acceptance("drain-outage", "Service shop/web", trigger="port 80", reason="one replica")
@@ -41,8 +41,16 @@ def test_entries_are_added_once_and_the_rest_stays(tmp_path, text):
     expected = [*before.accept, DRAIN, LEAK]
     assert [(e.key, e.reason) for e in after.accept] == [(e.key, e.reason) for e in expected]
     assert (after.namespace, after.fail_on) == (before.namespace, before.fail_on)
-    assert f"version: {CONFIG_VERSION}" in path.read_text()
+    assert "version: 3" in path.read_text()
     assert ("# ours" in path.read_text()) == bool(text)
+
+
+@pytest.mark.parametrize(("before", "after"), [(2, 3), (3, 3), (4, 4)])
+def test_the_version_is_raised_only_as_far_as_the_entries_need(tmp_path, before, after):
+    path = tmp_path / ".wavetank.yaml"
+    path.write_text(f"version: {before}\n")
+    write_acceptances(path, [LEAK])
+    assert path.read_text().startswith(f"version: {after}\n")
 
 
 def test_file_that_cannot_be_edited_is_left_unchanged(tmp_path):

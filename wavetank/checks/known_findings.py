@@ -18,7 +18,7 @@ from attrs import frozen
 from wavetank.checks.acceptance import Acceptance
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.temporary_files import replace_atomically
-from wavetank.engine.acceptance.config_file import CONFIG_VERSION, read_config
+from wavetank.engine.acceptance.config_file import ACCEPT_VERSION, read_config
 from wavetank.manifests.fixes.yaml_text import change_document
 
 
@@ -81,8 +81,10 @@ def _entry_of(acceptance: Acceptance) -> dict[str, str]:
 
 def _with_entries(text: str, entries: list[dict[str, str]]) -> str:
     old: dict[str, Any] = yaml.safe_load(text) or {}
-    wanted = {"version": CONFIG_VERSION} | old
-    wanted |= {"version": CONFIG_VERSION, "accept": [*(old.get("accept") or ()), *entries]}
+    # A higher version than the entries need would lock out the users of an earlier release.
+    version = max(old.get("version", ACCEPT_VERSION), ACCEPT_VERSION)
+    wanted = {"version": version} | old
+    wanted |= {"version": version, "accept": [*(old.get("accept") or ()), *entries]}
     root: Any = yaml.compose(text, yaml.SafeLoader)
     line = root.start_mark.line + 1 if old else 1
     changed = change_document(text, line, old, wanted, allow_unicode=True)

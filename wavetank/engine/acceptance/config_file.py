@@ -33,6 +33,9 @@ the keys that state the cluster.
 A file without ``version`` is version 1.
 """
 
+ACCEPT_VERSION = 3
+"""The lowest version that can hold every entry of ``accept``."""
+
 _MISNAMED_FILES = (".wavetank.yml", "wavetank.yaml", "wavetank.yml")
 _MANIFEST_OR_WORKFLOW_KEY = re.compile(rb"""(?m)^[^\w#\n]*(apiVersion|kind|jobs)["']?\s*:""")
 
@@ -145,7 +148,9 @@ def _check_version(path: Path, fields: dict[str, LocatedValue]) -> None:
             raise _config_error(
                 path, fields[key], f"{key} needs the line `version: {first}` in this file"
             )
-    entries = fields["accept"].value if "accept" in fields and version.value < 3 else None
+    entries = (
+        fields["accept"].value if "accept" in fields and version.value < ACCEPT_VERSION else None
+    )
     for entry in entries if isinstance(entries, list) else ():
         if isinstance(entry.value, dict) and "trigger" in entry.value:
             raise _config_error(path, entry, "trigger needs the line `version: 3` in this file")

@@ -8,8 +8,8 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.engine.acceptance.config_file import (
+    ACCEPT_VERSION,
     CONFIG_FILE_NAME,
-    CONFIG_VERSION,
     CheckConfig,
     find_config,
     read_config,
@@ -62,6 +62,6 @@ def describe_how_to_accept(machine: type[Any], entries: Sequence[Acceptance]) ->
     given = read_option(machine, "accepted_findings")
     file = CONFIG_FILE_NAME if given is True else given
     if entries:
-        yield f"add this to `accept:` in {file} (version: {CONFIG_VERSION}), with your reason"
+        yield f"add this to `accept:` in {file} (version: {ACCEPT_VERSION}), with your reason"
     for each in entries:
         yield f"- {{id: {each.id}, object: {each.object}, trigger: {each.trigger}, reason: TODO}}"
