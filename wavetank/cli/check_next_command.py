@@ -76,7 +76,7 @@ def with_next_command(
     if command and not search.loses_chart():
         checked = evolve(checked, next_command=command)
     else:
-        commands = tuple(dict.fromkeys(search.chart_commands()))
+        commands = tuple(dict.fromkeys(search.chart_commands(given.target_cluster)))
         checked = evolve(checked, chart_commands=commands, partial_command=command)
     renderer.options = given  # the check may go on
     unread = list(map(search.with_safe_fix, manifests.unread))
@@ -139,10 +139,10 @@ class _OptionSearch:
         skipped = (e for e in self.checked.skipped if not (e.is_remote and self.options.download))
         return any(each.chart and each.chart in self.charts for each in skipped)
 
-    def chart_commands(self) -> Iterator[str]:
+    def chart_commands(self, stated: TargetCluster) -> Iterator[str]:
         """Yield a command for each skipped chart that nothing deploys, if an option can help."""
         for each in self.checked.skipped:
-            cluster = self.options.target_cluster.extended_by(each.needs or TargetCluster())
+            cluster = stated.extended_by(each.needs or TargetCluster())
             words = cluster.as_arguments()
             if each.is_remote:
                 words.append("--download")

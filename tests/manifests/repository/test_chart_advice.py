@@ -99,6 +99,12 @@ def test_the_exclusion_of_a_chart_comes_last_and_is_no_verdict(check):
     assert data["next_command"] is None and data["unchecked_charts"] == ["chart"]
 
 
+def test_the_command_for_a_chart_has_only_what_that_chart_needs(check):
+    out = check(NEEDS_OWN_VALUES | chart("legacy", "kubeVersion: '<1.31'"))[1]
+    assert "  wavetank check chart --values FILE" in out.splitlines()
+    assert "  wavetank check legacy --kube-version=1.30" in out.splitlines()
+
+
 @pytest.mark.parametrize("pattern", ["chart charts/web", "charts/web", "charts"])
 def test_a_run_without_a_deployable_chart_says_so_in_its_last_line(check, pattern):
     files = chart("charts/web") | chart("charts/web/charts/db") | OTHER
