@@ -98,6 +98,7 @@ def check_environments(
     check = partial(check_manifests, compared, upgrades=releases, cache=caches[0])
     checked = options.with_rules_first(check, environments)
     checked = _with_deployers_checked(checked, repository.environments, options.paths)
+    checked = evolve(checked, unchecked_charts=repository.unchecked_charts)
     return _undecided_if_empty(evolve(checked, upgrade=upgrade.summary, environments=(name,)))
 
 

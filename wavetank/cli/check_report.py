@@ -438,7 +438,8 @@ def format_summary(checked: CheckResult) -> str:
     """Return the verdict, the numbers of findings, and what was read and simulated."""
     result, days = checked.result, checked.days
     if checked.change and checked.change.why_empty and not result.interrupted:
-        return f"{checked.change.why_empty}; nothing was simulated"
+        charts = format_unchecked_charts(checked)
+        return "; ".join(filter(None, (checked.change.why_empty, charts, "nothing was simulated")))
     new = "" if checked.change is None else "new "
     coverage = [f"checked {format_workloads(checked)}", *describe_limits(checked)]
     if checked.problems or checked.invalid:

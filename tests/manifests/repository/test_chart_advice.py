@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.checks.git_inputs import commit, git
 from tests.checks.pairs import shop
 from tests.manifests.repository.layouts import URL, chart, gitops_object, read
 from tests.manifests.repository.test_first_verdict import REQUIRED
@@ -111,6 +112,18 @@ def test_a_run_without_a_deployable_chart_says_so_in_its_last_line(check, patter
     code, out = check(files, f"--exclude={pattern}", "--summary=summary.md")
     assert code == 0 and "; the chart charts/web was not checked;" in out.splitlines()[-1]
     assert "was not checked" in Path("summary.md").read_text().splitlines()[0]
+
+
+def test_a_comparison_names_an_unchecked_chart_if_the_change_touches_it(check):
+    git("init")
+    commit(chart("charts/web") | chart("charts/db") | OTHER)
+    code, out = check({"charts/web/values.yaml": "replicas: 3"}, "--base=HEAD", "--exclude=charts")
+    assert code == 0 and "; the chart charts/web was not checked;" in out.splitlines()[-1]
+
+
+def test_an_upgrade_names_an_unchecked_chart(check):
+    code, out = check(chart("charts/web") | OTHER, "--from=k8s", "--exclude=charts")
+    assert code == 0 and "; the chart charts/web was not checked;" in out.splitlines()[-1]
 
 
 def test_examples_libraries_and_charts_with_other_values_are_not_missed():

@@ -44,6 +44,7 @@ from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository
 from wavetank.manifests.repository.contents import KUSTOMIZATION_FILE_NAMES
 from wavetank.manifests.repository.published_charts import ASSUMED_DEPENDENCY_ID
+from wavetank.manifests.repository.workspace import is_within
 from wavetank.manifests.unread import UnreadInput, UnreadReason, distinct_unread_inputs
 
 
@@ -178,7 +179,16 @@ class _Comparison:
             not_hunted=merged.not_hunted if any(r.not_hunted for _, r in results) else "",
             workloads=len(scope.simulated),
             change=scope,
+            unchecked_charts=tuple(self._unchecked_charts(scope)),
         )
+
+    def _unchecked_charts(self, scope: ChangeScope) -> Iterator[str]:
+        """Yield the unchecked charts that the change touches. The others cannot matter to it."""
+        touched = {each.chart for each in (*scope.unread, *scope.excluded)}
+        for chart in self.versions.new.unchecked_charts:
+            folder = os.path.realpath(chart)
+            if chart in touched or any(is_within(each, folder) for each in self.revision.files):
+                yield chart
 
     def _files_without_effect(self, scope: ChangeScope) -> Iterator[str]:
         """Yield the changed files that alter no object, such as a template that values turn off.
