@@ -42,6 +42,18 @@ def test_a_similar_name_is_no_test_data(folder):
     assert "default/other" in deployments(read(SHIPPED | {f"{folder}/a.yaml": OTHER}))
 
 
+@pytest.mark.parametrize(
+    ("top", "is_left_out"), [("pkg/testdata", True), ("src/test", True), ("e2e", False)]
+)
+def test_outside_a_git_root_only_reserved_names_are_test_data(top, is_left_out):
+    files = {"app/k8s/shop.yaml": shop(), f"app/{top}/other.yaml": OTHER}
+    repository = read(files, "app")
+    assert ("default/other" not in deployments(repository)) == is_left_out
+    assert unread(repository) == ({f"path app/{top}": "excluded"} if is_left_out else {})
+    assert "default/other" in deployments(read_repository([f"app/{top}"]))
+    assert "default/other" in deployments(read_repository(["app"], only_given=True))
+
+
 @pytest.mark.parametrize("paths", [["tests/a"], [".", "tests/a"], ["tests/a", "."]])
 def test_named_test_data_is_read(paths):
     write(SHIPPED | {"tests/a/other.yaml": OTHER})

@@ -82,7 +82,7 @@ def read_repository(
     if base:
         base = evolve(base, tree=FileTree(base.tree.replaced, confined.confinement))
     workspace = Workspace(given, confined, renderer, base=base)
-    files = InputFiles(workspace)
+    files = InputFiles(workspace, only_given)
     for name, path in zip(paths, given, strict=True):
         if only_given and path != "-":
             markers = (

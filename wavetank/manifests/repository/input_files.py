@@ -55,6 +55,9 @@ _TEST_DATA_PATH = re.compile(
     rf"|{_TESTS_PATH.pattern}"
     r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
 )
+_RESERVED_FOR_TESTS_PATH = re.compile(r"(^|/)(testdata|src/test)(/|$)")
+"""Go and Maven reserve these names, so they mean test data outside a Git repository too."""
+
 _VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
 _OTHER_TOOL_FILE_PATH = re.compile(
     r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$"
@@ -66,9 +69,13 @@ _TEMPLATE_FILE = re.compile(
 
 
 class InputFiles:
-    """The files of the input by their role. Charts and kustomizations are their marker files."""
+    """The files of the input by their role. Charts and kustomizations are their marker files.
 
-    def __init__(self, space: Workspace) -> None:
+    ``only_given`` is as for ``read_repository``.
+    """
+
+    def __init__(self, space: Workspace, only_given: bool = False) -> None:
+        self.only_given = only_given
         self.space, self.real, self.content = space, space.tree.resolve, space.tree.read_or_empty
         self.input_dirs: list[str] = []
         self.texts: list[tuple[str, str]] = []
@@ -272,9 +279,12 @@ class InputFiles:
 
     def is_test_data(self, folder: str) -> bool:
         """Return whether it may be wrong on purpose. Beside code, ``test`` is no environment."""
+        if not self.is_project:
+            is_searched = bool(self.input_dirs) and not self.only_given
+            return is_searched and self._is_in(_RESERVED_FOR_TESTS_PATH, folder)
         has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.input_dirs)
         is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
-        return self.is_project and (is_test or self._is_in(_TEST_DATA_PATH, folder))
+        return is_test or self._is_in(_TEST_DATA_PATH, folder)
 
     def is_unapplied(self, folder: str) -> bool:
         return self.is_test_data(folder) or (
