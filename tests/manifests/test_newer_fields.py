@@ -253,6 +253,17 @@ def test_a_claim_is_an_error_only_if_a_field_can_change_it(tmp_path):
         start(path, other=requests_succeed("other"))
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("kubelet", "code"), [("v1.37.2-eks-1", 0), ("v1.36.4", 1)])
+def test_the_nodes_of_a_dump_say_whether_the_new_sysctls_are_safe(tmp_path, capsys, kubelet, code):
+    namespace = make_object("v1", "Namespace", "default")
+    namespace["metadata"]["labels"] = {"pod-security.kubernetes.io/enforce": "baseline"}
+    sysctls = [{"name": "net.ipv4.tcp_notsent_lowat", "value": "1"}]
+    changes = in_pods_of("web", "securityContext.sysctls", sysctls)
+    version = ("a", "status.nodeInfo.kubeletVersion", kubelet)
+    assert drain(capsys, write(tmp_path, *changes, version, more=[namespace]))[0] == code
+
+
 def test_a_manifest_beside_a_dump_keeps_its_errors(tmp_path):
     written = obj("ConfigMap", "settings", extra=1)
     (tmp_path / "app.json").write_text(json.dumps(written))

@@ -23,7 +23,7 @@ from wavetank.manifests.gated_fields import (
     is_gate_enabled,
 )
 from wavetank.manifests.located_yaml import LocatedValue
-from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, accepts_next_release
+from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, TargetCluster, accepts_next_release
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.api.causes import NOT_SUPPORTED, Cause, FeatureGateCause, UnknownFieldCause
 from wavetank.model.api.devices import DRA_KINDS
@@ -198,6 +198,17 @@ def merge_field_notes(unread: Iterable[UnreadInput]) -> Iterator[UnreadInput]:
             yield first
 
 
+def allows_new_sysctls(documents: Iterable[Document]) -> bool:
+    """Return whether the next release is stated, or a Node's kubelet has it.
+
+    A kubelet is never newer than its API server. A dumped workload proves nothing, because Pod
+    Security rejects only its pods.
+    """
+    nodes = (each for each in documents if each.kind == "Node")
+    clusters = (TargetCluster(each.get("status.nodeInfo.kubeletVersion")) for each in nodes)
+    return accepts_next_release() or any(e.accepted_release == NEXT_RELEASE for e in clusters)
+
+
 def without_new_safe_sysctls(
     document: Document, others: Sequence[Document]
 ) -> tuple[Document, list[UnreadInput]]:
@@ -205,7 +216,7 @@ def without_new_safe_sysctls(
 
     They stay if the object's Namespace, among the ``others``, pins an earlier policy.
     """
-    if not accepts_next_release() or not any(each in document.text for each in NEW_SAFE_SYSCTLS):
+    if not any(each in document.text for each in NEW_SAFE_SYSCTLS):
         return document, []
     for each in others:
         if each.kind == "Namespace" and each.name == document.namespace:

@@ -36,6 +36,7 @@ from wavetank.manifests.located_yaml import (
     parse_documents,
 )
 from wavetank.manifests.newer_fields import (
+    allows_new_sysctls,
     merge_field_notes,
     note_newer_field,
     without_new_safe_sysctls,
@@ -176,8 +177,11 @@ def read_documents(
         documents = [Document(e.item, evolve(e.place, secrets=secrets)) for e in documents]
     in_dump = is_dump(documents)
     notes: list[UnreadInput] = []
-    for written_document in documents:
-        document, sysctls = without_new_safe_sysctls(written_document, documents)
+    has_new_sysctls = allows_new_sysctls(documents)
+    for document in documents:
+        sysctls: list[UnreadInput] = []
+        if has_new_sysctls:
+            document, sysctls = without_new_safe_sysctls(document, documents)
         item, place = as_replica_set(document.item), document.place
         newer: list[Cause] = []
         try:
