@@ -21,6 +21,7 @@ QUEUE = {"metric": {"name": "queue"}, "target": {"type": "AverageValue", "averag
 CONDITION = {"type": "AbleToScale", "status": "True", "observedGeneration": 1}
 EXPORTED = {"name": "web", "uid": "u", "resourceVersion": "7"}
 TEMPLATE = "spec.template.spec"
+MISSPELT = {"fieldPath": "metadata.nam"}
 
 
 def for_cluster(version="1.37", gates=""):
@@ -252,6 +253,17 @@ def test_a_claim_is_an_error_only_if_a_field_can_change_it(tmp_path):
         start(path, other=requests_succeed("other"))
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("kubelet", "code"), [("v1.37.2-eks-1", 0), ("v1.36.4", 1)])
+def test_the_nodes_of_a_dump_say_whether_the_new_sysctls_are_safe(tmp_path, capsys, kubelet, code):
+    namespace = make_object("v1", "Namespace", "default")
+    namespace["metadata"]["labels"] = {"pod-security.kubernetes.io/enforce": "baseline"}
+    sysctls = [{"name": "net.ipv4.tcp_notsent_lowat", "value": "1"}]
+    changes = in_pods_of("web", "securityContext.sysctls", sysctls)
+    version = ("a", "status.nodeInfo.kubeletVersion", kubelet)
+    assert drain(capsys, write(tmp_path, *changes, version, more=[namespace]))[0] == code
+
+
 def test_a_manifest_beside_a_dump_keeps_its_errors(tmp_path):
     written = obj("ConfigMap", "settings", extra=1)
     (tmp_path / "app.json").write_text(json.dumps(written))
@@ -266,3 +278,22 @@ def test_an_export_without_its_cluster_is_trusted_apart_from_typos():
     exported["spec"]["minReadySecond"] = 3
     with pytest.raises(BadInput, match="did you mean 'minReadySeconds'"):
         read(exported)
+
+
+@pytest.mark.parametrize(
+    "pod",
+    [
+        {"dnsPolicy": "ClusterFrist"},
+        {"restartPolicy": "Never"},
+        {"containers": [container(imagePullPolicy="always")]},
+        {"containers": [container(env=[{"name": "A", "valueFrom": {"fieldRef": MISSPELT}}])]},
+    ],
+)
+def test_a_wrong_value_in_an_edited_export_stays_an_error(pod):
+    with pytest.raises(BadInput, match=next(iter(pod))):
+        read(workload(container(), pod=pod) | {"metadata": EXPORTED})
+
+
+def test_an_export_may_have_a_value_that_is_like_no_known_one():
+    exported = workload(container(), pod={"dnsPolicy": "Mesh"}) | {"metadata": EXPORTED}
+    assert [each.newer_field for each in read(exported).unread] == ["spec.dnsPolicy"]

@@ -23,7 +23,7 @@ from wavetank.manifests.gated_fields import (
     is_gate_enabled,
 )
 from wavetank.manifests.located_yaml import LocatedValue
-from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, accepts_next_release
+from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, TargetCluster, accepts_next_release
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.api.causes import NOT_SUPPORTED, Cause, FeatureGateCause, UnknownFieldCause
 from wavetank.model.api.devices import DRA_KINDS
@@ -57,14 +57,20 @@ _PLACEMENT_KINDS = ("PodDisruptionBudget", "ResourceQuota", "LimitRange", *DRA_K
 """The kinds whose whole spec decides where pods run, or whether they may leave."""
 
 
-def find_new_field(item: LocatedValue, path: str) -> NewField | None:
-    """Return what is known about a field of an object, if the next release adds it."""
+def _struct_and_name(item: LocatedValue, path: str) -> tuple[str, str]:
+    """Return the struct that holds a field of an object, or "" if it is unknown, and its name."""
     struct = struct_name_of(item.get("apiVersion"), item.get("kind")) or ""
     *parents, name = _LIST_INDEX.sub("", path).split(".")
     for parent in parents:
         if "/" not in struct or parent not in struct_fields(struct):
-            return None
+            return "", name
         struct = struct_fields(struct)[parent].type.removeprefix("[]").removeprefix("{}")
+    return (struct if "/" in struct else ""), name
+
+
+def find_new_field(item: LocatedValue, path: str) -> NewField | None:
+    """Return what is known about a field of an object, if the next release adds it."""
+    struct, name = _struct_and_name(item, path)
     return new_fields().get(f"{struct.rpartition('/')[2]}.{name}")
 
 
@@ -101,7 +107,21 @@ def may_be_in_another_cluster(cause: Cause) -> bool:
     return isinstance(cause, UnknownFieldCause | FeatureGateCause) or cause.reason == NOT_SUPPORTED
 
 
-def corrected_path(cause: Cause) -> str:
+def may_be_typo(cause: Cause, item: LocatedValue) -> bool:
+    """Return whether a slip in an edit can explain an error as well as another release can.
+
+    A value is taken as new only if the schema lists the field's values, and none is like it.
+    """
+    if isinstance(cause, UnknownFieldCause | FeatureGateCause):
+        return bool(_corrected_path(cause))
+    struct, name = _struct_and_name(item, cause.field)
+    field = struct_fields(struct).get(name) if struct else None
+    known = [each.lower() for each in field.values] if field else []
+    value = str(item.find(cause.field)[0].value)[:100].lower()
+    return not known or bool(get_close_matches(value, known, 1, MIN_TYPO_RATIO))
+
+
+def _corrected_path(cause: Cause) -> str:
     """Return the path of the field that an unknown one most likely misspells, or ""."""
     parent, dot, name = cause.field.rpartition(".")
     near = cause.near if isinstance(cause, UnknownFieldCause) else ()
@@ -135,7 +155,7 @@ def note_newer_field(document: Document, cause: Cause) -> UnreadInput:
             "has it behind a feature gate" if isinstance(cause, FeatureGateCause) else "lacks it"
         )
         reason = f"Kubernetes {RELEASE} {lacks}"
-        paths = cause.field, corrected_path(cause)
+        paths = cause.field, _corrected_path(cause)
         affects_placement = any(may_affect_placement(kind, each) for each in paths)
     value = document.item.find(cause.field)[0].value
     if is_value:
@@ -178,6 +198,17 @@ def merge_field_notes(unread: Iterable[UnreadInput]) -> Iterator[UnreadInput]:
             yield first
 
 
+def allows_new_sysctls(documents: Iterable[Document]) -> bool:
+    """Return whether the next release is stated, or a Node's kubelet has it.
+
+    A kubelet is never newer than its API server. A dumped workload proves nothing, because Pod
+    Security rejects only its pods.
+    """
+    nodes = (each for each in documents if each.kind == "Node")
+    clusters = (TargetCluster(each.get("status.nodeInfo.kubeletVersion")) for each in nodes)
+    return accepts_next_release() or any(e.accepted_release == NEXT_RELEASE for e in clusters)
+
+
 def without_new_safe_sysctls(
     document: Document, others: Sequence[Document]
 ) -> tuple[Document, list[UnreadInput]]:
@@ -185,7 +216,7 @@ def without_new_safe_sysctls(
 
     They stay if the object's Namespace, among the ``others``, pins an earlier policy.
     """
-    if not accepts_next_release() or not any(each in document.text for each in NEW_SAFE_SYSCTLS):
+    if not any(each in document.text for each in NEW_SAFE_SYSCTLS):
         return document, []
     for each in others:
         if each.kind == "Namespace" and each.name == document.namespace:

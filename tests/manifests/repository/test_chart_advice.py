@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.checks.git_inputs import commit, git
 from tests.checks.pairs import shop
 from tests.manifests.repository.layouts import URL, chart, gitops_object, read
 from tests.manifests.repository.test_first_verdict import REQUIRED
@@ -99,12 +100,30 @@ def test_the_exclusion_of_a_chart_comes_last_and_is_no_verdict(check):
     assert data["next_command"] is None and data["unchecked_charts"] == ["chart"]
 
 
+def test_the_command_for_a_chart_has_only_what_that_chart_needs(check):
+    out = check(NEEDS_OWN_VALUES | chart("legacy", "kubeVersion: '<1.31'"))[1]
+    assert "  wavetank check chart --values FILE" in out.splitlines()
+    assert "  wavetank check legacy --kube-version=1.30" in out.splitlines()
+
+
 @pytest.mark.parametrize("pattern", ["chart charts/web", "charts/web", "charts"])
 def test_a_run_without_a_deployable_chart_says_so_in_its_last_line(check, pattern):
     files = chart("charts/web") | chart("charts/web/charts/db") | OTHER
     code, out = check(files, f"--exclude={pattern}", "--summary=summary.md")
     assert code == 0 and "; the chart charts/web was not checked;" in out.splitlines()[-1]
     assert "was not checked" in Path("summary.md").read_text().splitlines()[0]
+
+
+def test_a_comparison_names_an_unchecked_chart_if_the_change_touches_it(check):
+    git("init")
+    commit(chart("charts/web") | chart("charts/db") | OTHER)
+    code, out = check({"charts/web/values.yaml": "replicas: 3"}, "--base=HEAD", "--exclude=charts")
+    assert code == 0 and "; the chart charts/web was not checked;" in out.splitlines()[-1]
+
+
+def test_an_upgrade_names_an_unchecked_chart(check):
+    code, out = check(chart("charts/web") | OTHER, "--from=k8s", "--exclude=charts")
+    assert code == 0 and "; the chart charts/web was not checked;" in out.splitlines()[-1]
 
 
 def test_examples_libraries_and_charts_with_other_values_are_not_missed():
