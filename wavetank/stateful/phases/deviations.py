@@ -34,6 +34,9 @@ from wavetank.stateful.traces.machine_traces import add_section
 FIRST_DEVIATION_TITLE = "Deviation from upstream"
 DESIGN_TITLE = "Bug or design change"
 
+FIRST_VERSION_PAST_DEVIATIONS = 14
+"""The run of a trace in an earlier format has passed every reference check that it had."""
+
 
 @define
 class DeviationSearch:
@@ -194,6 +197,8 @@ def replay_past_deviations(test: MachineTest, trace: Trace) -> tuple[MachineTest
     Return the test in which it fails. If its invariant holds, the first deviation is the result.
     """
     first = result = replay_trace_widening(test, trace)
+    if trace.version < FIRST_VERSION_PAST_DEVIATIONS:
+        return test, first
     lenient = test
     while result.outcome == "other" and (
         names := _reference_checks_in(result) - lenient.skipped_checks
