@@ -107,9 +107,10 @@ def test_a_later_failure_is_reported_and_its_trace_replays(scaling):
 def test_the_stored_deviation_is_kept(scaling):
     database = InMemoryExampleDatabase()
     failure_of(scaling, database=database)
-    for _ in range(2):
-        error = failure_of(scaling, database=database, phases=[Phase.reuse])
-        assert "in the stored runs" in section(error, "Bug or design change")[1]
+    failure_of(scaling, database=database)
+    error = failure_of(scaling, database=database, phases=[Phase.reuse])
+    assert error.name == RANKING
+    assert not section(error, "Bug or design change")  # a replay does not search
 
 
 def test_a_test_of_one_reference_check_does_not_go_on():

@@ -9,11 +9,9 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from functools import partial
-from unittest import SkipTest
 
 from attrs import define, field
 from hypothesis import settings
-from hypothesis.errors import DidNotReproduce
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.deadlines import ExternalTimeout
@@ -92,10 +90,13 @@ def search_past_deviations(
     error: BaseException,
     find: Callable[[MachineTest, settings], BaseException | None],
 ) -> DeviationSearch:
-    """While ``find`` returns failures of reference checks, repeat it without those checks."""
+    """While ``find`` returns failures of reference checks, repeat it without those checks.
+
+    A test that only replays stored failures does not search.
+    """
     search = DeviationSearch(test, error)
     failed = _failed_reference_checks(error)
-    if not failed or not _has_other_checks(test):
+    if not failed or not test.may_generate(wanted) or not _has_other_checks(test):
         return search
     if wanted.database is not None:  # a stored deviation passes here, but has not been repaired
         wanted = settings(wanted, database=KeepingDatabase(wanted.database))
@@ -142,10 +143,6 @@ def _find_without(
     reset_totals(test.machine)
     with running(test):
         error = find(test, wanted)
-    if not test.may_generate(wanted):
-        if isinstance(error, DidNotReproduce | SkipTest):  # nothing else is stored
-            error = None
-        return error, "the stored runs, which are all that these settings allow"
     return error, _describe_search(totals_of(test.machine, test.setup()))
 
 
