@@ -342,6 +342,8 @@ def _feature_gates_context(settings: str) -> AbstractContextManager[None]:
 def _target_cluster_context(options: argparse.Namespace) -> AbstractContextManager[None]:
     if options.command not in MANIFEST_COMMANDS:
         return nullcontext()
+    if not (options.kube_version or options.api_versions):  # the reader is slow to import
+        return nullcontext()
     from wavetank.manifests import target_cluster
 
     cluster = target_cluster.TargetCluster(
