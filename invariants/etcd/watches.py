@@ -9,6 +9,7 @@ everything, and the checks continue from there.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
+from itertools import pairwise
 
 from attrs import frozen
 
@@ -158,15 +159,22 @@ def etcd_watch_events_are_ordered(nothing: None, seen: Watched, had: WatchHistor
 @history("watch", source=f"{WATCH_GUARANTEES_DOCS}: unique", sees=(Watched,), ghosts=(watches,))
 def etcd_watch_events_are_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch never delivers an event twice."""
-    # One transaction can put a key and delete it, if the delete's range is open-ended.
-    keys = [(event.kind, event.key) for event in seen.events]
     if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
         yield (
             f"{seen.sentence()}, but the watch had already delivered revision "
             f"{seen.events[0].revision}"
         )
-    elif len(set(keys)) < len(keys):
+    elif _has_repeated_event(seen.events):
         yield f"{seen.sentence()}: the watch response contains the same key twice"
+
+
+def _has_repeated_event(events: tuple[Event, ...]) -> bool:
+    """A transaction puts a key at most once. Open-ended deletes may precede and follow that put."""
+    for key in {event.key for event in events}:
+        kinds = [event.kind for event in events if event.key == key]
+        if kinds.count("put") > 1 or any(one == other for one, other in pairwise(kinds)):
+            return True
+    return False
 
 
 @history("watch", source=f"{WATCH_GUARANTEES_DOCS}: atomic", sees=(Watched,), ghosts=(watches,))

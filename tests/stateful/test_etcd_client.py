@@ -187,3 +187,12 @@ def test_a_bad_argument_gets_one_error(etcd, message):
 def test_a_bad_option_of_the_client_gets_one_error(cluster, options):
     with pytest.raises(BadInput, match=f"etcd_client: {next(iter(options))}: expected"):
         cluster.etcd_client(**options)
+
+
+def test_one_transaction_may_delete_a_key_before_and_after_its_put(etcd):
+    etcd.put("b", "x")
+    watch = etcd.watch("b")
+    from_a = DeleteRange("a", "\0")
+
+    assert etcd.txn([], [from_a, Put("b", "y"), from_a])
+    assert changes(watch.poll()) == [("delete", "b"), ("put", "b"), ("delete", "b")]
