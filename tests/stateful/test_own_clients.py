@@ -114,6 +114,24 @@ def test_no_built_in_client_shares_the_runs(machine):
     run(machine)
 
 
+def test_no_run_has_a_built_in_client_if_only_later_calls_ask_for_an_own_one():
+    class OnlyLater(Short):
+        total = 0
+
+        @atomic
+        @rule(number=st.integers(0, 3))
+        def add(self, number):
+            self.total += number
+            if self.total > 5:
+                self.etcd_client().put("a", "1")
+
+        @invariant()
+        def has_no_other_client(self):
+            assert self.state.config.requests == 0
+
+    run(OnlyLater)
+
+
 def test_a_machine_without_a_client_keeps_the_built_in_ones():
     class WithoutClient(Alone):
         @rule()

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from random import Random
 from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
@@ -28,6 +29,7 @@ from wavetank.stateful.execution.scripts import (
     copy_containers,
     is_test_failure,
 )
+from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
 from wavetank.stateful.support.pass_warnings import is_plain_test
@@ -39,6 +41,9 @@ if TYPE_CHECKING:
 
 TRIAL_PASSES = 2
 """The calls of each rule. One may need a value or a precondition that a later rule provides."""
+
+VARIED_PASSES = 20
+"""Further calls, with other arguments, if the user's code has the name ``etcd_client``."""
 
 
 def switch_to_own_clients(execution: Execution[Any]) -> None:
@@ -81,42 +86,55 @@ def look_for_own_clients(machine: ModelMachine[Any]) -> None:
         test.set_up_again(test.defaults)
 
 
-class _SimplestData:
-    """Stands in for Hypothesis's ``data`` object, and takes the values of ``bundles`` too."""
+class _TrialData:
+    """Stands in for Hypothesis's ``data`` object, and takes the values of ``bundles`` too.
+
+    It draws the simplest values, until it ``is_varied``.
+    """
 
     def __init__(self) -> None:
         self.bundles: dict[str, list[Any]] = {}
+        self.is_varied = False
+        self._random = Random(0)
 
     def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
         if isinstance(strategy, Bundle):
-            return _first(self.bundles.get(strategy.name, ()))
+            return self._choose(self.bundles.get(strategy.name, ()))
         if type(strategy) is type(st.data()):
             return self
-        return copy_containers(choose_example(strategy, _first))
+        return copy_containers(choose_example(strategy, self._choose))
 
-
-def _first(values: Sequence[Any]) -> Any:
-    if not values:
-        raise InvalidScript("there is nothing to draw")
-    return values[0]
+    def _choose(self, values: Sequence[Any]) -> Any:
+        if not values:
+            raise InvalidScript("there is nothing to draw")
+        return self._random.choice(values) if self.is_varied else values[0]
 
 
 def _call_each_rule(machine: ModelMachine[Any]) -> None:
     execution = machine._wavetank
     own = execution.definitions
-    data = _SimplestData()
+    data = _TrialData()
     others = sorted(own.rules.keys() - own.initializers)
     try:
         execution.begin_script()
-        for name in (*sorted(own.initializers), *others * TRIAL_PASSES):
-            rule = own.rules[name]
-            if Use.ETCD_CLIENT in execution.uses.seen:
-                return
-            with suppress(InvalidScript, Exception):
-                if all(each(machine) for each in rule.preconditions):
-                    arguments = {key: data.draw(each) for key, each in rule.arguments.items()}
-                    call = RuleInvocation(name, arguments)
-                    call_without_hypothesis(machine, call, arguments, data.bundles)
+        _call_rules(machine, (*sorted(own.initializers), *others * TRIAL_PASSES), data)
+        if "etcd_client" in names_in_code(type(machine)):
+            data.is_varied = True
+            _call_rules(machine, others * VARIED_PASSES, data)
         execution.check_invariants()
     finally:
         execution.clean_up()
+
+
+def _call_rules(machine: ModelMachine[Any], names: Sequence[str], data: _TrialData) -> None:
+    """Call the rules whose preconditions hold, until one of them asks for a client."""
+    execution = machine._wavetank
+    for name in names:
+        if Use.ETCD_CLIENT in execution.uses.seen:
+            return
+        rule = execution.definitions.rules[name]
+        with suppress(InvalidScript, Exception):
+            if all(each(machine) for each in rule.preconditions):
+                arguments = {key: data.draw(each) for key, each in rule.arguments.items()}
+                call = RuleInvocation(name, arguments)
+                call_without_hypothesis(machine, call, arguments, data.bundles)
