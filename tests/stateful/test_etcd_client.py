@@ -196,3 +196,9 @@ def test_one_transaction_may_delete_a_key_before_and_after_its_put(etcd):
 
     assert etcd.txn([], [from_a, Put("b", "y"), from_a])
     assert changes(watch.poll()) == [("delete", "b"), ("put", "b"), ("delete", "b")]
+
+
+@pytest.mark.parametrize(("within", "is_in_time"), [(0, False), (2, True)])
+def test_the_wait_of_a_call_in_a_condition_counts(cluster, etcd, within, is_in_time):
+    cluster.inject("crash", cluster.state.leader())
+    assert cluster.run_until(lambda: etcd.get("a"), within) is is_in_time

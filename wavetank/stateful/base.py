@@ -286,14 +286,17 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
                 f"run_until: expected a function such as `lambda state: ...`, not {condition!r:.60}"
             )
         execution, takes_state = self._wavetank, bool(signature(condition).parameters)
-        steps = execution.timing.run_for(_validate_seconds("run_until", within))
+        seconds = _validate_seconds("run_until", within)
+        deadline = execution.clock + seconds
+        steps = execution.timing.run_for(seconds)
         while not (holds(self, condition, self.state) if takes_state else holds(self, condition)):
             if (action := next(steps, None)) is None:
-                execution.failed_waits["run_until"] += 1
-                report_failed_call(FAILED_WAIT, execution.run.state, "run_until", within)
-                note_call(execution.gaps, "run_until timed out; assert its result")
+                _note_failed_wait(execution, within)
                 return False
             execution.advance(action, as_is=True)
+        if execution.raft_schedule is not None and execution.clock > deadline:
+            _note_failed_wait(execution, within)  # a client in the condition has waited for etcd
+            return False
         note_call(execution.gaps, "")
         return True
 
@@ -414,6 +417,12 @@ def _drawn_rules(machine: type[Any], rules: list[Any]) -> list[Any]:
     if not wanted and not drawn:
         raise BadInput(f"built_in_rules = False leaves {machine.__name__} no rule; add a @rule()")
     return drawn
+
+
+def _note_failed_wait(execution: Execution[Any], within: int) -> None:
+    execution.failed_waits["run_until"] += 1
+    report_failed_call(FAILED_WAIT, execution.run.state, "run_until", within)
+    note_call(execution.gaps, "run_until timed out; assert its result")
 
 
 def _validate_seconds(method: str, seconds: Any) -> int:
